@@ -100,8 +100,18 @@ pub fn monotonic() -> Instant {
 /// Ms of monotonic time since the first call in this process.
 #[must_use]
 pub fn monotonic_ms() -> u64 {
+    ms_since(start())
+}
+
+/// The next moment at which [`monotonic_ms`] becomes a multiple of `period_ms`, which is not 0: all who ask meanwhile are told the same one.
+#[must_use]
+pub fn next_multiple(period_ms: u64) -> Instant {
+    start() + Duration::from_millis((monotonic_ms() + 1).next_multiple_of(period_ms))
+}
+
+fn start() -> Instant {
     static START: OnceLock<Instant> = OnceLock::new();
-    ms_since(SIMULATED.get().map_or_else(|| *START.get_or_init(monotonic), |clocks| clocks.start))
+    SIMULATED.get().map_or_else(|| *START.get_or_init(monotonic), |clocks| clocks.start)
 }
 
 fn ms_since(start: Instant) -> u64 {

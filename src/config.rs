@@ -24,7 +24,7 @@ use std::path::Path;
 pub use crate::telemetry::LogFormat;
 pub use error::{ConfigError, Problem};
 pub use network::{Network, NetworkError};
-pub use ranges::PAYLOAD_MAX_BYTES;
+pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Storage, Traces, Webhooks, Window};
 pub use units::{Size, Span, UnitError};

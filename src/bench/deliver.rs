@@ -109,7 +109,11 @@ pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> R
         report.add_waits(("offer_elsewhere", "publish to offer, led elsewhere"), &tally.offered_elsewhere);
     }
     report.add_waits(("publish_to_confirm", "publish to confirm"), &tally.confirmed);
-    AllSyncs::of(&metrics).tell_since(&AllSyncs::of(&metrics_before), &mut report);
+    let (syncs, syncs_before) = (AllSyncs::of(&metrics), AllSyncs::of(&metrics_before));
+    if let Some(count) = syncs.count_since(&syncs_before) {
+        report.add("syncs_per_delivery", "syncs of all nodes for each delivery", count / done.max(1) as f64);
+    }
+    syncs.tell_since(&syncs_before, &mut report);
     let elected = metrics.iter().zip(&metrics_before).filter_map(|(after, before)| Some(elections(after)? - elections(before)?));
     if let Some(count) = elected.reduce(|all, more| all + more) {
         report.add("elections", "elections won meanwhile", count);

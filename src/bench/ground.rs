@@ -48,6 +48,7 @@ impl Ground {
             count: own.node_count,
             shards: own.shard_count,
             lease: LEASE,
+            commit_delay: own.commit_delay,
             is_durable: own.is_durable,
             origins: Vec::new(),
             first_port: None,

@@ -60,7 +60,10 @@ mod tests {
 
     #[test]
     fn each_number_grows_by_itself_and_no_further_than_asked() {
-        let rows = rows(1_000_000, Own { node_count: 3, shard_count: 64, thread_count: 0, is_durable: true });
+        let rows = rows(
+            1_000_000,
+            Own { node_count: 3, shard_count: 64, thread_count: 0, is_durable: true, commit_delay: std::time::Duration::ZERO },
+        );
         let of = |what: &str| rows.iter().filter(|row| row.what == what).map(|row| (row.users, row.shards, row.nodes)).collect::<Vec<_>>();
         assert_eq!(of("users"), [(10_000, 16, 1), (100_000, 16, 1), (1_000_000, 16, 1)]);
         assert_eq!(of("shards"), [(10_000, 1, 1), (10_000, 4, 1), (10_000, 16, 1), (10_000, 64, 1)]);

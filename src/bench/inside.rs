@@ -104,9 +104,10 @@ fn configure(own: Own, number: usize, folder: &Path, more: &str) -> Result<Confi
     let _ = write!(
         text,
         "[node]\nname = \"n{number}\"\ndata_dir = {}\nstorage = \"{storage}\"\n[http]\nlisten = \"127.0.0.1:0\"\n\
-         [auth]\njwt_secret = \"{secret}\"\n[cluster]\nlisten = \"127.0.0.1:0\"\nsecret = \"{secret}\"\nshards = {}\n{more}",
+         [auth]\njwt_secret = \"{secret}\"\n[cluster]\nlisten = \"127.0.0.1:0\"\nsecret = \"{secret}\"\nshards = {}\ncommit_delay = \"{}ms\"\n{more}",
         serde_json::json!(folder.join(format!("n{number}")).to_string_lossy()),
         own.shard_count,
+        own.commit_delay.as_millis(),
     );
     let path = folder.join(format!("n{number}.toml"));
     std::fs::write(&path, text).map_err(|error| BenchError::Write { path: path.clone(), error })?;

@@ -62,6 +62,8 @@ pub struct Own {
     pub thread_count: u16,
     /// With a log that is synced to disk, or in memory.
     pub is_durable: bool,
+    /// Their `cluster.commit_delay`.
+    pub commit_delay: Duration,
 }
 
 /// What a run is asked for.

@@ -1,4 +1,4 @@
-//! How long the syncs of the nodes' logs took, by the histogram that each node keeps of them. A commit waits for the faster majority of them.
+//! How many syncs the nodes' logs took, and how long, by the histogram that each node keeps of them. A commit waits for the faster majority of them.
 
 use super::report::Report;
 
@@ -16,6 +16,12 @@ impl AllSyncs {
     /// By the metrics of each node. One that syncs nothing has none.
     pub(super) fn of(metrics: &[String]) -> AllSyncs {
         AllSyncs(metrics.iter().map(|text| Syncs::parse(text)).collect())
+    }
+
+    /// How many syncs all nodes have made since `before`; none where no node syncs.
+    pub(super) fn count_since(&self, before: &AllSyncs) -> Option<f64> {
+        let counts = self.0.iter().zip(&before.0).filter_map(|(after, before)| after.since(before).0.last().map(|(_, all)| *all));
+        counts.reduce(|all, more| all + more)
     }
 
     /// Tells the quantiles of the syncs since `before`, node by node.

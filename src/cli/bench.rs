@@ -15,7 +15,7 @@ use super::progress::Shown;
 use super::target::{Need, Target};
 use crate::bench::options::{Job, LoadTarget, Options, Own};
 use crate::bench::{self, BenchError, Report, Stage};
-use crate::config::{Secret, Span};
+use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
 use crate::fleet::Progress;
 
 #[derive(Debug, Args)]
@@ -45,6 +45,9 @@ pub(super) struct Bench {
     /// Let each sync of the second node take so much longer, and tell the waits of `deliver` for the shards that it leads apart from the others
     #[arg(long, value_name = "SPAN", conflicts_with_all = ["memory", "url"])]
     slow_disk: Option<Span>,
+    /// The `cluster.commit_delay` of the nodes that are started: so long a publish or an ack may wait for others
+    #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url")]
+    commit_delay: Span,
     /// How long is measured
     #[arg(long, default_value = "10s")]
     span: Span,
@@ -181,7 +184,11 @@ impl Bench {
                 Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover => (NODES, 16),
             };
             let (node_count, shard_count) = (self.nodes.unwrap_or(nodes), self.shards.unwrap_or(shards));
-            return Ok(LoadTarget::Own(Own { node_count, shard_count, thread_count: self.node_threads, is_durable: !self.memory }));
+            if self.commit_delay.ms() > COMMIT_DELAY_MAX_MS {
+                bail!("--commit-delay is out of range; hint: 0s to {COMMIT_DELAY_MAX_MS}ms");
+            }
+            let (thread_count, is_durable, commit_delay) = (self.node_threads, !self.memory, self.commit_delay.duration());
+            return Ok(LoadTarget::Own(Own { node_count, shard_count, thread_count, is_durable, commit_delay }));
         }
         let api = self.target.api(Need::Admin)?;
         let urls = std::iter::once(api.url().to_owned()).chain(self.also.iter().cloned());

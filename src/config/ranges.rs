@@ -33,6 +33,9 @@ const GIB: u64 = 1 << 30;
 /// The largest payload of an engagement, in bytes (CONTRACT §7).
 pub const PAYLOAD_MAX_BYTES: u64 = 16 * KIB;
 
+/// The longest `cluster.commit_delay`.
+pub const COMMIT_DELAY_MAX_MS: u64 = 100;
+
 /// A payload, its data (4 KiB) and its ids: what the buffers below must hold at least, so that no valid publish is refused for good.
 const DELIVERY_MAX_BYTES: u64 = PAYLOAD_MAX_BYTES + 8 * KIB;
 
@@ -50,6 +53,8 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("cluster.heartbeat", ms(10, 10 * SECOND)),
     ("cluster.election_timeout_min", ms(50, MINUTE)),
     ("cluster.election_timeout_max", ms(100, 2 * MINUTE)),
+    // Less than any http.request_timeout that fits the elections.
+    ("cluster.commit_delay", ms(0, COMMIT_DELAY_MAX_MS)),
     ("cluster.snapshot_log_bytes", bytes(MIB, 64 * GIB)),
     ("cluster.snapshot_interval", ms(SECOND, 7 * DAY)),
     ("cluster.threads", Count(0, 1_024)),

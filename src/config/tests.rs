@@ -185,6 +185,7 @@ fn a_wrong_value_is_named_with_its_key_its_place_and_what_is_allowed() {
     );
     assert_says("[http]\nlisten = \"here\"", &NONE, &["http.listen (engage.toml) = \"here\"", "127.0.0.1:7400"]);
     assert_says("[limits]\nmax_frame = \"64KB\"", &NONE, &["limits.max_frame (engage.toml) = \"64KB\" is not a size", "64KiB"]);
+    assert_says("[cluster]\ncommit_delay = \"25s\"", &NONE, &["cluster.commit_delay (engage.toml) = \"25s\" is out of range", "to 100ms"]);
     assert_says("[cluster]\nshards = 0", &NONE, &["cluster.shards (engage.toml) = 0 is out of range", "from 1 to 1024"]);
     assert_says("[cluster]\nshards = 70000", &NONE, &["cluster.shards (engage.toml) = 70000 is out of range", "from 1 to 1024"]);
     assert_says("[cluster]\nshards = -1", &NONE, &["cluster.shards (engage.toml) = -1 is out of range"]);

@@ -37,6 +37,7 @@ pub struct Plan {
     pub count: usize,
     pub shards: u16,
     pub lease: Duration,
+    pub commit_delay: Duration,
     /// With a log that is synced to disk, or in memory.
     pub is_durable: bool,
     /// Web pages that may connect.
@@ -60,6 +61,7 @@ impl Default for Plan {
             count: 3,
             shards: 16,
             lease: Duration::from_secs(10),
+            commit_delay: Duration::ZERO,
             is_durable: true,
             origins: Vec::new(),
             first_port: None,

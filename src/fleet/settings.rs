@@ -54,12 +54,14 @@ impl Settings {
         let origins = json!(plan.origins);
         let storage = if plan.is_durable { "disk" } else { "memory" };
         let (shards, lease_ms, more) = (plan.shards, plan.lease.as_millis(), &plan.more);
+        let delay_ms = plan.commit_delay.as_millis();
         let (workers, threads) = plan.threads.unwrap_or_default();
         format!(
             "# One of a few nodes on one machine, started for a while. It goes with the program that started it.\n\
              [node]\nname = \"{name}\"\ndata_dir = {data_dir}\nstorage = \"{storage}\"\n\n\
              [http]\nlisten = \"127.0.0.1:{http_port}\"\nallowed_origins = {origins}\nworkers = {workers}\n\n\
-             [cluster]\nlisten = \"127.0.0.1:{cluster_port}\"\nshards = {shards}\nlease = \"{lease_ms}ms\"\nthreads = {threads}\n{more}"
+             [cluster]\nlisten = \"127.0.0.1:{cluster_port}\"\nshards = {shards}\nlease = \"{lease_ms}ms\"\n\
+             commit_delay = \"{delay_ms}ms\"\nthreads = {threads}\n{more}"
         )
     }
 }

@@ -32,6 +32,8 @@ pub struct Tuning {
     pub entry_bytes_max: u64,
     /// Entries of a shard that are proposed and not yet applied; all but the first are full.
     pub entries_in_flight_max: usize,
+    /// Publishes and acks wait up to that long for others to be committed with; 0: not at all.
+    pub commit_delay_ms: u64,
     /// Leaders beat that often.
     pub heartbeat_ms: u64,
     /// A group without a leader elects one after that long, at least and at most.
@@ -107,6 +109,7 @@ impl Default for Tuning {
             entry_commands_max: 256,
             entry_bytes_max: 64 * 1024,
             entries_in_flight_max: 4,
+            commit_delay_ms: 0,
             heartbeat_ms: 100,
             election_min_ms: 300,
             election_max_ms: 500,

@@ -194,6 +194,7 @@ impl Proposer {
         };
         let sleep = self.until_something_is_to_do();
         let overdue_at = self.in_flight.overdue_at().filter(|_| self.parts.reserve.can_be_called());
+        let held_until = self.parts.queue.held_until().filter(|_| wakes_for_commands);
         tokio::select! {
             biased;
             _ = stop => Event::Stop,
@@ -207,6 +208,7 @@ impl Proposer {
             () = self.parts.queue.ready(), if wakes_for_commands => Event::Ready,
             () = tokio::time::sleep(sleep.unwrap_or_default()), if sleep.is_some() => Event::Slept,
             () = until(overdue_at) => Event::Ready,
+            () = until(held_until) => Event::Ready,
         }
     }
 
@@ -311,10 +313,13 @@ impl Proposer {
         at
     }
 
-    /// Proposes one entry of what waits; false when nothing does.
+    /// Proposes one entry of what waits; false when nothing does, or it is held back.
     async fn propose_one(&mut self, term: u64) -> bool {
         let at = self.stamp();
         let advance = self.take_advance(at);
+        if advance.is_none() && self.parts.queue.held_until().is_some_and(|until| until > clock::monotonic()) {
+            return false;
+        }
         let waiting = self.parts.queue.take(self.parts.tuning.entry_commands_max, self.parts.tuning.entry_bytes_max);
         if advance.is_none() && waiting.is_empty() {
             return false;

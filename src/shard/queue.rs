@@ -1,13 +1,17 @@
 //! The commands that wait for one shard, bounded by number and by bytes. What finds it full is refused at once, and never queued elsewhere.
+//!
+//! With a commit delay, publishes and acks are held back until a moment that all shards of the node have in common: then they share entries, messages and a sync.
 
 use std::collections::VecDeque;
 use std::mem;
 use std::sync::{Mutex, MutexGuard};
+use std::time::Instant;
 
 use tokio::sync::{Notify, oneshot};
 
 use super::config::Tuning;
 use super::types::command_bytes;
+use crate::clock;
 use crate::ledger::Command;
 use crate::ports::{Done, ProposeError};
 
@@ -25,12 +29,17 @@ pub struct Queue {
     ready: Notify,
     commands_max: usize,
     bytes_max: u64,
+    delay_ms: u64,
+    /// So many commands, or bytes of them, are not held back: they fill an entry, or half of the queue.
+    enough: (usize, u64),
 }
 
 #[derive(Default)]
 struct Waiting {
     commands: VecDeque<Queued>,
     bytes: u64,
+    /// Until when the commands are held back. Those that come later go with the first, and don't prolong its wait.
+    held_until: Option<Instant>,
     /// Readers that wait until what is due has been done.
     readers: Vec<oneshot::Sender<()>>,
     is_closed: bool,
@@ -39,12 +48,13 @@ struct Waiting {
 impl Queue {
     pub fn new(tuning: &Tuning) -> Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
-        Queue { waiting: Mutex::new(Waiting::default()), ready: Notify::new(), commands_max, bytes_max }
+        let enough = (tuning.entry_commands_max.min(commands_max / 2), tuning.entry_bytes_max.min(bytes_max / 2));
+        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms: tuning.commit_delay_ms, enough }
     }
 
     /// Queues a command, or refuses it before it returns.
     pub fn push(&self, command: Command, done: Done) {
-        let bytes = command_bytes(&command);
+        let (bytes, is_urgent) = (command_bytes(&command), !may_wait(&command));
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;
         // A command above the bound by itself passes an empty queue: it could never be sent otherwise.
@@ -56,10 +66,21 @@ impl Queue {
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
         waiting.commands.push_back(Queued { command, done, bytes });
-        drop(waiting);
         if was_empty {
+            waiting.held_until = (self.delay_ms > 0).then(|| clock::next_multiple(self.delay_ms));
+        }
+        let is_enough = waiting.commands.len() >= self.enough.0 || waiting.bytes >= self.enough.1;
+        let is_released = (is_urgent || is_enough) && waiting.held_until.take().is_some();
+        drop(waiting);
+        if was_empty || is_released {
             self.ready.notify_one();
         }
+    }
+
+    /// Until when the commands that wait are held back, which may be past; none where none are. Whatever else makes an entry takes them along.
+    pub fn held_until(&self) -> Option<Instant> {
+        let waiting = self.waiting();
+        waiting.held_until.filter(|_| !waiting.commands.is_empty())
     }
 
     /// Asks for an `Advance`; the answer comes when it is applied, and the sender is dropped where that fails.
@@ -119,7 +140,7 @@ impl Queue {
         self.refuse_all();
     }
 
-    /// Waits until something was put in since the queue was last found empty.
+    /// Waits until something was put in since the queue was last found empty, or what was held back is to go early.
     pub async fn ready(&self) {
         self.ready.notified().await;
     }
@@ -131,6 +152,16 @@ impl Queue {
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
         self.waiting.lock().expect("no holder panics")
+    }
+}
+
+/// Whether a command may be held back: those that come in numbers, each by itself. Of merges, webhooks, campaigns and the acks that follow a merge, one command waits
+/// for the other, some against a deadline; and hellos and goodbyes decide leases.
+fn may_wait(command: &Command) -> bool {
+    match command {
+        Command::Publish { .. } => true,
+        Command::Ack { by, .. } => by.connection.is_some(),
+        _ => false,
     }
 }
 

@@ -481,6 +481,7 @@ impl Places {
         config.cluster.heartbeat = Span::from_ms(cluster.heartbeat_ms);
         config.cluster.election_timeout_min = Span::from_ms(cluster.election_min_ms);
         config.cluster.election_timeout_max = Span::from_ms(cluster.election_max_ms);
+        config.cluster.commit_delay = Span::from_ms(cluster.commit_delay_ms);
         config.cluster.snapshot_log_bytes = Size::from_bytes(cluster.snapshot_log_bytes);
         config.cluster.snapshot_interval = Span::from_ms(cluster.snapshot_interval_ms);
         config.window.length = Span::from_ms(cluster.window_ms);

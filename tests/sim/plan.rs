@@ -37,7 +37,8 @@ impl Plan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Plan {
-        let cluster = cluster::draw(&mut stream(seed, "cluster"));
+        let commit_delay_ms = cluster::draw_commit_delay_ms(&mut stream(seed, "delay"));
+        let cluster = ClusterPlan { commit_delay_ms, ..cluster::draw(&mut stream(seed, "cluster")) };
         let safety_ms = cluster::draw_safety_ms(&mut stream(seed, "safety"));
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
         let faults = schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults));

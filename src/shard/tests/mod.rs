@@ -19,6 +19,7 @@ mod snapshots;
 mod homes;
 mod replicas;
 mod thrift;
+mod delay;
 mod failover;
 mod transfers;
 mod leaving;

@@ -56,6 +56,15 @@ fn one_disk_can_be_slower_and_is_told_apart() {
 }
 
 #[test]
+fn with_a_commit_delay_many_deliveries_share_a_sync() {
+    let report = figures(&["deliver", "--nodes", "1", "--shards", "2", "--users", "100", "--rate", "200", "--commit-delay", "100ms"]);
+    // By itself each would take two, and no such time.
+    assert!(figure(&report, "syncs_per_delivery") < 1.0 && figure(&report, "publish_to_confirm_p50_ms") > 50.0, "{report}");
+    let refused = bench(&["deliver", "--commit-delay", "25s"]);
+    assert!(refused.code == 1 && refused.stderr.contains("--commit-delay is out of range; hint: 0s to 100ms"), "{}", refused.stderr);
+}
+
+#[test]
 fn a_given_rate_is_kept() {
     let report = figures(&["deliver", "--nodes", "1", "--memory", "--users", "20", "--rate", "50"]);
     let rate = figure(&report, "deliveries_per_second");

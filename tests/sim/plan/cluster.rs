@@ -1,5 +1,6 @@
 //! How large the cluster of a run is, and how fast its parts are.
 
+use engage::config::COMMIT_DELAY_MAX_MS;
 use engage::ledger::limits::Overflow;
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -42,6 +43,8 @@ pub struct ClusterPlan {
     pub heartbeat_ms: u64,
     pub election_min_ms: u64,
     pub election_max_ms: u64,
+    /// Drawn apart: see [`draw_commit_delay_ms`].
+    pub commit_delay_ms: u64,
     pub lease_ms: u64,
     pub request_timeout_ms: u64,
     pub snapshot_log_bytes: u64,
@@ -87,6 +90,7 @@ pub fn draw(rng: &mut StdRng) -> ClusterPlan {
         heartbeat_ms,
         election_min_ms,
         election_max_ms,
+        commit_delay_ms: 0,
         lease_ms: rng.random_range(2_000..=10_000),
         request_timeout_ms: rng.random_range(3_000..=6_000),
         snapshot_log_bytes: [1 << 20, 64 << 20][rng.random_range(0..2)],
@@ -99,6 +103,11 @@ pub fn draw(rng: &mut StdRng) -> ClusterPlan {
         overflow: if rng.random_ratio(1, 2) { Overflow::Reject } else { Overflow::DropOldest },
         link: draw_link(rng),
     }
+}
+
+/// One cluster in four holds its commands back.
+pub fn draw_commit_delay_ms(rng: &mut StdRng) -> u64 {
+    if rng.random_ratio(1, 4) { [5, 25, 25, COMMIT_DELAY_MAX_MS][rng.random_range(0..4)] } else { 0 }
 }
 
 /// How long the faults go on.

@@ -1,0 +1,146 @@
+//! With a commit delay, publishes and acks wait for each other: no longer than that, and only where it can save something. In virtual time, in which nothing else takes any.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::oneshot;
+use tokio::time::{sleep, sleep_until};
+
+use super::cluster::*;
+use super::support::*;
+use crate::clock::{self, Clocks};
+use crate::ledger::Command;
+use crate::ledger::command::{Ack, By};
+use crate::ledger::ids::{EdgeId, NoteName, ShardId, WindowId};
+use crate::ledger::reply::State;
+use crate::ledger::time::Millis;
+use crate::ports::{Propose as _, ProposeError, Read as _};
+use crate::shard::ShardsConfig;
+
+const SHARD: ShardId = ShardId(0);
+const DELAY_MS: u64 = 50;
+
+fn delayed(config: &mut ShardsConfig) {
+    config.tuning.commit_delay_ms = DELAY_MS;
+}
+
+/// One node at the beginning of a delay, and a user of [`SHARD`].
+async fn node_with(tune: fn(&mut ShardsConfig)) -> (Cluster, String) {
+    clock::simulate(Some(Clocks { start: clock::monotonic(), wall_at_start_ms: 1_900_000_000_000, agreement: Box::leak(Box::default()) }));
+    let cluster = Cluster::start(1, None, tune).await;
+    sleep_until(clock::next_multiple(DELAY_MS).into()).await;
+    let name = user_of(&cluster.node(1).shards, SHARD);
+    (cluster, name)
+}
+
+async fn end(cluster: Cluster) {
+    cluster.stop().await;
+    clock::simulate(None);
+}
+
+/// Publishes to each user so many ms from now. Tells after how many ms from now each was answered.
+async fn answered_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (&str, u64)>) -> Vec<u64> {
+    let started_ms = clock::monotonic_ms();
+    join_all(publishes.into_iter().enumerate().map(async |(number, (name, after_ms))| {
+        sleep(Duration::from_millis(after_ms)).await;
+        try_propose(&cluster.node(1).shards, publish(name, &format!("e{number}"))).await.unwrap();
+        clock::monotonic_ms() - started_ms
+    }))
+    .await
+}
+
+#[tokio::test(start_paused = true)]
+async fn commands_of_one_delay_share_an_entry_and_none_prolongs_the_wait_of_another() {
+    let (cluster, name) = node_with(delayed).await;
+    let before = cluster.node(1).members(SHARD).last_index;
+    let answered = answered_after(&cluster, [1, 20, 45, 55, 95].map(|after_ms| (name.as_str(), after_ms))).await;
+    assert_eq!(answered, [50, 50, 50, 100, 100]);
+    cluster.settle(SHARD).await;
+    assert_eq!(cluster.node(1).members(SHARD).last_index - before, 2);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn all_shards_of_a_node_commit_at_the_same_moment() {
+    let (cluster, name) = node_with(delayed).await;
+    let other = user_of(&cluster.node(1).shards, ShardId(1));
+    assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (other.as_str(), 40)]).await, [50, 50]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_a_delay_nobody_waits() {
+    let (cluster, name) = node_with(|_| ()).await;
+    assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (name.as_str(), 40)]).await, [5, 40]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_fills_an_entry_waits_no_longer() {
+    let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.entry_commands_max) = (DELAY_MS, 3)).await;
+    assert_eq!(answered_after(&cluster, [1, 5, 9, 13].map(|after_ms| (name.as_str(), after_ms))).await, [9, 9, 9, 50]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_delay_does_not_let_a_short_queue_run_full() {
+    let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.queue_commands_max) = (DELAY_MS, 4)).await;
+    assert_eq!(answered_after(&cluster, (1..=6).map(|after_ms| (name.as_str(), after_ms))).await, [2, 2, 4, 4, 6, 6]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_is_due_is_not_put_off_and_takes_along_what_waits() {
+    let (cluster, name) = node_with(delayed).await;
+    cluster.propose(publish_for(&name, "short", Millis(10))).await;
+    assert_eq!(answered_after(&cluster, [(name.as_str(), 3)]).await, [10]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_ack_on_a_connection_waits_and_what_may_be_a_step_of_something_longer_does_not() {
+    let (cluster, name) = node_with(delayed).await;
+    let Command::Attach { attach: hello, .. } = attach(&name, EdgeId(7)) else { unreachable!() };
+    let ack = |connection| Command::Ack {
+        user: user(&name),
+        by: By { connection, ..By::posted(hello.device.clone()) },
+        ack: Ack { id: engagement("nps").id, window: WindowId::default(), step: 0, data: None },
+    };
+    let note = Command::Note { name: NoteName::parse("hooks/crm").unwrap(), seen: 0, text: None };
+    let started_ms = clock::monotonic_ms();
+    let (sender, is_noted) = oneshot::channel();
+    cluster.node(1).shards.propose_to(SHARD, note, Box::new(|result| drop(sender.send(result))));
+    is_noted.await.unwrap().unwrap();
+    for command in [attach(&name, EdgeId(7)), ack(None), Command::Forget { user: user(&name) }] {
+        cluster.propose(command).await;
+    }
+    // openraft lets a timer pass between two writes that follow each other at once.
+    assert!(clock::monotonic_ms() < started_ms + 10);
+    cluster.propose(ack(Some(hello.connection))).await;
+    assert_eq!(clock::monotonic_ms(), started_ms + DELAY_MS);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_withdraw_does_not_overtake_the_publish_that_is_held_back() {
+    let (cluster, name) = node_with(delayed).await;
+    let (answered, withdrawn) = tokio::join!(answered_after(&cluster, [(name.as_str(), 1)]), async {
+        sleep(Duration::from_millis(5)).await;
+        cluster.propose(Command::Withdraw { user: user(&name), id: engagement("e0").id }).await;
+        cluster.node(1).held(SHARD, &name)
+    });
+    assert_eq!((answered, withdrawn[0].state), (vec![5], State::Withdrawn));
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_is_held_back_is_not_read_and_is_refused_when_the_node_stops() {
+    let (cluster, name) = node_with(delayed).await;
+    let shards = cluster.node(1).shards.clone();
+    let (held, ()) = tokio::join!(try_propose(&shards, publish(&name, "nps")), async {
+        sleep(Duration::from_millis(5)).await;
+        assert!(shards.deliveries(&user(&name), 0, 10).await.unwrap().is_empty());
+        end(cluster).await;
+    });
+    assert_eq!(held.err(), Some(ProposeError::Unavailable));
+}
