@@ -148,6 +148,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
         queue_commands_max: as_usize(limits.shard_queue_commands),
         queue_bytes_max: limits.shard_queue_bytes.bytes(),
         commit_delay_ms: cluster.commit_delay.ms(),
+        user_in_flight_max: as_usize(limits.user_in_flight),
         heartbeat_ms: cluster.heartbeat.ms(),
         election_min_ms: cluster.election_timeout_min.ms(),
         election_max_ms: cluster.election_timeout_max.ms(),

@@ -34,6 +34,8 @@ pub struct Tuning {
     pub entries_in_flight_max: usize,
     /// Publishes and acks wait up to that long for others to be committed with; 0: not at all.
     pub commit_delay_ms: u64,
+    /// Most commands that one user's actor has proposed. So many don't wait: more may stand behind them, which the shard can't see.
+    pub user_in_flight_max: usize,
     /// Leaders beat that often.
     pub heartbeat_ms: u64,
     /// A group without a leader elects one after that long, at least and at most.
@@ -110,6 +112,7 @@ impl Default for Tuning {
             entry_bytes_max: 64 * 1024,
             entries_in_flight_max: 4,
             commit_delay_ms: 0,
+            user_in_flight_max: 64,
             heartbeat_ms: 100,
             election_min_ms: 300,
             election_max_ms: 500,

@@ -30,7 +30,7 @@ pub struct Queue {
     commands_max: usize,
     bytes_max: u64,
     delay_ms: u64,
-    /// So many commands, or bytes of them, are not held back: they fill an entry, or half of the queue.
+    /// So many commands, or bytes of them, are not held back: they fill an entry or half of the queue, or may be all that an actor can propose.
     enough: (usize, u64),
 }
 
@@ -48,7 +48,8 @@ struct Waiting {
 impl Queue {
     pub fn new(tuning: &Tuning) -> Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
-        let enough = (tuning.entry_commands_max.min(commands_max / 2), tuning.entry_bytes_max.min(bytes_max / 2));
+        let enough_count = tuning.entry_commands_max.min(commands_max / 2).min(tuning.user_in_flight_max);
+        let enough = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
         Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms: tuning.commit_delay_ms, enough }
     }
 

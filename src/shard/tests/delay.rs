@@ -83,6 +83,13 @@ async fn what_fills_an_entry_waits_no_longer() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_actor_that_has_proposed_all_that_it_may_is_not_kept_waiting() {
+    let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.user_in_flight_max) = (DELAY_MS, 2)).await;
+    assert_eq!(answered_after(&cluster, [1, 5, 9].map(|after_ms| (name.as_str(), after_ms))).await, [5, 5, 50]);
+    end(cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_delay_does_not_let_a_short_queue_run_full() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.queue_commands_max) = (DELAY_MS, 4)).await;
     assert_eq!(answered_after(&cluster, (1..=6).map(|after_ms| (name.as_str(), after_ms))).await, [2, 2, 4, 4, 6, 6]);
