@@ -23,7 +23,7 @@ export interface Options {
   /** How many deliveries are shown at once: the rest wait here, by priority, until one is off the screen ({@link Delivery.close}). By default there is no limit. */
   show?: number | undefined;
   /**
-   * Whether it belongs on the screen now: on this page, beside what is there. What it says no to waits, and keeps nothing else waiting. It is asked again when something changes, and by
+   * Whether it belongs on the screen now: on this page, beside what is there. What it says no to waits, and keeps only others of its group waiting. It is asked again when something changes, and by
    * {@link Engage.look}.
    */
   when?: ((delivery: Delivery) => boolean) | undefined;

@@ -1,5 +1,5 @@
 /**
- * Shows what a client is offered: one thing in each slot, on the pages where it belongs. What has to wait keeps nothing else waiting.
+ * Shows what a client is offered: one thing in each slot, on the pages where it belongs. What has to wait keeps only others of its group waiting.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
 import type { Answers } from "./answers.ts";
