@@ -153,7 +153,12 @@ impl Ledger {
         let max = delivery.content.max_offers();
         // An edit may allow fewer than there were.
         let is_edited = delivery.content.revision() > 0;
-        hold(max == 0 || delivery.offers <= max || is_edited, || "it was offered too often".to_string())?;
+        // One device's count may have come with a merge, from a copy that allowed more. No offer of this one has such a number.
+        let offers = match delivery.device() {
+            Some(_) => delivery.holders().iter().map(|holder| holder.offer).max().unwrap_or(0),
+            None => delivery.offers,
+        };
+        hold(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
         let twins = user.replay.iter().filter(|other| other.id() == delivery.id() && other.device() == delivery.device());
         hold(twins.count() == 1, || "its engagement waits twice".to_string())
     }

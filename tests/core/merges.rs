@@ -187,6 +187,26 @@ fn a_device_goes_on_where_it_was_though_the_person_had_the_same_under_the_other_
 }
 
 #[test]
+fn what_a_device_was_offered_under_the_other_id_counts_against_max_offers() {
+    let mut person = visitor();
+    let sound = |max_offers| Engagement { scope: Scope::Device, targets: Targets::All, max_offers, ..tour("sound", 2) };
+    person.publish(sound(0));
+    for _ in 0..3 {
+        person.attach("laptop");
+    }
+    person.user = user("ann");
+    person.publish(sound(2));
+    merge(&mut person);
+    assert_eq!(person.attach("laptop"), ["laptop: caught up"]);
+    assert!(
+        person.outcomes().iter().any(|line| line.starts_with("expired sound") && line.ends_with("MaxOffers")),
+        "{:?}",
+        person.outcomes()
+    );
+    assert_eq!(person.attach("phone"), ["phone: offer sound #1 step 1/2", "phone: caught up"]);
+}
+
+#[test]
 fn what_a_device_has_done_under_one_id_is_done_for_as_long_as_the_other_was_to_have_it() {
     let mut person = visitor();
     let sound = || Engagement { scope: Scope::Device, targets: Targets::All, ..tour("sound", 2) };
