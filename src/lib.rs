@@ -31,3 +31,6 @@ pub mod cli;
 #[cfg(test)]
 #[path = "../tests/fuzz/checks/corpus.rs"]
 mod fuzz_corpus;
+#[cfg(test)]
+#[path = "../tests/support/seeded.rs"]
+mod seeded;

@@ -38,6 +38,7 @@ impl Band {
 
 #[cfg(test)]
 mod tests {
+    use crate::seeded::seeded;
     use proptest::prelude::*;
 
     use super::*;
@@ -69,6 +70,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(seeded())]
+
         /// Every node reckons the same, and most of the clocks decide.
         #[test]
         fn all_agree_on_the_lower_median(mut readings in prop::collection::vec(-HOUR..HOUR, 1..12)) {

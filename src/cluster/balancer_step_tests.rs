@@ -1,5 +1,6 @@
 //! The balancer's steps, driven against a model of a group: it ends where it should, whatever it starts from, and never leaves a group without a live majority.
 
+use crate::seeded::seeded;
 use proptest::prelude::*;
 
 use super::*;
@@ -169,6 +170,8 @@ fn a_learner_that_nobody_wants_is_removed_and_one_that_is_wanted_stays() {
 }
 
 proptest! {
+    #![proptest_config(seeded())]
+
     #[test]
     fn from_anywhere_a_group_of_live_nodes_gets_where_it_is_wanted(
         from in prop::collection::btree_set(1_u64..7, 1..5),

@@ -139,6 +139,7 @@ impl Reigns {
 
 #[cfg(test)]
 mod tests {
+    use crate::seeded::seeded;
     use proptest::prelude::*;
 
     use super::*;
@@ -223,6 +224,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(seeded())]
+
         /// Two nodes whose clocks have nothing in common: an owner hears of time `heard`, later asks how old its last majority is, and says so.
         #[test]
         fn a_lease_is_never_believed_longer_than_since_the_majority_answered(

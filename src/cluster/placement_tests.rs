@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::seeded::seeded;
 use proptest::prelude::*;
 
 use super::*;
@@ -119,6 +120,8 @@ fn spread(counts: &BTreeMap<NodeId, usize>) -> usize {
 }
 
 proptest! {
+    #![proptest_config(seeded())]
+
     #[test]
     fn replicas_and_leaders_stay_even_whatever_changes(
         node_count in 1_u64..7,

@@ -45,6 +45,7 @@ pub fn format(span: Millis) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::seeded::seeded;
     use proptest::prelude::*;
 
     #[test]
@@ -105,6 +106,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(seeded())]
+
         #[test]
         fn what_is_written_is_read_back(ms: u64) {
             prop_assert_eq!(parse(&format(Millis(ms))), Ok(Millis(ms)));

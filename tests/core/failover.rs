@@ -1,6 +1,7 @@
 //! Owners that die before they have said what was committed, links that break, leaders whose clocks disagree: after a connection is reported again, its screen is what the
 //! ledger says that its device holds, and it was told nothing twice.
 
+use crate::seeded::seeded;
 use engage::ledger::Command;
 use engage::ledger::command::{Ack, Departure, Visibility};
 use engage::ledger::ids::EngagementId;
@@ -135,7 +136,7 @@ impl World {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2 * ProptestConfig::default().cases, max_shrink_iters: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
     fn whatever_an_owner_left_unsaid_every_screen_is_right_again_and_nothing_came_twice(steps in steps()) {

@@ -1,6 +1,8 @@
 //! The ledger by itself: the rules of the contract, one test each, and properties over random commands.
 
 mod person;
+#[path = "../support/seeded.rs"]
+mod seeded;
 mod lifetimes;
 mod windows;
 mod states;

@@ -3,6 +3,7 @@
 use crate::campaigns::{nps, put};
 use crate::person::*;
 use crate::properties::{run, steps};
+use crate::seeded::seeded;
 use crate::snapshots::{bytes_of, restored};
 use engage::ledger::campaign::{Change, Wanted};
 use engage::ledger::command::By;
@@ -428,7 +429,7 @@ fn while_the_visitor_moves_in_no_campaign_asks_what_they_may_have_done() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { max_shrink_iters: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
     fn two_lives_become_one_and_every_guarantee_holds(before in steps(), after in steps()) {

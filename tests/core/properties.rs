@@ -1,6 +1,7 @@
 //! Random commands of random people: after each, every invariant of the ledger holds, and an oracle that saw only what clients and publishers see agrees
 //! with the guarantees.
 
+use crate::seeded::seeded;
 use bytes::Bytes;
 use engage::ledger::campaign::{Audience, Change, Wanted};
 use engage::ledger::command::{Ack, Attach, By, Departure, Key, Visibility};
@@ -546,7 +547,7 @@ impl World {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 2 * ProptestConfig::default().cases, max_shrink_iters: 20_000, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 2 * seeded().cases, max_shrink_iters: 20_000, ..seeded() })]
 
     #[test]
     fn whatever_happens_every_invariant_and_every_guarantee_holds(steps in steps(), is_newest in any::<bool>()) {

@@ -2,6 +2,7 @@
 
 use crate::person::*;
 use crate::properties::{Step, run, steps};
+use crate::seeded::seeded;
 use engage::ledger::Ledger;
 use engage::ledger::engagement::{Engagement, Scope};
 use engage::ledger::ids::UserId;
@@ -81,7 +82,7 @@ fn a_snapshot_that_is_cut_or_of_another_version_is_refused() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: ProptestConfig::default().cases / 4, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: seeded().cases / 4, ..seeded() })]
 
     #[test]
     fn the_same_commands_give_the_same_bytes_and_a_restored_ledger_goes_on_alike(before in steps(), after in steps()) {

@@ -11,4 +11,5 @@ mod docs;
 mod terminal;
 mod walk;
 mod mutants;
+mod seeds;
 mod toolchain;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::seeded::seeded;
 use actix_web::body::{BodySize, MessageBody, to_bytes};
 use actix_web::dev::ServiceResponse;
 use actix_web::http::Method;
@@ -376,7 +377,7 @@ async fn who_turns_events_down_gets_lines() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig { cases: 64, ..seeded() })]
 
     /// However outcomes fall on shards and times, and however a reader pages, each comes once, and those of a user in their order.
     #[test]

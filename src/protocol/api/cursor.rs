@@ -110,6 +110,7 @@ fn read_varints(bytes: &[u8]) -> Option<Vec<u64>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::seeded::seeded;
     use proptest::prelude::*;
 
     fn cursor() -> impl Strategy<Value = Cursor> {
@@ -120,6 +121,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(seeded())]
+
         #[test]
         fn a_cursor_reads_as_it_is_written(cursor in cursor()) {
             let shard_count = u16::try_from(cursor.positions.len()).unwrap();

@@ -1,0 +1,17 @@
+//! No property test draws its cases by chance.
+
+use crate::source::{line_of, nothing_in, rust};
+
+#[test]
+fn every_property_test_is_seeded() {
+    let mut found = Vec::new();
+    for source in rust() {
+        for (at, _) in source.code.match_indices("proptest! {") {
+            let head = source.code[at..].split("#[test]").next().unwrap_or_default();
+            if !head.contains("seeded()") {
+                found.push(format!("{}:{}", source.path, line_of(&source.code, at)));
+            }
+        }
+    }
+    nothing_in(&found, "begin it with #![proptest_config(seeded())]");
+}
