@@ -133,6 +133,8 @@ mutants! {
     EditNotHeeded,
     /// What a publisher took back is offered when another id of the person moves in.
     MergeBringsBack,
+    /// Where one device's copy made way in a merge, the answers of all devices are led to the other one.
+    OtherKeyForAllDevices,
     /// What a person settled in an earlier round of a campaign, or in another of its id, counts in this one.
     FormerTurnCounts,
     /// What a process led that has ended waits until its silence tells.

@@ -16,7 +16,7 @@ use super::version::Version;
 impl User {
     /// Takes an ack.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
-        match self.now_known_as(&ack.id, ack.window) {
+        match self.now_known_as(context, &ack.id, ack.window, &by.device) {
             Some(window) => self.ack_own(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
             None => self.ack_own(context, by, ack),
         }
@@ -100,7 +100,7 @@ impl User {
 
     /// Takes a dismissal: the end of it, or a snooze. It may bring data, which replaces what was answered before.
     pub fn dismiss(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
-        match self.now_known_as(&key.id, key.window) {
+        match self.now_known_as(context, &key.id, key.window, &by.device) {
             Some(window) => self.dismiss_own(context, by, &Key { window, ..key.clone() }, data).about(key.window),
             None => self.dismiss_own(context, by, key, data),
         }

@@ -170,7 +170,11 @@ impl Ledger {
             // A carried key blocks its engagement; other devices' deliveries of it go on.
             let blocks = |delivery: &Delivery| record.scope == delivery.content.scope() && record.device.as_ref() == delivery.device();
             // A campaign may ask again, in a window of its own.
-            let is_next_round = |delivery: &Delivery| record.is_of_campaign && delivery.is_of_campaign() && delivery.window > record.window;
+            let is_next_round = |delivery: &Delivery| {
+                // After a merge, the round before may have the later window.
+                let is_later = delivery.window > record.window || !self.campaigns.is_blocked_by(&record.id, record);
+                record.is_of_campaign && delivery.is_of_campaign() && is_later
+            };
             let mut open = user.replay.of(&record.id).filter(|delivery| !is_next_round(delivery));
             let again = open.any(|delivery| blocks(delivery) || delivery.device().is_none() && record.device.is_none());
             hold(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled and waits again", record.id))?;

@@ -20,7 +20,7 @@ use super::notes::Notes;
 use super::outcome::{NoticeOutcome, What};
 use super::outcome_log::{OutcomeLog, Spillable};
 use super::readers::Reader;
-use super::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply};
+use super::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
 use super::snapshot::View;
 use super::store::{KnownUser, Store};
 use super::time::{LedgerTime, Millis};
@@ -177,12 +177,17 @@ impl Ledger {
                     Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
                 );
                 let may_come = wants_answer && is_posted && self.merging.contains(&user);
-                if may_come && matches!(command, Command::Reset { .. }) {
+                let is_withdraw = may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version >= Version::SIXTH;
+                // A withdrawal concerns a copy that is on its way, too; but a shard that doesn't answer keeps nothing on a screen for long.
+                let waits = is_withdraw && self.users.awake(&user).and_then(|user| user.takes_in_until(&self.settings)) > Some(self.now);
+                if waits || may_come && matches!(command, Command::Reset { .. }) {
                     return Reply::NotYet;
                 }
                 match self.apply_to_known(&user, command, effects) {
                     // It may be on its way.
                     Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_come => Reply::NotYet,
+                    // One that is open would take the place of this one.
+                    Reply::Withdraw(Some(end)) if is_withdraw && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
                     reply => reply,
                 }
             }

@@ -1,18 +1,19 @@
 //! Two ids turn out to be one person: an anonymous visitor has signed in. All that the one has moves to the other, which may lie on another shard, some at a time.
 //!
 //! Whole through any crash: the person's ledger notes first whom it takes in, and keeps that until it is over; what moves stays with the old id until the person has it; and no step
-//! changes anything when it is done again. Whatever is said to the old id from then on is led on to the person.
+//! changes anything when it is done again. Whatever is said to the old id from then on is led on to the person. Engagements for each device stand in `merge_spread`.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-use super::context::{About, Context};
+use super::context::Context;
 use super::delivery::{Delivery, Ending};
 use super::effect::{Action, CloseReason};
 use super::engagement::Scope;
 use super::ids::{DeviceId, EngagementId, UserId, WindowId};
 use super::limits::Settings;
-use super::outcome::{Reason, What};
+use super::other_keys::OtherKey;
+use super::outcome::Reason;
 use super::person::{GroupShown, Listing, Person};
 use super::reply::{MergeReply, State};
 use super::settled::Settled;
@@ -144,15 +145,6 @@ pub(super) enum Stage {
     Over,
     /// The person was forgotten after so much was taken; the other id is to be forgotten too.
     Forgotten(u32),
-}
-
-/// Of two copies of an engagement one stayed. This is the key of the other: devices may still name it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct OtherKey {
-    id: EngagementId,
-    window: WindowId,
-    now: WindowId,
-    pub at: LedgerTime,
 }
 
 impl User {
@@ -343,6 +335,7 @@ impl User {
             return self.keep_record(context, &record);
         }
         let (id, window) = (record.id.clone(), record.window);
+        self.count_for_spread(context, &mut record);
         let twin = self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
         if let Some(index) = twin {
             let own = self.replay.get(index).window;
@@ -356,6 +349,10 @@ impl User {
         } else if let Some(own) = self.blocking_twin(context, &id, (record.scope, device_of(&record))) {
             let lasts_longer = context.settings.version >= Version::FIFTH && record.times.closes_at > own.times.closes_at;
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer) {
+                // The other id's engagement may be the one that goes on, and must not come to this device again.
+                if record.scope == Scope::Device && context.settings.version >= Version::SIXTH {
+                    self.keep_record(context, &record);
+                }
                 return self.note_other_key(context, &id, (window, own.window));
             }
             self.let_go_of(context, &own);
@@ -372,6 +369,9 @@ impl User {
         let scope = delivery.content.scope();
         delivery.sequence = self.sequence_of(&id, window);
         let keeps_progress = context.settings.version >= Version::FIFTH;
+        if device.is_some() && !delivery.is_past_its_time(context.at) {
+            self.let_go_of_expired_spread(context, &id, window);
+        }
         // Of an engagement for each device, the person's own goes on.
         if let Some(spread) = self.spreads.iter().position(|spread| spread.is_of(&id)) {
             let own = self.spreads[spread].window;
@@ -399,11 +399,16 @@ impl User {
             self.note_other_key(context, &id, (own, window));
         } else if let Some(own) = self.blocking_twin(context, &id, (scope, device.as_ref())) {
             if is_final(context, &own) {
+                self.let_count_until(context, &own, delivery.closes_at);
                 self.note_other_key(context, &id, (window, own.window));
                 return self.end(context, &delivery, &gone());
             }
             self.let_go_of(context, &own);
             self.note_other_key(context, &id, (own.window, window));
+            // Of earlier merges, a device may have more than one record.
+            if device.is_some() && context.settings.version >= Version::SIXTH {
+                return self.take_delivery(context, delivery);
+            }
         }
         // Without room for a record nothing could say later that it had been there.
         if self.make_record_room(context).is_err() {
@@ -412,46 +417,8 @@ impl User {
         self.insert_or_drop(context, delivery, context.settings.merged_buffer());
     }
 
-    /// A device may be further on with an engagement for each device than under the id that stays: there it goes on.
-    fn take_progress(&mut self, context: &mut Context<'_>, spread: usize, from: &Delivery) {
-        let (Some(device), id) = (from.device(), from.id()) else { return };
-        let own = |user: &User| user.replay.position(|own| own.is_of(&id) && own.device() == Some(device));
-        if own(self).is_none() {
-            let is_done = self.settled.of(&id).any(|record| record.device.as_ref() == Some(device) && is_blocking(context, &record));
-            if is_done || self.spreads[spread].ended.is_some() || self.make_record_room(context).is_err() {
-                return;
-            }
-            let delivery = self.spreads[spread].delivery(device);
-            self.spreads[spread].has_deliveries = true;
-            self.insert_or_drop(context, delivery, context.settings.merged_buffer());
-        }
-        let Some(index) = own(self) else { return };
-        let own = self.replay.get_mut(index);
-        own.wait_like(from);
-        if own.content.steps() == from.content.steps() && own.progress() < from.progress() {
-            own.go_on_from(from);
-        }
-    }
-
-    fn take_spread(&mut self, context: &mut Context<'_>, mut spread: Spread) {
-        context.know_window(spread.window);
-        let id = spread.id();
-        let is_known = self.spreads.iter().any(|own| own.is_of(&id))
-            || self.replay.of(&id).any(|own| own.window != spread.window)
-            || self.blocking_twin(context, &id, (Scope::User, None)).is_some();
-        let has_room = is_known || self.make_room_for(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
-        if has_room && !is_known {
-            spread.sequence = self.sequence_of(&id, spread.window);
-            return self.spreads.push(spread);
-        }
-        if spread.is_waiting() {
-            let (what, reason) = if is_known { (What::Withdrawn, Reason::Merged) } else { (What::Dropped, Reason::BufferFull) };
-            context.report(what, About { reason: Some(reason), ..About::engagement(id, Some(spread.window)) });
-        }
-    }
-
     /// The place in the order of publishes: one for all that stands for the same publish.
-    fn sequence_of(&mut self, id: &EngagementId, window: WindowId) -> u64 {
+    pub(super) fn sequence_of(&mut self, id: &EngagementId, window: WindowId) -> u64 {
         let open = self.replay.of(id).filter(|own| own.window == window).map(|own| own.sequence);
         let settled = self.settled.of(id).filter(|own| own.window == window).map(|own| own.sequence);
         let known = open.chain(settled).next();
@@ -462,7 +429,7 @@ impl User {
     }
 
     /// What the person has settled of an engagement, if that keeps it from being delivered again.
-    fn blocking_twin(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
+    pub(super) fn blocking_twin(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
         self.settled.of(id).find(|own| (own.scope, device_of(own)) == of && is_blocking(context, own))
     }
 
@@ -479,30 +446,6 @@ impl User {
         self.settled.forget_all_of(&record.id, carry);
         others.iter().for_each(|other| self.settled.insert(other, carry));
     }
-
-    fn note_other_key(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
-        // The next publish of that id in this session window must not get a key that was used.
-        if self.window.is_some_and(|session| session.id == window) {
-            self.reset_in = Some(window);
-        }
-        if window != now {
-            let key = OtherKey { id: id.clone(), window, now, at: context.at };
-            self.person.get_or_insert_default().other_keys.push(key);
-        }
-    }
-
-    /// The window of the copy that stayed, where this one did not.
-    pub fn now_known_as(&self, id: &EngagementId, window: WindowId) -> Option<WindowId> {
-        let keys = &self.person.as_ref()?.other_keys;
-        let next = |window| keys.iter().rev().find(|key| key.id == *id && key.window == window).map(|key| key.now);
-        let mut now = next(window)?;
-        // The one that stayed may have made way for a third one since.
-        for _ in keys {
-            let Some(later) = next(now) else { break };
-            now = later;
-        }
-        Some(now)
-    }
 }
 
 fn is_done(state: State) -> bool {
@@ -510,7 +453,7 @@ fn is_done(state: State) -> bool {
 }
 
 /// Whether nothing of the same is offered any more, under whichever id: the person has done it, or a publisher has taken it back.
-fn is_final(context: &Context<'_>, record: &Settled) -> bool {
+pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
     let is_taken_back = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
     is_done(record.state) || is_taken_back && context.settings.version >= Version::FOURTH && !mutant!(MergeBringsBack)
 }
@@ -522,7 +465,7 @@ fn count_until(context: &Context<'_>, record: &mut Settled, closes_at: LedgerTim
     }
 }
 
-fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
+pub(super) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
     record.times.is_blocking(context.at, context.settings.window_carry) && context.campaigns.is_blocked_by(&record.id, record)
 }
 
@@ -532,6 +475,6 @@ fn device_of(record: &Settled) -> Option<&DeviceId> {
 }
 
 /// How a copy ends for which another one stays.
-fn gone() -> Ending {
+pub(super) fn gone() -> Ending {
     Ending::because(State::Withdrawn, Reason::Merged)
 }

@@ -57,6 +57,8 @@ mod ack;
 mod offer;
 mod copies;
 pub mod merge;
+mod merge_spread;
+mod other_keys;
 mod groups;
 mod revise;
 mod due;

@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 
 use super::ids::{EngagementId, GroupName};
-use super::merge::{LED_ON_FOR, Merge, Merged, Moved, OtherKey, Stage};
+use super::merge::{LED_ON_FOR, Merge, Merged, Moved, Stage};
+use super::other_keys::OtherKey;
 use super::tags::Tags;
 use super::time::{LedgerTime, Millis};
 

@@ -1,5 +1,5 @@
 //! All that the ledger knows of one person: the window, what waits, what is settled, the devices. Here: publish, withdraw, forget, settle. The rest of what a
-//! user does stands in `attach`, `screen`, `detach`, `ack`, `offer`, `due`, `copies`, `groups`, `merge`, `revise` and `user_view`.
+//! user does stands in `attach`, `screen`, `detach`, `ack`, `offer`, `due`, `copies`, `groups`, `merge`, `merge_spread`, `other_keys`, `revise` and `user_view`.
 
 use serde::{Deserialize, Serialize};
 

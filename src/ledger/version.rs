@@ -25,8 +25,11 @@ impl Version {
     /// asks more seldom, or the person gets another id. Who puts something off has seen it in every respect. The newest token's tags count though its device has gone.
     /// Changes of campaigns come first to those who are there. Outcomes take room before they are packed, too, and of a few pieces none goes whole.
     pub const FIFTH: Version = Version(5);
+    /// Where both ids of a merge had an engagement for each device, every device's answer counts for its own copy; what a device has done, or a publisher has taken back, does not
+    /// come from the other id; and what is open goes on though the person's own has expired. A withdrawal waits for a merge that is under way.
+    pub const SIXTH: Version = Version(6);
     /// What this program knows.
-    pub const NEWEST: Version = Version::FIFTH;
+    pub const NEWEST: Version = Version::SIXTH;
 }
 
 impl Default for Version {

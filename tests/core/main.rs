@@ -14,6 +14,7 @@ mod spread;
 mod campaigns;
 mod groups;
 mod merges;
+mod merged_spreads;
 mod outcomes;
 mod snapshots;
 mod properties;

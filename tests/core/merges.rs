@@ -2,7 +2,7 @@
 
 use crate::campaigns::{nps, put};
 use crate::person::*;
-use crate::properties::{run, steps};
+use crate::properties::{run, run_with, settings, steps};
 use crate::seeded::seeded;
 use crate::snapshots::{bytes_of, restored};
 use engage::ledger::campaign::{Change, Wanted};
@@ -17,18 +17,18 @@ use engage::ledger::{Command, Ledger};
 use proptest::prelude::*;
 use std::sync::Arc;
 
-fn user(name: &str) -> UserId {
+pub fn user(name: &str) -> UserId {
     UserId::parse(name).unwrap()
 }
 
 /// An anonymous visitor, who is about to sign in as `ann`.
-fn visitor() -> Person {
+pub fn visitor() -> Person {
     let mut person = Person::new();
     person.user = user("anon");
     person
 }
 
-fn step(person: &mut Person, (of, other): (&str, &str), step: MergeStep) -> (MergeReply, Vec<String>) {
+pub fn step(person: &mut Person, (of, other): (&str, &str), step: MergeStep) -> (MergeReply, Vec<String>) {
     let applied = person.apply(Command::Merge { user: user(of), other: user(other), step });
     let Reply::Merge(reply) = applied.reply else { panic!("a merge was answered with {:?}", applied.reply) };
     let said = person.lines(&applied.effects);
@@ -36,8 +36,13 @@ fn step(person: &mut Person, (of, other): (&str, &str), step: MergeStep) -> (Mer
 }
 
 /// Has `ann` take in `anon`, whole; what connections were told.
-fn merge(person: &mut Person) -> Vec<String> {
-    let (ann, anon) = (("ann", "anon"), ("anon", "ann"));
+pub fn merge(person: &mut Person) -> Vec<String> {
+    merge_from(person, "anon")
+}
+
+/// The same with another visitor.
+pub fn merge_from(person: &mut Person, visitor: &str) -> Vec<String> {
+    let (ann, anon) = (("ann", visitor), (visitor, "ann"));
     let (MergeReply::Taken(mut taken), mut said) = step(person, ann, MergeStep::Begin) else { panic!("it does not begin") };
     loop {
         let (reply, told) = step(person, anon, MergeStep::Give { taken });
@@ -155,73 +160,6 @@ fn what_one_of_them_has_done_takes_the_others_off_the_screen() {
         assert!(!said.iter().any(|line| line.contains("offer")), "{said:?}");
         assert!(matches!(person.publish(tour("terms", 2)), PublishReply::Duplicate { state: State::Completed, .. }));
     }
-}
-
-#[test]
-fn what_each_device_gets_knows_the_same_device_under_both_ids() {
-    let mut person = visitor();
-    let each = |id: &str| Engagement { scope: Scope::Device, targets: Targets::All, ..tour(id, 2) };
-    person.attach("laptop");
-    person.publish(each("push"));
-    person.ack("laptop", "push", 2);
-    person.publish(each("sound"));
-    person.ack("laptop", "sound", 1);
-    person.user = user("ann");
-    merge(&mut person);
-    assert_eq!(person.attach("laptop"), ["laptop: offer sound #2 step 2/2", "laptop: caught up"]);
-    assert_eq!(person.attach("phone"), ["phone: offer push #1 step 1/2", "phone: offer sound #1 step 1/2", "phone: caught up"]);
-}
-
-#[test]
-fn a_device_goes_on_where_it_was_though_the_person_had_the_same_under_the_other_id() {
-    let mut person = visitor();
-    let sound = || Engagement { scope: Scope::Device, targets: Targets::All, ..tour("sound", 2) };
-    person.attach("laptop");
-    person.publish(sound());
-    let answer = person.ack_of("sound", 1, Some("[7]"));
-    person.ack_with("laptop", answer);
-    person.user = user("ann");
-    person.publish(sound());
-    merge(&mut person);
-    assert_eq!(person.attach("laptop"), ["laptop: offer sound #2 step 2/2 [7]", "laptop: caught up"]);
-    assert_eq!(person.attach("phone"), ["phone: offer sound #1 step 1/2", "phone: caught up"]);
-}
-
-#[test]
-fn what_a_device_was_offered_under_the_other_id_counts_against_max_offers() {
-    let mut person = visitor();
-    let sound = |max_offers| Engagement { scope: Scope::Device, targets: Targets::All, max_offers, ..tour("sound", 2) };
-    person.publish(sound(0));
-    for _ in 0..3 {
-        person.attach("laptop");
-    }
-    person.user = user("ann");
-    person.publish(sound(2));
-    merge(&mut person);
-    assert_eq!(person.attach("laptop"), ["laptop: caught up"]);
-    assert!(
-        person.outcomes().iter().any(|line| line.starts_with("expired sound") && line.ends_with("MaxOffers")),
-        "{:?}",
-        person.outcomes()
-    );
-    assert_eq!(person.attach("phone"), ["phone: offer sound #1 step 1/2", "phone: caught up"]);
-}
-
-#[test]
-fn what_a_device_has_done_under_one_id_is_done_for_as_long_as_the_other_was_to_have_it() {
-    let mut person = visitor();
-    let sound = || Engagement { scope: Scope::Device, targets: Targets::All, ..tour("sound", 2) };
-    person.attach("laptop");
-    person.publish(sound());
-    person.ack("laptop", "sound", 2);
-    person.pass(23 * HOUR);
-    person.user = user("ann");
-    person.attach("laptop");
-    person.publish(sound());
-    merge(&mut person);
-    person.attach("laptop");
-    let said = person.pass(23 * HOUR);
-    assert!(!said.iter().any(|line| line.contains("offer")), "{said:?}");
 }
 
 #[test]
@@ -442,5 +380,18 @@ proptest! {
             world.take(&step.of_the_first());
         }
         world.end_all();
+    }
+
+    #[test]
+    fn what_is_over_under_one_id_is_not_offered_from_the_other(before in steps(), after in steps()) {
+        // Without room for its record, nothing says that it is over.
+        let mut world = run_with(Settings { records_max: 1_000, ..settings() }, &before);
+        let over = world.over();
+        world.merge(|_| {});
+        for step in &after {
+            world.take(&step.of_the_first());
+        }
+        world.end_all();
+        prop_assert_eq!(world.offered_of(&over), None);
     }
 }

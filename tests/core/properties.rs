@@ -10,7 +10,7 @@ use engage::ledger::engagement::{Engagement, Payload, Scope, SettleOn, Targets};
 use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, GroupName, UserId, WindowId};
 use engage::ledger::limits::{Overflow, Settings};
 use engage::ledger::merge::MergeStep;
-use engage::ledger::outcome::What;
+use engage::ledger::outcome::{Outcome, What};
 use engage::ledger::reply::{AckReply, AttachReply, MergeReply, PublishReply, State};
 use engage::ledger::tags::Tags;
 use engage::ledger::time::{LedgerTime, Millis};
@@ -127,6 +127,10 @@ pub struct World {
     whose: BTreeMap<ConnectionId, (u8, u8)>,
     /// The last window in which each id was published.
     windows: BTreeMap<(u8, u8), WindowId>,
+    /// When the time of each publish is over.
+    published: BTreeMap<Publish, LedgerTime>,
+    /// The last window in which each device was offered each id, as whichever user.
+    offered: BTreeMap<(u8, u8), WindowId>,
     /// Settled by a confirm, with the confirm's time.
     confirmed: BTreeMap<OracleKey, u64>,
     steps: BTreeMap<OracleKey, u32>,
@@ -140,12 +144,26 @@ pub struct World {
     has_merged: bool,
 }
 
-pub fn run(steps: &[Step]) -> World {
-    run_under(Version::NEWEST, steps)
+/// What must not be offered after a merge.
+pub struct Over {
+    ended: Vec<Outcome>,
+    published: BTreeSet<Publish>,
+    /// The last outcome before.
+    seen: u64,
 }
 
-fn run_under(version: Version, steps: &[Step]) -> World {
-    let mut world = World::new(version);
+type Publish = (String, Option<WindowId>);
+
+fn publish_of(outcome: &Outcome) -> Publish {
+    (outcome.id.to_string(), outcome.window)
+}
+
+pub fn run(steps: &[Step]) -> World {
+    run_with(settings(), steps)
+}
+
+pub fn run_with(settings: Settings, steps: &[Step]) -> World {
+    let mut world = World::new(settings);
     for step in steps {
         world.take(step);
     }
@@ -189,7 +207,7 @@ pub fn engagement(id: u8, kind: u16) -> Engagement {
 }
 
 impl World {
-    fn new(version: Version) -> World {
+    fn new(settings: Settings) -> World {
         let mut world = World {
             ledger: Ledger::default(),
             now: 1_000_000,
@@ -199,6 +217,8 @@ impl World {
             issued_at: 1,
             whose: BTreeMap::new(),
             windows: BTreeMap::new(),
+            published: BTreeMap::new(),
+            offered: BTreeMap::new(),
             confirmed: BTreeMap::new(),
             steps: BTreeMap::new(),
             screens: BTreeMap::new(),
@@ -207,13 +227,13 @@ impl World {
             settled_by_forget: 0,
             has_merged: false,
         };
-        world.apply(Command::take_over(Settings { version, ..settings() }));
+        world.apply(Command::take_over(settings));
         world
     }
 
     /// Those of the next leader: the rules are what they were.
     fn settings(&self) -> Settings {
-        Settings { version: self.ledger.settings().version, ..settings() }
+        self.ledger.settings().clone()
     }
 
     pub fn take(&mut self, step: &Step) -> Vec<Applied> {
@@ -232,17 +252,20 @@ impl World {
                 vec![self.apply(Command::Visible { user: user_id(user), device: device_id(device), connection, visibility })]
             }
             Step::Ack { user, device, id, step } => {
-                let Some(ack) = self.ack(user, id, step) else { return Vec::new() };
+                let Some(ack) = self.ack((user, device), id, step) else { return Vec::new() };
                 vec![self.answer(user, device, Command::Ack { user: user_id(user), by: By::posted(device_id(device)), ack })]
             }
             Step::Dismiss { user, device, id } => {
-                let Some(window) = self.windows.get(&(user, id)).copied() else { return Vec::new() };
+                let Some(window) = self.window_known_to((user, device), id) else { return Vec::new() };
                 let id = EngagementId::parse(&format!("e{id}")).unwrap();
-                // Whoever dismisses takes it off the own screen first.
+                let shown = (id.to_string(), window);
+                let applied =
+                    self.answer(user, device, Command::Dismiss { user: user_id(user), by: By::posted(device_id(device)), id, window });
+                // Whoever dismisses takes it off the own screen; an edit that the ledger came to with the same command may be told before.
                 if let Some(screen) = self.live.get(&(user, device)).and_then(|connection| self.screens.get_mut(connection)) {
-                    screen.remove(&(id.to_string(), window));
+                    screen.remove(&shown);
                 }
-                vec![self.answer(user, device, Command::Dismiss { user: user_id(user), by: By::posted(device_id(device)), id, window })]
+                vec![applied]
             }
             Step::Withdraw { user, id } => {
                 vec![self.apply(Command::Withdraw { user: user_id(user), id: EngagementId::parse(&format!("e{id}")).unwrap() })]
@@ -337,6 +360,29 @@ impl World {
         }
     }
 
+    /// What was completed, dismissed or taken back of publishes whose time is not over, under whichever id.
+    pub fn over(&mut self) -> Over {
+        // What is due is offered now, and not with the first step of the merge.
+        self.pass(0);
+        let outcomes = self.ledger.outcomes().after(0, usize::MAX).unwrap();
+        let is_final = |outcome: &Outcome| matches!(outcome.what, What::Completed | What::Dismissed | What::Withdrawn);
+        let is_open = |outcome: &Outcome| self.published.get(&publish_of(outcome)).is_some_and(|closes_at| closes_at.0 > self.now);
+        let ended =
+            outcomes.iter().map(|(_, outcome)| outcome).filter(|outcome| !outcome.is_anonymous && is_final(outcome) && is_open(outcome));
+        Over { ended: ended.cloned().collect(), published: self.published.keys().cloned().collect(), seen: self.seen }
+    }
+
+    /// The first offer since of one of these, by a publish of before.
+    pub fn offered_of(&self, over: &Over) -> Option<Outcome> {
+        let is_again = |offer: &Outcome| {
+            // What a publisher takes back is over for all devices.
+            let is_for_all = |ended: &Outcome| number(ended.id.as_str()) >= 2 || ended.what == What::Withdrawn;
+            let is_over = over.ended.iter().any(|ended| ended.id == offer.id && (is_for_all(ended) || ended.device == offer.device));
+            offer.what == What::Offered && is_over && over.published.contains(&publish_of(offer))
+        };
+        self.ledger.outcomes().after(over.seen, usize::MAX).unwrap().into_iter().map(|(_, outcome)| outcome).find(is_again)
+    }
+
     /// In the end everything that was published has settled, once.
     pub fn end_all(&mut self) {
         self.live.clear();
@@ -363,8 +409,14 @@ impl World {
         self.apply(Command::ChangeCampaign { id: EngagementId::parse(&format!("e{id}")).unwrap(), change })
     }
 
-    fn ack(&self, user: u8, id: u8, step: u8) -> Option<Ack> {
-        let window = *self.windows.get(&(user, id))?;
+    /// After a merge devices may know an engagement by different keys: each names the one that it was offered last.
+    fn window_known_to(&self, (user, device): (u8, u8), id: u8) -> Option<WindowId> {
+        let published = self.windows.get(&(user, id));
+        if self.has_merged { self.offered.get(&(device, id)).or(published.filter(|_| id >= 2)) } else { published }.copied()
+    }
+
+    fn ack(&self, by: (u8, u8), id: u8, step: u8) -> Option<Ack> {
+        let window = self.window_known_to(by, id)?;
         let data = (step % 2 == 1).then(|| Payload(Bytes::from(format!("{step}"))));
         Some(Ack { id: EngagementId::parse(&format!("e{id}")).unwrap(), window, step: u32::from(step), data })
     }
@@ -376,8 +428,9 @@ impl World {
         let applied = self.apply(Command::Publish { user: user_id(user), engagement });
         assert_eq!(tried.map(Reply::Publish).as_ref(), Some(&applied.reply), "a trial says what the publish is answered");
         let Reply::Publish(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
-        if let PublishReply::Queued { window, .. } = reply {
+        if let PublishReply::Queued { window, closes_at, .. } = reply {
             self.windows.insert((user, id), *window);
+            self.published.insert((format!("e{id}"), Some(*window)), *closes_at);
         }
         vec![applied]
     }
@@ -391,7 +444,8 @@ impl World {
         let names = |(id, window): (String, WindowId)| Key { id: EngagementId::parse(&id).unwrap(), window };
         let open: Vec<Key> = if kind.is_multiple_of(2) { shown.into_iter().map(names).collect() } else { Vec::new() };
         self.screens.insert(connection, open.iter().map(|key| (key.id.to_string(), key.window)).collect());
-        let acks: Vec<Ack> = (0..6).filter(|id| kind >> (id + 4) & 1 == 1).filter_map(|id| self.ack(user, id, (kind % 5) as u8)).collect();
+        let acks: Vec<Ack> =
+            (0..6).filter(|id| kind >> (id + 4) & 1 == 1).filter_map(|id| self.ack((user, device), id, (kind % 5) as u8)).collect();
         let attach = Attach {
             visibility: if kind.is_multiple_of(3) { Visibility::Hidden } else { Visibility::Visible },
             max_in_flight: 1 + kind % 4,
@@ -450,6 +504,13 @@ impl World {
         self.ledger.check().unwrap();
         let Reply::Ack(reply) = &applied.reply else { panic!("{:?}", applied.reply) };
         self.hear(user, device, reply);
+        if let AckReply::Unknown { id, window } = reply {
+            let screen = self.live.get(&(user, device)).and_then(|connection| self.screens.get(connection));
+            assert!(
+                !screen.is_some_and(|screen| screen.contains(&(id.to_string(), *window))),
+                "{id} is on the screen, and its answer is lost"
+            );
+        }
         self.watch(&applied);
         applied
     }
@@ -490,6 +551,7 @@ impl World {
             match &effect.action {
                 Action::Offer(offer) => {
                     let key = self.key(user, device, offer.id.as_str(), offer.window);
+                    self.offered.insert((device, number(offer.id.as_str())), offer.window);
                     if number(offer.id.as_str()) >= 6 {
                         self.windows.insert((user, number(offer.id.as_str())), offer.window);
                     }
@@ -552,7 +614,8 @@ proptest! {
     #[test]
     fn whatever_happens_every_invariant_and_every_guarantee_holds(steps in steps(), is_newest in any::<bool>()) {
         // The rules of the version before are those of a cluster that is being upgraded.
-        run_under(if is_newest { Version::NEWEST } else { Version::SECOND }, &steps).end_all();
+        let version = if is_newest { Version::NEWEST } else { Version::SECOND };
+        run_with(Settings { version, ..settings() }, &steps).end_all();
     }
 }
 
@@ -587,7 +650,7 @@ fn random_commands_reach_every_reply_effect_and_ending() {
     let mut found = BTreeMap::new();
     for _ in 0..400 {
         let steps = steps().new_tree(&mut runner).unwrap().current();
-        reached(&mut World::new(Version::NEWEST), &steps, &mut found);
+        reached(&mut World::new(settings()), &steps, &mut found);
     }
     let wanted = [
         "Publish(Queued",
