@@ -366,6 +366,25 @@ def rounds(node: Node) -> Publisher:
     return to
 
 
+def devices(node: Node) -> Publisher:
+    """What only rules 6 heed: both ids of a person have something for each device, and the phone answers after the laptop's copy has made way; a snapshot, and a log behind it; killed."""
+    node.start()
+    to = Publisher(node)
+    for user in ("visitor-4", "kim"):
+        to.publish(user, "sound", window=LONGEST, scope="device", steps=2)
+    visitor = Screen(node, "visitor-4", "laptop")
+    visitor.ack("sound", 2)
+    visitor.close()
+    Screen(node, "kim", "laptop").close()
+    assert node.call("POST", "/v1/users/kim/merge", {"from": "visitor-4"}).status == 200
+    to.published.pop("visitor-4")
+    take_snapshots(node)
+    phone = Screen(node, "kim", "phone")
+    phone.ack("sound", 2, data={"on": True})
+    phone.close()
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -474,6 +493,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "merges": ("37d2183", lambda sample: one_node(sample, sample.node(FEW_SHARDS), merges)),
     "corrected": ("55aaf27", lambda sample: one_node(sample, sample.node(FEW_SHARDS), corrected)),
     "rounds": ("4ce2f2a", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
+    "devices": ("1b6cc53", lambda sample: one_node(sample, sample.node(FEW_SHARDS), devices)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -62,6 +62,11 @@ async fn whom_a_campaign_has_asked_and_whom_not_is_known_still() {
     Sample::of("rounds").opens().await;
 }
 
+#[tokio::test]
+async fn what_each_device_has_done_under_either_id_is_known_still() {
+    Sample::of("devices").opens().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_released_nodes_go_on_as_one_cluster() {
     let sample = Sample::of("three-nodes");
