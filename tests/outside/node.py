@@ -60,12 +60,18 @@ def token(user, seconds=3600):
     return (signed + b"." + part(hmac.new(SECRET.encode(), signed, hashlib.sha256).digest())).decode()
 
 
+# Open until the process exits, so that the kernel gives their ports to no other process.
+RESERVATIONS = []
+
+
 def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
+    """Reserves ports. The sockets never listen, so a server that sets SO_REUSEADDR can bind the same ports."""
+    sockets = [socket.socket() for _ in range(count)]
     for each in sockets:
-        each.close()
-    return ports
+        each.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        each.bind(("127.0.0.1", 0))
+    RESERVATIONS.extend(sockets)
+    return [each.getsockname()[1] for each in sockets]
 
 
 @contextlib.contextmanager

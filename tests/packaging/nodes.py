@@ -28,10 +28,18 @@ def image_environment() -> dict[str, str]:
     return dict(pair.split("=", 1) for line in shipped.splitlines() if line.startswith("ENV ") for pair in line.split()[1:])
 
 
+# Open until the process exits, so that the kernel gives their ports to no other process.
+RESERVATIONS: list[socket.socket] = []
+
+
 def free_ports(count: int) -> list[int]:
-    with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [each.getsockname()[1] for each in sockets]
+    """Reserves ports. The sockets never listen, so a server that sets SO_REUSEADDR can bind the same ports."""
+    sockets = [socket.socket() for _ in range(count)]
+    for each in sockets:
+        each.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        each.bind(("127.0.0.1", 0))
+    RESERVATIONS.extend(sockets)
+    return [each.getsockname()[1] for each in sockets]
 
 
 def wait_for(what: str, is_so: Callable[[], Any], seconds: float = 60) -> Any:

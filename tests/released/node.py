@@ -252,9 +252,15 @@ def token(user: str, secret: str = SECRET, ends_at: int = TOKENS_END_AT, **claim
     return signed + "." + part(hmac.new(secret.encode(), signed.encode(), hashlib.sha256).digest())
 
 
+# Open until the process exits, so that the kernel gives their ports to no other process.
+RESERVATIONS: list[socket.socket] = []
+
+
 def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
+    """Reserves ports. The sockets never listen, so a server that sets SO_REUSEADDR can bind the same ports."""
+    sockets = [socket.socket() for _ in range(count)]
     for each in sockets:
-        each.close()
-    return ports
+        each.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        each.bind(("127.0.0.1", 0))
+    RESERVATIONS.extend(sockets)
+    return [each.getsockname()[1] for each in sockets]
