@@ -1,32 +1,66 @@
 //! `engage`: an in-memory delivery node for live engagements. The first confirmed showing wins, on every device, through every failover.
+//!
+//! # Public API
+//!
+//! [`client`] is the only module meant for use outside this crate. It contains the Rust client for the HTTP API and the
+//! device protocol.
+//!
+//! The other modules implement the server and its tools. They are public so that the binary, tests and benchmarks can
+//! use them, and they are hidden from this documentation. Do not use them in new programs.
 
 #[macro_use]
+#[doc(hidden)]
 pub mod mutant;
+#[doc(hidden)]
 pub mod ledger;
+#[doc(hidden)]
 pub mod clock;
+#[doc(hidden)]
 pub mod dice;
+#[doc(hidden)]
 pub mod backoff;
+#[doc(hidden)]
 pub mod blocking;
+#[doc(hidden)]
 pub mod ports;
+#[doc(hidden)]
 pub mod protocol;
+#[doc(hidden)]
 pub mod shard;
+#[doc(hidden)]
 pub mod cluster;
+#[doc(hidden)]
 pub mod owner;
+#[doc(hidden)]
 pub mod edge;
+#[doc(hidden)]
 pub mod feed;
+#[doc(hidden)]
 pub mod campaigns;
+#[doc(hidden)]
 pub mod merges;
+#[doc(hidden)]
 pub mod hooks;
+#[doc(hidden)]
 pub mod http;
+#[doc(hidden)]
 pub mod config;
+#[doc(hidden)]
 pub mod telemetry;
+#[doc(hidden)]
 pub mod traces;
+#[doc(hidden)]
 pub mod node;
 pub mod client;
+#[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
 pub mod fleet;
+#[doc(hidden)]
 pub mod demo;
+#[doc(hidden)]
 pub mod bench;
+#[doc(hidden)]
 pub mod cli;
 #[cfg(test)]
 #[path = "../tests/fuzz/checks/corpus.rs"]

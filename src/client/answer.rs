@@ -76,6 +76,9 @@ pub struct Event {
     pub reason: Option<String>,
 }
 
+/// Another name for [`WithdrawnEnd`].
+pub type Ended = WithdrawnEnd;
+
 /// How a withdrawn delivery ended, or had ended before.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WithdrawnEnd {

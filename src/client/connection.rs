@@ -1,5 +1,5 @@
 //! One device's WebSocket (CONTRACT §8). Opens, says hello, sends and reads; it neither reconnects nor acks by itself: see [`super::Outbox`] and
-//! [`crate::backoff::Backoff`] for the parts that a device puts together.
+//! [`super::Backoff`] for the parts that a device puts together.
 
 use std::collections::VecDeque;
 use std::fmt;

@@ -3,7 +3,8 @@
 use reqwest::header::LOCATION;
 use reqwest::{Method, StatusCode};
 
-use super::pieces::{Pieces, WHOLE_TIMEOUT};
+pub use super::pieces::Pieces;
+use super::pieces::WHOLE_TIMEOUT;
 use super::{Api, ApiError, Credential, address};
 
 /// What a node says when it is asked for a copy of a shard.

@@ -17,14 +17,17 @@ pub mod message;
 pub mod connection;
 pub mod stream;
 pub mod outbox;
+pub mod backoff;
 pub mod claims;
+pub mod credential;
 mod address;
 
 pub use address::AddressError;
 pub use answer::{
-    Cluster, ClusterNode, Deliveries, Delivery, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook, WithdrawnEnd,
+    Cluster, ClusterNode, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook, WithdrawnEnd,
 };
 pub use api::{Api, OutcomesQuery};
+pub use backoff::Backoff;
 pub use campaign::{Campaign, CampaignTotals};
 pub use claims::{Claims, Credential};
 pub use connection::{Connection, Dial, Left};
@@ -34,6 +37,6 @@ pub use members::Copied;
 pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, ServerMessage, Update, Welcome, Window, Withdraw};
 pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
-pub use publish::{ManyItem, Publish, Published};
+pub use publish::{IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
 pub use stream::EventStream;

@@ -1,7 +1,8 @@
 //! What a publisher says, and what it is answered.
 
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
+use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 
 /// A publish. Only `id` and `payload` are needed; the server knows the defaults of the rest. Durations are strings like `"24h"`.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -50,8 +51,33 @@ pub struct Publish {
 impl Publish {
     /// The least that can be published.
     #[must_use]
-    pub fn new(id: impl Into<String>, payload: Box<RawValue>) -> Self {
-        Publish { id: id.into(), payload, ..Publish::default() }
+    pub fn new(id: impl Into<String>, payload: impl IntoPayload) -> Self {
+        Publish { id: id.into(), payload: payload.into_payload(), ..Publish::default() }
+    }
+}
+
+/// Two publishes are equal if they serialize to the same request body.
+impl PartialEq for Publish {
+    fn eq(&self, other: &Publish) -> bool {
+        serde_json::to_string(self).ok() == serde_json::to_string(other).ok()
+    }
+}
+
+/// JSON that [`Publish::new`] accepts as a payload.
+pub trait IntoPayload {
+    /// Returns the JSON text to send.
+    fn into_payload(self) -> Box<RawValue>;
+}
+
+impl IntoPayload for Box<RawValue> {
+    fn into_payload(self) -> Box<RawValue> {
+        self
+    }
+}
+
+impl IntoPayload for Value {
+    fn into_payload(self) -> Box<RawValue> {
+        to_raw_value(&self).expect("invariant: a JSON value always serializes")
     }
 }
 

@@ -22,3 +22,4 @@ mod edges;
 mod owner;
 mod failover;
 mod travel;
+mod public_api;

@@ -1,0 +1,3 @@
+//! The credential that a client authenticates with.
+
+pub use super::claims::Credential;
