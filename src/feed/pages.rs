@@ -81,13 +81,22 @@ impl Feed {
         if cursor.positions().len() != usize::from(read.shard_count()) {
             return Err(expired(read.as_ref(), cursor.positions()).await?);
         }
-        let shards = (0u16..).map(ShardId).zip(cursor.positions());
-        let found = join_all(shards.map(|(shard, position)| is_known(read.as_ref(), shard, *position))).await;
-        let are_known = found.into_iter().collect::<Result<Vec<bool>, ReadError>>()?;
-        if are_known.contains(&false) {
-            return Err(expired(read.as_ref(), cursor.positions()).await?);
+        let mut positions = cursor.positions().to_vec();
+        let mut known = are_known(read.as_ref(), &positions).await?;
+        // Position 0 is the start of a shard that 1f145af created, and f9d87e2 renumbers such a shard while it is empty.
+        // Any cluster could have issued a 0, so another position must show that the cursor belongs to this cluster.
+        let has_unknown_start = positions.iter().zip(&known).any(|(position, is_known)| *position == 0 && !is_known);
+        let is_of_this_cluster = positions.iter().zip(&known).any(|(position, is_known)| *position > 0 && *is_known);
+        if has_unknown_start && is_of_this_cluster {
+            for (position, state) in positions.iter_mut().zip(states(read.as_ref()).await?).filter(|(position, _)| **position == 0) {
+                *position = state.last.saturating_sub(state.ever);
+            }
+            known = are_known(read.as_ref(), &positions).await?;
         }
-        Ok(Feed { positions: cursor.positions().to_vec(), last: cursor.shard(), is_fresh: false, end: None, read })
+        if known.contains(&false) {
+            return Err(expired(read.as_ref(), &positions).await?);
+        }
+        Ok(Feed { positions, last: cursor.shard(), is_fresh: false, end: None, read })
     }
 
     /// Opens it at the oldest outcomes kept.
@@ -261,6 +270,12 @@ impl Lane {
         self.waiting = outcomes.into();
         Ok(())
     }
+}
+
+/// Checks each shard's position with [`is_known`].
+async fn are_known(read: &dyn Read, positions: &[u64]) -> Result<Vec<bool>, ReadError> {
+    let shards = (0u16..).map(ShardId).zip(positions);
+    join_all(shards.map(|(shard, position)| is_known(read, shard, *position))).await.into_iter().collect()
 }
 
 /// Whether a position lies where the shard's log has been: the outcome at it is kept, or was the last one dropped. Any other comes from a log that is gone (a node that keeps its

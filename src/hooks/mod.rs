@@ -245,7 +245,7 @@ impl Hooks {
     /// # Errors
     /// [`HookError`].
     pub async fn replay(&self, name: &NoteName, after: &Cursor) -> Result<HookStatus, HookError> {
-        Feed::after(Arc::clone(&self.parts.read), after).await?;
+        let after = &Feed::after(Arc::clone(&self.parts.read), after).await?.cursor();
         self.find(name).await?.ok_or(HookError::NotFound)?;
         // First, so that what it is to send again is kept for it.
         readers::note(self.parts.users.as_ref(), &reader_of(name), after).await?;

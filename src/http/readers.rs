@@ -98,7 +98,7 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     let bad = |problem: Problem| problem.field("cursor");
     let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is needed")))?;
     let cursor = cursor(&text).map_err(bad)?;
-    Feed::after(Arc::clone(&api.read), &cursor).await?;
+    let cursor = Feed::after(Arc::clone(&api.read), &cursor).await?.cursor();
     readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| refused(&api, error))?;
     let all = readers::all(api.read.as_ref()).await?;
     let standing = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was ended meanwhile"))?;

@@ -71,6 +71,8 @@ impl Group {
         let proposer = Proposer::new(ProposerParts {
             shard,
             raft: core.raft.clone(),
+            log: core.log.clone(),
+            machine: core.machine.clone(),
             ledger: ledger.clone(),
             queue: queue.clone(),
             reserve: core.reserve.clone(),

@@ -14,6 +14,8 @@ use super::config::Tuning;
 use super::hand_over::Hold;
 use super::in_flight::{InFlight, Note, Waiter};
 use super::ledger_cell::LedgerCell;
+use super::log::LogShared;
+use super::machine::MachineShared;
 use super::queue::{Queue, Queued};
 use super::reserve::{HELD_ENTRIES_MAX, Reserve};
 use super::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
@@ -35,6 +37,8 @@ const TAKEOVER_RETRY_MAX: Duration = Duration::from_millis(250);
 const ADVANCE_PAUSE: Duration = Duration::from_millis(100);
 /// Where the outcomes of a new shard begin to count. Cursors have a number for each shard, so it is small; those of a restored one are far beyond.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
+/// Log index of the earliest possible command. The initial membership and the first leader's blank entry precede it.
+const FIRST_COMMAND_INDEX: u64 = 2;
 /// For so long after all members have a new version, a shard that needs nothing of it can still go back to the one before.
 const UPGRADE_REST: Duration = Duration::from_secs(600);
 /// A sleep until something is due is no longer than that: the clock may jump meanwhile.
@@ -44,6 +48,8 @@ const DUE_SLEEP_MAX: Duration = Duration::from_secs(10);
 pub struct ProposerParts {
     pub shard: ShardId,
     pub raft: Raft,
+    pub log: Arc<LogShared>,
+    pub machine: Arc<MachineShared>,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
     pub reserve: Reserve,
@@ -280,6 +286,10 @@ impl Proposer {
             self.stage = Stage::Elected { term, delay: delay.max(TAKEOVER_RETRY_FIRST) };
             return;
         }
+        let Some(is_new) = self.is_first_takeover() else {
+            self.stage = Stage::Elected { term, delay: (delay * 2).clamp(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX) };
+            return;
+        };
         if mutant!(TakeoverSkipped) {
             return self.serve(Reign { term, proposed_ms: clock::monotonic_ms() }, Vec::new());
         }
@@ -287,13 +297,28 @@ impl Proposer {
         self.stamper.go_on_from(self.parts.ledger.time());
         // All connections, those of this node too, get a lease and report in again.
         // A new shard begins with the newest rules that all members know; another one goes on with its own, and is raised when it serves.
-        let (is_new, own) = self.parts.ledger.read(|ledger| (ledger.is_new(), ledger.settings().version));
+        let own = self.parts.ledger.read(|ledger| ledger.settings().version);
         let version = if is_new { self.parts.peers.version() } else { own };
         let outcomes_behind = if is_new { dice().random_range(OUTCOMES_BEHIND) } else { 0 };
         let settings = Settings { version, outcomes_behind, ..self.parts.settings.clone() };
         let takeover = Command::take_over(settings);
         let at = self.stamp();
         self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }]).await;
+    }
+
+    /// Whether the shard has never had an owner. Returns `None` while unapplied log entries could change the result.
+    ///
+    /// An empty ledger is not enough: an earlier owner may have issued cursors for it, so its outcomes must keep their
+    /// numbering. The proposer decides this, not the ledger, so that existing logs replay unchanged.
+    fn is_first_takeover(&self) -> Option<bool> {
+        // Read before the ledger, which is then at least as recent.
+        let last_index = self.parts.log.last().map_or(0, |last| last.index);
+        let is_replayed = last_index < FIRST_COMMAND_INDEX || self.parts.machine.applied_index() >= last_index;
+        // Every command sets the ledger time.
+        if self.parts.ledger.read(crate::ledger::Ledger::now) > LedgerTime::default() {
+            return Some(false);
+        }
+        is_replayed.then_some(true)
     }
 
     async fn propose_what_waits(&mut self) {
