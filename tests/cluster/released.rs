@@ -1,15 +1,14 @@
-//! What was released opens, whole: data, calls and messages of commit 1f145af, as `tests/released/README.md` describes them, with this build; and an upgrade from it, and back.
+//! Compatibility with the released commits: their data opens, their requests replay, and their nodes upgrade and roll
+//! back. See `tests/released/README.md`.
 
 mod matching;
 mod samples;
 mod recording;
 mod binary;
 mod upgrade;
+mod cursors;
 
 use std::path::{Path, PathBuf};
-
-/// The released version.
-const RELEASED: &str = "1f145af";
 
 /// Where what is kept of it lies.
 fn kept(name: &str) -> PathBuf {

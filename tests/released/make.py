@@ -394,7 +394,7 @@ class Sample:
         self.nodes: list[Node] = []
         self.stands_until = now_ms() + YEAR_MS
         shutil.rmtree(self.folder, ignore_errors=True)
-        self.folder.mkdir()
+        self.folder.mkdir(parents=True)
 
     def node(self, settings: Settings, name: str = "n1", cluster_host: str = "127.0.0.1") -> Node:
         self.nodes.append(Node(self.binary, self.scratch / name, settings, name, cluster_host))
@@ -509,12 +509,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("binary", type=pathlib.Path, help="the released binary")
     parser.add_argument("samples", nargs="*", metavar="sample", help=", ".join(SAMPLES))
+    parser.add_argument("--release", metavar="COMMIT", help="the commit of a later release; writes the samples to a folder of that name")
     arguments = parser.parse_args()
     if unknown := set(arguments.samples) - set(SAMPLES) - set(LATER):
         parser.error(f"there is no sample {', '.join(unknown)}")
     for name in arguments.samples or SAMPLES:
         with tempfile.TemporaryDirectory(prefix="engage-released-") as scratch:
             version, make = LATER.get(name) or (VERSION, SAMPLES[name])
+            if arguments.release:
+                version, name = arguments.release, f"{arguments.release}/{name}"
             sample = Sample(arguments.binary.resolve(), name, pathlib.Path(scratch), version)
             try:
                 make(sample)

@@ -1,31 +1,80 @@
-//! Where the released binary is: named, kept beside the checkout, or built from its commit when that is asked for.
+//! Finds or builds the binaries of released commits, and selects the binary that each node runs.
 
+use std::io::Write;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::{Mutex, PoisonError};
 
-use super::RELEASED;
+use tempfile::TempDir;
 
-/// Names the binary; `build`: it is to be built.
+use crate::support::runner;
+use crate::support::seat::Seat;
+
+/// Names a folder that contains `engage-<commit>` for each release. The value `build` builds them from Git instead.
 const VARIABLE: &str = "ENGAGE_RELEASED";
 
-/// Where it lies packed, from the root of the checkout.
-const PACKED: &str = "../shared/released/engage-1f145af.xz";
+/// The folder with `engage-<commit>.xz`, relative to the checkout.
+const ARCHIVES: &str = "../shared/released";
 
-/// The released binary; the error says why there is none.
-pub fn find() -> Result<PathBuf, String> {
-    let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(PACKED);
+/// Returns the binary of this build.
+pub fn current() -> PathBuf {
+    std::fs::canonicalize(runner::binary()).expect("the binary of this build exists")
+}
+
+/// Returns the binary of a released commit. If there is none, reports that the calling test is skipped.
+pub fn released(commit: &str) -> Option<PathBuf> {
+    // Tests run concurrently, and must not unpack or build into the same path at the same time.
+    static PREPARING: Mutex<()> = Mutex::new(());
+    let _guard = PREPARING.lock().unwrap_or_else(PoisonError::into_inner);
+
+    let name = format!("engage-{commit}");
+    let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(ARCHIVES).join(format!("{name}.xz"));
     match std::env::var(VARIABLE) {
-        Ok(wish) if wish == "build" => Ok(build()),
-        Ok(path) => Ok(std::fs::canonicalize(&path).unwrap_or_else(|error| panic!("{VARIABLE}={path}: {error}"))),
-        Err(_) if packed.exists() => Ok(unpack(&packed)),
-        Err(_) => Err(format!(
-            "{VARIABLE} names no binary of {RELEASED}, and {PACKED} isn't there; {VARIABLE}=build builds it, which takes minutes"
-        )),
+        Ok(value) if value == "build" => Some(build(commit)),
+        Ok(folder) => {
+            let binary = std::fs::canonicalize(Path::new(&folder).join(&name));
+            Some(binary.unwrap_or_else(|error| panic!("{VARIABLE}: cannot find {name} in the folder {folder}: {error}")))
+        }
+        Err(_) if archive.exists() => Some(unpack(&archive, &name)),
+        Err(_) => {
+            let thread = std::thread::current();
+            let test = thread.name().unwrap_or("an upgrade test");
+            // Bypasses the test runner's output capture, so that a skipped test does not look like a pass.
+            let _ = writeln!(std::io::stderr(), "LEFT OUT: {test}: {ARCHIVES}/{name}.xz does not exist; hint: set {VARIABLE}=build");
+            None
+        }
     }
 }
 
-fn unpack(packed: &Path) -> PathBuf {
-    let binary = folder().join(format!("engage-{RELEASED}"));
+/// The binary that one node runs: a symbolic link that can be replaced while the node is stopped.
+pub struct Installation(TempDir);
+
+impl Installation {
+    pub fn of(binary: &Path) -> Installation {
+        let installation = Installation(tempfile::tempdir().expect("a temporary directory"));
+        symlink(binary, installation.link()).expect("the link is created");
+        installation
+    }
+
+    pub fn replace(&self, binary: &Path) {
+        std::fs::remove_file(self.link()).expect("the link exists");
+        symlink(binary, self.link()).expect("the link is created");
+    }
+
+    /// Returns a seat that runs the installed binary instead of this build.
+    pub fn seat(&self) -> Seat {
+        let link = self.link().to_str().expect("the path is UTF-8").to_owned();
+        Seat::on_loopback().launched_by(vec!["sh".to_owned(), "-c".to_owned(), "shift; exec \"$0\" \"$@\"".to_owned(), link])
+    }
+
+    fn link(&self) -> PathBuf {
+        self.0.path().join("engage")
+    }
+}
+
+fn unpack(packed: &Path, name: &str) -> PathBuf {
+    let binary = folder().join(name);
     if !binary.exists() {
         // It appears whole, and no process of the tests has ever had it open for writing: it could not be started then.
         let script = "xz -dc \"$1\" >\"$2.new\" && chmod +x \"$2.new\" && mv \"$2.new\" \"$2\"";
@@ -35,12 +84,12 @@ fn unpack(packed: &Path) -> PathBuf {
 }
 
 /// Builds it as `tests/released/README.md` says, in a worktree below the target folder, where it stays for the next time.
-fn build() -> PathBuf {
-    let worktree = folder().join(format!("worktree-{RELEASED}"));
+fn build(commit: &str) -> PathBuf {
+    let worktree = folder().join(format!("worktree-{commit}"));
     if !worktree.exists() {
         let root = env!("CARGO_MANIFEST_DIR");
         // By force, since git still knows of one that went with the target folder.
-        succeeds(Command::new("git").args(["-C", root, "worktree", "add", "--detach", "--force"]).arg(&worktree).arg(RELEASED));
+        succeeds(Command::new("git").args(["-C", root, "worktree", "add", "--detach", "--force"]).arg(&worktree).arg(commit));
     }
     let target = worktree.join("target");
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());

@@ -17,16 +17,26 @@ use crate::support::wait::within;
 
 #[tokio::test]
 async fn what_a_released_program_says_is_answered_as_it_was() {
-    replay("program.jsonl").await;
+    replay("recording/program.jsonl").await;
 }
 
 #[tokio::test]
 async fn a_released_client_is_told_of_a_new_window_as_it_was() {
-    replay("rollover.jsonl").await;
+    replay("recording/rollover.jsonl").await;
+}
+
+#[tokio::test]
+async fn requests_recorded_from_f9d87e2_get_the_same_responses() {
+    replay("f9d87e2/recording/program.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_f9d87e2_gets_the_same_messages() {
+    replay("f9d87e2/recording/rollover.jsonl").await;
 }
 
 async fn replay(name: &str) {
-    let lines = std::fs::read_to_string(kept("recording").join(name)).expect("it was recorded");
+    let lines = std::fs::read_to_string(kept(name)).expect("it was recorded");
     let (first, lines) = lines.split_once('\n').expect("a recording has lines");
     let settings: Value = serde_json::from_str(first).expect("a line is JSON");
     let settings = settings["settings"].as_object().expect("the first one has settings").iter();

@@ -67,9 +67,24 @@ async fn what_each_device_has_done_under_either_id_is_known_still() {
     Sample::of("devices").opens().await;
 }
 
+#[tokio::test]
+async fn data_directories_of_f9d87e2_open() {
+    for name in ["log-only", "log-and-snapshot", "states", "campaigns"] {
+        Sample::of(&format!("f9d87e2/{name}")).opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_released_nodes_go_on_as_one_cluster() {
-    let sample = Sample::of("three-nodes");
+    resume_cluster(Sample::of("three-nodes")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_of_f9d87e2_resumes() {
+    resume_cluster(Sample::of("f9d87e2/three-nodes")).await;
+}
+
+async fn resume_cluster(sample: Sample) {
     let plan = sample.settings().fold(Plan::of(1), |plan, (key, value)| plan.with(key, value));
     // The first one is made to give way to the released one.
     let mut cluster = Cluster::start(plan).await;
@@ -90,7 +105,15 @@ async fn three_released_nodes_go_on_as_one_cluster() {
 
 #[tokio::test]
 async fn a_released_backup_is_restored_whole() {
-    let sample = Sample::of("backup");
+    restore_backup(Sample::of("backup")).await;
+}
+
+#[tokio::test]
+async fn backup_of_f9d87e2_is_restored() {
+    restore_backup(Sample::of("f9d87e2/backup")).await;
+}
+
+async fn restore_backup(sample: Sample) {
     let mut node = Opened::new(sample.settings().fold(Settings::new(), |settings, (key, value)| settings.with(key, value)));
     let (file, data_dir) = (sample.folder.join("backup.engage"), node.0.data_dir());
     let shards = text(&sample.expected["settings"], "cluster.shards");

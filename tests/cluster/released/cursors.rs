@@ -1,0 +1,122 @@
+//! Outcome cursors that a released commit issued stay valid after an in-place upgrade, even if some shards were empty.
+
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::path::Path;
+
+use serde_json::json;
+
+use super::binary::{self, Installation};
+use crate::support::member::Member;
+use crate::support::node::Settings;
+use crate::support::wait;
+
+#[tokio::test]
+async fn cursors_of_1f145af_survive_an_upgrade() {
+    cursors_survive_an_upgrade("1f145af").await;
+}
+
+#[tokio::test]
+async fn cursors_of_f9d87e2_survive_an_upgrade() {
+    cursors_survive_an_upgrade("f9d87e2").await;
+}
+
+async fn cursors_survive_an_upgrade(commit: &str) {
+    let Some(released) = binary::released(commit) else { return };
+    let mut node = UpgradableNode::start(&released).await;
+    let before_ann = node.newest_cursor().await;
+    let ann = node.publish_to(["ann".to_owned()]).await;
+    let after_ann = node.newest_cursor().await;
+
+    node.restart_with(&binary::current()).await;
+    // An empty shard must not adopt newer formats before the others, or this rollback would fail.
+    node.restart_with(&released).await;
+    node.restart_with(&binary::current()).await;
+
+    let others = node.publish_to_all_shards().await;
+    assert_eq!(node.users_in_feed(&format!("after={after_ann}")).await, others);
+    assert_eq!(node.users_in_feed(&format!("after={before_ann}")).await, &ann | &others);
+}
+
+/// f9d87e2 renumbers the empty shards of 1f145af, so cursors with both numberings exist.
+#[tokio::test]
+async fn cursors_survive_an_upgrade_through_both_releases() {
+    let (Some(first), Some(second)) = (binary::released("1f145af"), binary::released("f9d87e2")) else { return };
+    let mut node = UpgradableNode::start(&first).await;
+    let all_zero = node.newest_cursor().await;
+    node.publish_to(["ann".to_owned()]).await;
+    let before_renumbering = node.newest_cursor().await;
+    node.restart_with(&second).await;
+    let after_renumbering = node.newest_cursor().await;
+    assert_ne!(before_renumbering, after_renumbering);
+
+    node.restart_with(&binary::current()).await;
+
+    let others = node.publish_to_all_shards().await;
+    let api = node.member.admin();
+    for cursor in [before_renumbering, after_renumbering] {
+        assert_eq!(node.users_in_feed(&format!("after={cursor}")).await, others);
+        api.post("/v1/outcomes/readers/export", &json!({"cursor": cursor})).await.ok(200);
+        assert_eq!(node.users_in_feed("reader=export").await, others);
+    }
+    // Nothing in this cursor shows which cluster issued it.
+    api.get(&format!("/v1/outcomes?after={all_zero}")).await.problem(410, "cursor_expired");
+}
+
+/// A single node whose binary can be replaced.
+struct UpgradableNode {
+    member: Member,
+    installation: Installation,
+}
+
+impl UpgradableNode {
+    async fn start(binary: &Path) -> UpgradableNode {
+        let installation = Installation::of(binary);
+        let mut node = UpgradableNode { member: Member::new("n1", Settings::new(), installation.seat()), installation };
+        node.serve().await;
+        node
+    }
+
+    /// Kills the node instead of stopping it, so that the next leader may be elected before it has applied its log.
+    async fn restart_with(&mut self, binary: &Path) {
+        self.member.kill();
+        self.installation.replace(binary);
+        self.serve().await;
+    }
+
+    async fn serve(&mut self) {
+        self.member.start(&["serve"]);
+        wait::until("the node is ready", || ready(self.member.is_ready_now().then_some(()))).await;
+    }
+
+    async fn publish_to(&self, users: impl IntoIterator<Item = String>) -> BTreeSet<String> {
+        let users = BTreeSet::from_iter(users);
+        let api = self.member.publisher();
+        for user in &users {
+            api.queue_plain(user, "greeting").await;
+        }
+        users
+    }
+
+    async fn publish_to_all_shards(&self) -> BTreeSet<String> {
+        self.publish_to((0..20).map(|number| format!("user-{number}"))).await
+    }
+
+    async fn newest_cursor(&self) -> String {
+        self.member.admin().get("/v1/outcomes").await.header("engage-cursor").to_owned()
+    }
+
+    async fn users_in_feed(&self, query: &str) -> BTreeSet<String> {
+        let response = self.member.admin().get(&format!("/v1/outcomes?{query}")).await;
+        assert_eq!(response.status, 200, "{query}: {}", response.text);
+        response.lines().iter().map(|outcome| outcome["user"].as_str().expect("the outcome has a user").to_owned()).collect()
+    }
+}
+
+impl Drop for UpgradableNode {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("end of the node's log:\n{}", self.member.log_tail(40));
+        }
+    }
+}
