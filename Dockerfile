@@ -1,4 +1,4 @@
-# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.1.0 .
+# docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.2.0 .
 # It holds no secrets, and starts only with yours: docs/install.md.
 FROM rust:1.90-bookworm AS build
 WORKDIR /engage

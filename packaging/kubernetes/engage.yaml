@@ -102,7 +102,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: engage}
       containers:
         - name: engage
-          image: engage:0.1.0
+          image: engage:0.2.0
           # The same for every pod and every start.
           args: ["join", "--expect", "3", "engage-nodes:7401"]
           env:
