@@ -65,7 +65,17 @@ impl Caller {
 
     /// Makes one try, at any node but where it has just failed.
     pub async fn once(&mut self, request: &Request) -> Result<Answer, Lost> {
-        let node = self.crowd.somewhere(&mut self.random, self.avoid);
+        let node = self.pick_node();
+        self.once_at(node, request).await
+    }
+
+    /// Picks the node for the next attempt, avoiding the node of an attempt that just failed.
+    pub fn pick_node(&mut self) -> usize {
+        self.crowd.somewhere(&mut self.random, self.avoid)
+    }
+
+    /// Makes one attempt at `node`.
+    pub async fn once_at(&mut self, node: usize, request: &Request) -> Result<Answer, Lost> {
         let answer = self.crowd.outside().call(node, request.clone()).await;
         let is_good = answer.as_ref().is_ok_and(|answer| !is_for_now(answer.status));
         self.avoid = (!is_good).then_some(node);
