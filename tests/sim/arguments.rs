@@ -28,7 +28,7 @@ pub struct Arguments {
     /// How many seeds run at a time [default: one on each core]
     #[arg(long)]
     pub jobs: Option<usize>,
-    /// Wall-clock seconds after which a seed counts as hung
+    /// Wall-clock seconds without progress in virtual time after which a seed counts as hung
     #[arg(long, default_value_t = 120)]
     pub limit: u64,
     /// Goes on after a seed has failed

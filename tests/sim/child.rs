@@ -1,13 +1,16 @@
 //! A process for one seed: this binary, started again. A run that panics, hangs or eats its memory harms no other, and nothing of one run is left in the next.
 
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use engage::clock;
 
 use crate::arguments::Arguments;
+use crate::watchdog::Watchdog;
 use crate::world::Report;
 
 /// How often is looked whether a run has ended.
@@ -30,7 +33,9 @@ pub fn run(arguments: &Arguments, seed: u64, until: Option<Instant>) -> Option<F
     let start = clock::monotonic();
     let elapsed_ms = || u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     let mut child = start_child(arguments, seed);
-    let stdout = drain(child.stdout.take());
+    let progress = Arc::new(AtomicUsize::new(0));
+    let stdout = read_report(child.stdout.take(), Arc::clone(&progress));
+    let mut watchdog = Watchdog::new(arguments.limit.saturating_mul(1_000));
     let stderr = drain(child.stderr.take());
     let mut has_hung = false;
     let status = loop {
@@ -42,15 +47,15 @@ pub fn run(arguments: &Arguments, seed: u64, until: Option<Instant>) -> Option<F
             child.wait().expect("a child of ours can be waited for");
             return None;
         }
-        if elapsed_ms() > arguments.limit * 1_000 && !has_hung {
+        if watchdog.is_stalled(progress.load(Ordering::Relaxed), elapsed_ms()) && !has_hung {
             has_hung = true;
             child.kill().expect("a child of ours can be ended");
         }
         thread::sleep(LOOK);
     };
     let (stdout, stderr) = (text_of(stdout), text_of(stderr));
-    let report = match serde_json::from_str::<Report>(stdout.lines().last().unwrap_or_default()) {
-        _ if has_hung => failed(format!("it hangs: not over after {} s", arguments.limit)),
+    let report = match serde_json::from_str::<Report>(&stdout) {
+        _ if has_hung => failed(format!("the run hung: virtual time did not advance for {} s", arguments.limit)),
         Ok(report) if status.success() => report,
         _ => failed(format!("it ended without a report, {status}")),
     };
@@ -82,6 +87,26 @@ fn start_child(arguments: &Arguments, seed: u64) -> Child {
     }
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(if arguments.log { Stdio::inherit() } else { Stdio::piped() });
     command.spawn().expect("this binary can be started again")
+}
+
+/// Signals to the parent process that virtual time has advanced, by writing an empty line to stdout.
+pub fn report_progress() {
+    // The write fails only if the parent is gone.
+    let _ = writeln!(std::io::stdout());
+}
+
+/// Counts the lines of the child's stdout in `progress`. The thread returns the last line, which is the report.
+fn read_report<R: Read + Send + 'static>(pipe: Option<R>, progress: Arc<AtomicUsize>) -> Option<thread::JoinHandle<String>> {
+    let lines = BufReader::new(pipe?).lines();
+    let read = move || {
+        let mut last = String::new();
+        for line in lines.map_while(Result::ok) {
+            progress.fetch_add(1, Ordering::Relaxed);
+            last = line;
+        }
+        last
+    };
+    Some(thread::spawn(read))
 }
 
 /// Reads in a thread of its own, since a pipe that nobody empties stops the one who writes.

@@ -35,6 +35,7 @@ mod seeds;
 mod summary;
 mod trace;
 mod visitor;
+mod watchdog;
 mod world;
 
 use std::io::Write;

@@ -9,9 +9,13 @@ mod plan_tests;
 #[expect(dead_code, reason = "a plan draws a population, and does nothing with it")]
 mod population;
 mod seeds;
+mod watchdog;
 
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
+
+use engage::history::file;
+use engage::history::record::{Transport, What};
 
 fn sim(arguments: &[&str]) -> Output {
     // One that is built with optimisation is ten times as fast.
@@ -71,4 +75,26 @@ fn the_seeds_that_once_found_something_are_run_by_default() {
     for seed in seeds::Seeds::found().into_iter().chain([1, 200]) {
         assert!(plans.contains(&format!("\"seed\": {seed},")), "{seed} is not run");
     }
+}
+
+/// The checker can excuse a late response from a paused node only if the history names that node.
+#[test]
+fn posted_acks_record_their_node() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("history.jsonl");
+    let output = sim(&["--seed", "30449", "--only", "pause", "--history", path.to_str().unwrap()]);
+    let entries = file::read_files(&[path]).unwrap();
+
+    let mut nodes = Vec::new();
+    let mut posted_to = Vec::new();
+    for entry in &entries {
+        match &entry.what {
+            What::Fault { node, .. } => nodes.push(node),
+            What::Hello { node, transport: Transport::Stream, .. } => posted_to.push(node),
+            _ => {}
+        }
+    }
+    assert!(!posted_to.is_empty(), "no visitor posted an ack; hint: choose another seed");
+    assert!(posted_to.iter().all(|node| nodes.contains(node)), "acks were posted to {posted_to:?}, but the nodes are {nodes:?}");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

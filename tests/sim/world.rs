@@ -17,6 +17,7 @@ use engage::ledger::limits;
 use serde::{Deserialize, Serialize};
 
 use crate::campaigner;
+use crate::child;
 use crate::closing::{self, Left};
 use crate::coverage;
 use crate::crowd::Crowd;
@@ -39,6 +40,8 @@ const TICK: Duration = Duration::from_millis(2);
 const TICK_US: u64 = 2_000;
 /// How often the network looks after its links.
 const TEND_US: u64 = 10_000;
+/// Virtual time between two progress reports to the parent process.
+const PROGRESS_US: u64 = 100_000;
 /// A run that is not over by then, in virtual time after its faults, does not settle.
 const CLOSING_MAX_US: u64 = 400_000_000;
 /// Replicas that are not level by then are compared as they are.
@@ -175,6 +178,9 @@ impl World {
         crate::post::set_now(self.now_us);
         if self.now_us.is_multiple_of(TEND_US) {
             self.net.tend();
+        }
+        if self.now_us.is_multiple_of(PROGRESS_US) {
+            child::report_progress();
         }
     }
 
