@@ -5,6 +5,8 @@
 //! Where the wall clocks of a cluster differ, ledger time goes by what they agree on ([`cluster_ms`]).
 
 mod agreement;
+#[cfg(test)]
+pub(crate) mod testing;
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -124,7 +124,7 @@ impl Cluster {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn replicas_and_leaders_spread_over_the_nodes() {
     let mut cluster = Cluster::of(3);
     cluster.balance_on(1);
@@ -135,7 +135,7 @@ async fn replicas_and_leaders_spread_over_the_nodes() {
     assert!((1..=3).all(|node| cluster.holds(node) == usize::from(SHARDS) + 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn that_all_is_where_it_should_be_is_a_line_of_the_log_and_no_step_on_the_way_is() {
     let log = Logged::from_now_on();
     let mut cluster = Cluster::of(3);
@@ -144,7 +144,7 @@ async fn that_all_is_where_it_should_be_is_a_line_of_the_log_and_no_step_on_the_
     assert_eq!(log.count("balancing"), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_drains_leads_nothing_and_one_that_leaves_holds_nothing() {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
@@ -160,7 +160,7 @@ async fn a_node_that_drains_leads_nothing_and_one_that_leaves_holds_nothing() {
     assert!(groups.iter().filter(|(group, _)| **group != Group::Meta).all(|(_, (_, members))| members.voters.len() == 3));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_dead_node_keeps_its_place_until_it_is_removed() {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
@@ -185,7 +185,7 @@ async fn a_dead_node_keeps_its_place_until_it_is_removed() {
     assert_eq!(cluster.holds(4), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn another_node_goes_on_where_the_first_one_was_broken_off() {
     let mut cluster = Cluster::of(3);
     let first = cluster.balance_on(1);
@@ -210,7 +210,7 @@ async fn another_node_goes_on_where_the_first_one_was_broken_off() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_does_not_lead_the_meta_group_does_nothing() {
     let mut cluster = Cluster::of(2);
     cluster.balance_on(2);

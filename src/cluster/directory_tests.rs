@@ -67,8 +67,8 @@ fn what_was_owned_over_a_link_that_broke_must_be_said_again() {
     assert_eq!(directory.owner_of(S), owner(3, 6));
 }
 
-#[test]
-fn what_a_run_sent_long_ago_is_known_to_be_late_whatever_its_clock_shows() {
+#[tokio::test(start_paused = true)]
+async fn what_a_run_sent_long_ago_is_known_to_be_late_whatever_its_clock_shows() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
     directory.take(N2, pulse(7_000_000, None, 3), clock::monotonic_ms());
@@ -166,7 +166,7 @@ async fn an_owner_that_has_lost_its_majority_is_not_ready_long_before_its_lease_
     clock::simulate(None);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn others_hear_at_once_that_a_node_is_ready() {
     let meta = meta_of(1);
     let directory = directory(1, &meta);
@@ -231,7 +231,7 @@ fn who_is_to_vote_on_the_state_of_the_cluster_is_ready_once_it_does() {
     assert_eq!((directory.own().state, directory.not_ready_reasons()), (NodeState::Ready, Vec::new()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn names_of_nodes_and_of_their_runs_are_known_also_of_runs_that_ended() {
     let meta = meta_of(2);
     let directory = directory(1, &meta);
@@ -245,7 +245,7 @@ async fn names_of_nodes_and_of_their_runs_are_known_also_of_runs_that_ended() {
     watching.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn nodes_learn_within_moments_who_owns_what_and_that_it_changed() {
     let (net, meta) = (Arc::new(Net::default()), meta_of(2));
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());

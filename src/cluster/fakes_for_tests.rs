@@ -1,7 +1,7 @@
 //! Stand-ins for tests of this room: nodes that reach each other through queues of tasks instead of sockets.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -32,6 +32,10 @@ pub struct Logged {
 
 impl Logged {
     pub fn from_now_on() -> Logged {
+        // While only one dispatcher exists, tracing asks the current thread's subscriber whether a call site is enabled
+        // and caches the result. Another test's thread could then disable the lines that this test counts.
+        static SECOND_DISPATCHER: OnceLock<tracing::Dispatch> = OnceLock::new();
+        SECOND_DISPATCHER.get_or_init(|| tracing::Dispatch::new(tracing::subscriber::NoSubscriber::default()));
         let file = tempfile::NamedTempFile::new().unwrap();
         let log = tracing_subscriber::fmt().with_max_level(tracing::Level::INFO).with_ansi(false);
         let log = log.with_writer(Arc::new(file.reopen().unwrap())).finish();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
+use crate::clock::testing::SimulatedClocks;
 use crate::cluster::fakes_for_tests::{Net, directory, meta_of};
 
 /// A node that says how long it is up.
@@ -37,6 +38,7 @@ fn asked_at_n1(net: &Arc<Net>, count: u64) -> AllFigures {
 
 #[tokio::test(start_paused = true)]
 async fn any_node_tells_what_all_measure_and_who_does_not_answer_has_no_figures() {
+    let _clocks = SimulatedClocks::start();
     let net = Arc::new(Net::default());
     let all = asked_at_n1(&net, 4);
     serve(&net, 2, Arc::new(UpFor(90_000)));

@@ -245,7 +245,7 @@ fn is_queued(applied: Result<Applied, CallError>) -> bool {
     matches!(applied, Ok(Applied { reply: Reply::Publish(PublishReply::Queued { .. }), .. }))
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_call_at_any_node_is_done_by_the_owner_and_nobody_else() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     for (index, node) in nodes.iter().enumerate() {
@@ -256,7 +256,7 @@ async fn a_call_at_any_node_is_done_by_the_owner_and_nobody_else() {
     assert_eq!(nodes[2].router.notice(user(), EngagementId::parse("x").unwrap(), Payload(Bytes::new()), Targets::All).await, Ok(3));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn all_reads_at_any_node_show_what_the_owner_holds() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     // More than go into one answer.
@@ -285,7 +285,7 @@ async fn all_reads_at_any_node_show_what_the_owner_holds() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn without_an_owner_a_call_waits_for_one() {
     let (_net, nodes) = nodes(None, 5_000);
     let router = nodes[0].router.clone();
@@ -298,7 +298,7 @@ async fn without_an_owner_a_call_waits_for_one() {
     assert_eq!(nodes[0].router.user(&user()).await, Err(ReadError));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_not_the_owner_says_so_and_hands_nothing_on() {
     let (_net, nodes) = nodes(Some(2), 5_000);
     nodes[1].local.is_able.store(false, Ordering::Relaxed);
@@ -312,7 +312,7 @@ async fn a_node_that_is_not_the_owner_says_so_and_hands_nothing_on() {
     assert!(is_queued(call.await.unwrap()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_command_to_an_owner_that_is_silent_is_done_by_the_next_one() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
@@ -325,7 +325,7 @@ async fn a_command_to_an_owner_that_is_silent_is_done_by_the_next_one() {
     assert!(is_queued(call.await.unwrap()));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_publish_that_may_be_over_before_the_next_owner_has_it_is_not_made_twice() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     let Command::Publish { user, engagement } = publish("e") else { unreachable!("it is one") };
@@ -342,7 +342,7 @@ async fn a_publish_that_may_be_over_before_the_next_owner_has_it_is_not_made_twi
     assert_eq!(nodes[2].local.calls.load(Ordering::Relaxed), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_publish_waits_for_room_in_a_full_queue_and_an_ack_is_kept_by_its_client() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.full_count.store(3, Ordering::Relaxed);
@@ -352,7 +352,7 @@ async fn a_publish_waits_for_room_in_a_full_queue_and_an_ack_is_kept_by_its_clie
     assert!(is_queued(nodes[0].router.call(publish("e")).await));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_notice_that_may_have_been_sent_is_not_sent_again() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
@@ -365,7 +365,7 @@ async fn a_notice_that_may_have_been_sent_is_not_sent_again() {
     assert_eq!(nodes[2].local.calls.load(Ordering::Relaxed), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_read_goes_on_at_the_next_owner() {
     let (net, nodes) = nodes(Some(2), 5_000);
     net.cut(1, 2);
@@ -376,7 +376,7 @@ async fn a_read_goes_on_at_the_next_owner() {
     assert_eq!(read.await.unwrap(), Ok(None));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn outcomes_elsewhere_are_looked_for_while_somebody_waits() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     let watching = tokio::spawn(nodes[0].router.clone().watch_outcomes());

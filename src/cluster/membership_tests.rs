@@ -74,7 +74,7 @@ fn request(name: &str) -> JoinRequest {
     JoinRequest { introduction: introduction(name, 1), settings: settings() }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guest_joins_at_any_member_and_again_under_the_same_id() {
     let cluster = cluster(3);
     for member in [3, 1, 2] {
@@ -85,7 +85,7 @@ async fn a_guest_joins_at_any_member_and_again_under_the_same_id() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guest_that_does_not_fit_is_told_why() {
     let cluster = cluster(2);
     let mut other = request("n9");
@@ -108,7 +108,7 @@ async fn a_guest_that_does_not_fit_is_told_why() {
     assert_eq!(cluster.join_at(1, &huge).await.unwrap_err(), JoinError::Refused(MetaRefusal::NotUnderstood));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_follows_nothing_yet_finds_the_leader_through_any_member() {
     let cluster = cluster(3);
     let node = cluster.join_at(2, &request("n4")).await.unwrap().node;
@@ -141,7 +141,7 @@ async fn a_node_that_starts_before_it_has_a_link_is_announced_as_soon_as_it_has_
     announced.expect("it does not begin anew only when it has given up").unwrap().unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_was_removed_is_told_so_when_it_starts() {
     let cluster = cluster(3);
     cluster.lose(3);
@@ -151,7 +151,7 @@ async fn a_node_that_was_removed_is_told_so_when_it_starts() {
     assert_eq!(cluster.nodes[2].announce(introduction("n3", 9), settings()).await, Err(MetaRefusal::Removed));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn drain_and_remove_work_at_any_node_and_say_what_is_wrong() {
     let cluster = cluster(4);
     cluster.place(&[1, 2, 3]);
@@ -169,7 +169,7 @@ async fn drain_and_remove_work_at_any_node_and_say_what_is_wrong() {
     at(2).remove_named("n3").await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_without_which_a_shard_has_no_majority_stays() {
     let cluster = cluster(3);
     cluster.place(&[1, 2, 3]);
@@ -195,7 +195,7 @@ async fn a_dead_node_without_whose_vote_the_shards_can_not_let_it_go_stays_until
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Leaving));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_last_node_is_kept() {
     let cluster = cluster(1);
     cluster.place(&[1]);
@@ -203,7 +203,7 @@ async fn the_last_node_is_kept() {
     assert_eq!(cluster.nodes[0].remove_named("n1").await, Err(MembershipError::LastNode));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_request_waits_for_a_leader_of_the_meta_group() {
     let cluster = cluster(2);
     cluster.log.leader.send_replace(None);
@@ -242,7 +242,7 @@ impl Roster for FakeRoster {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn links_and_the_own_standing_follow_the_members() {
     let cluster = cluster(3);
     let roster = Arc::new(FakeRoster::default());
@@ -262,7 +262,7 @@ async fn links_and_the_own_standing_follow_the_members() {
     following.abort();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_drain_is_over_when_the_node_starts_again() {
     let cluster = cluster(3);
     let restarted = directory(2, &cluster.meta);
@@ -277,7 +277,7 @@ async fn a_drain_is_over_when_the_node_starts_again() {
     assert_eq!(restarted.own_standing(), Some(Standing::Draining));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_drain_that_is_wanted_right_after_a_start_outlives_it() {
     let cluster = cluster(3);
     let before = Command::Announce { node: NodeId(2), introduction: introduction("n2", 9), settings: settings() };
@@ -290,7 +290,7 @@ async fn a_drain_that_is_wanted_right_after_a_start_outlives_it() {
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Draining));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_joins_until_it_votes_wherever_it_should() {
     let cluster = cluster(2);
     let directory = cluster.nodes[1].parts.directory.clone();

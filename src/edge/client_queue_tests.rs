@@ -103,8 +103,8 @@ fn a_slow_consumer_is_not_sent_what_it_did_not_read() {
     assert!(matches!(next(&line), Some(Outgoing::End(ending)) if ending.close == 4440));
 }
 
-#[test]
-fn each_timeout_comes_when_it_is_due() {
+#[tokio::test(start_paused = true)]
+async fn each_timeout_comes_when_it_is_due() {
     let limits = Limits { hello_timeout_ms: 5_000, heartbeat_ms: 25_000, close_timeout_ms: 2_000, ..Limits::default() };
     let line = line(limits);
     let at_ms = |after_ms: u64| line.opened_at_ms + after_ms;

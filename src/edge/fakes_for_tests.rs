@@ -161,9 +161,9 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
     }))
 }
 
-/// Waits until a condition holds; fails after ten seconds.
+/// Waits until a condition holds; fails after 30 seconds.
 pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = clock::monotonic() + Duration::from_secs(10);
+    let deadline = clock::monotonic() + Duration::from_secs(30);
     while !condition() {
         assert!(clock::monotonic() < deadline, "in vain: {what}");
         tokio::time::sleep(Duration::from_millis(1)).await;

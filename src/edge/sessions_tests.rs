@@ -106,6 +106,7 @@ fn far_hello(number: u32) -> ToOwner {
 
 #[actix_web::test]
 async fn a_connection_notices_nothing_of_a_reign_that_ends_and_begins_again() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (outbox, handle) = house.welcomed().await;
     house.owners.set(None);
@@ -123,6 +124,7 @@ async fn a_connection_notices_nothing_of_a_reign_that_ends_and_begins_again() {
 
 #[actix_web::test]
 async fn what_an_owner_says_after_its_lease_is_dropped_and_asked_for_again() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (outbox, _) = house.welcomed().await;
     house.owners.valid_from(2);
@@ -140,6 +142,7 @@ async fn what_an_owner_says_after_its_lease_is_dropped_and_asked_for_again() {
 
 #[actix_web::test]
 async fn what_is_held_is_taken_back_when_the_lease_has_run_out() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (outbox, _) = house.welcomed().await;
     house.owners.leave(Duration::from_millis(300));
@@ -154,6 +157,7 @@ async fn what_is_held_is_taken_back_when_the_lease_has_run_out() {
 
 #[actix_web::test]
 async fn a_connection_goes_on_with_an_owner_on_another_node_and_comes_back() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (outbox, handle) = house.welcomed().await;
     house.registry.disowned(SHARD);
@@ -192,6 +196,7 @@ async fn a_connection_goes_on_with_an_owner_on_another_node_and_comes_back() {
 
 #[actix_web::test]
 async fn what_is_said_to_an_owner_is_whole_while_another_member_was_never_met() {
+    tokio::time::pause();
     let house = House::new(offering());
     house.owners.set(Some(owner(OTHER, 2)));
     let key = Key { id: engagement("a"), window: window("w1") };
@@ -203,6 +208,7 @@ async fn what_is_said_to_an_owner_is_whole_while_another_member_was_never_met() 
 
 #[actix_web::test]
 async fn an_owner_that_can_not_be_reached_is_asked_until_it_can() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (_, handle) = house.welcomed().await;
     house.registry.disowned(SHARD);
@@ -220,6 +226,7 @@ async fn an_owner_that_can_not_be_reached_is_asked_until_it_can() {
 
 #[actix_web::test]
 async fn a_farewell_is_said_as_soon_as_it_can_be_or_not_at_all_to_another_owner() {
+    tokio::time::pause();
     let house = House::new(offering());
     let (_, handle) = house.welcomed().await;
     house.owners.set(None);
@@ -240,6 +247,7 @@ async fn a_farewell_is_said_as_soon_as_it_can_be_or_not_at_all_to_another_owner(
 
 #[actix_web::test]
 async fn a_connection_of_another_node_is_served_like_one_of_this_node() {
+    tokio::time::pause();
     let house = House::new(offering());
     house.hear(far_hello(1));
     let welcome = house.next_sent().await;
@@ -275,6 +283,7 @@ async fn a_connection_of_another_node_is_served_like_one_of_this_node() {
 /// It ended the connection that the device had made elsewhere meanwhile, for good.
 #[actix_web::test]
 async fn a_hello_that_was_long_on_its_way_does_not_replace_a_newer_connection() {
+    tokio::time::pause();
     let (ledger, now_ms) = (Arc::<LoneLedger>::default(), clock::cluster_ms());
     ledger.apply(Command::Attach { user: user("u1"), attach: attach("laptop", 7) }, LedgerTime(now_ms - 2_000));
     let asked = Arc::clone(&ledger);
@@ -287,6 +296,7 @@ async fn a_hello_that_was_long_on_its_way_does_not_replace_a_newer_connection() 
 
 #[actix_web::test]
 async fn a_short_delay_says_nothing_and_a_long_one_makes_a_hello_no_older_than_a_lease() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     for (number, delay) in (1..).zip([90, 2_000, 3_600_000].map(Millis)) {
         house.hear_late(delay, far_hello(number));
@@ -298,6 +308,7 @@ async fn a_short_delay_says_nothing_and_a_long_one_makes_a_hello_no_older_than_a
 
 #[actix_web::test]
 async fn an_attach_tells_newer_nodes_when_it_was_sent() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     house.owners.set(Some(owner(OTHER, 2)));
     let _newer = house.connect(attach("phone", 1));
@@ -311,6 +322,7 @@ async fn an_attach_tells_newer_nodes_when_it_was_sent() {
 
 #[actix_web::test]
 async fn what_is_posted_is_taken_or_its_device_told_that_it_is_not() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let post = || {
         house.sessions.post(ToOwner::Posted { user: user("u1"), device: device("phone"), said: vec![Said::Visible(Visibility::Hidden)] })
@@ -329,6 +341,7 @@ async fn what_is_posted_is_taken_or_its_device_told_that_it_is_not() {
 /// It was sent to nobody, though all of the person's devices were there.
 #[actix_web::test]
 async fn a_notice_waits_for_devices_that_a_new_owner_has_not_heard_of_yet() {
+    tokio::time::pause();
     let ledger = FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes(command))),
@@ -354,6 +367,7 @@ async fn a_notice_waits_for_devices_that_a_new_owner_has_not_heard_of_yet() {
 
 #[actix_web::test]
 async fn a_notice_does_not_wait_for_devices_that_do_not_come() {
+    tokio::time::pause();
     let house = House::with(FakeLedger::agreeable(), Limits { request_timeout_ms: 0, ..Limits::default() });
     let known = Arc::clone(&house.ledger.readable);
     known.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
@@ -363,6 +377,7 @@ async fn a_notice_does_not_wait_for_devices_that_do_not_come() {
 
 #[actix_web::test]
 async fn effects_before_the_answer_to_an_attach_are_left_to_the_ledger_to_tell_again() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes_and(command, vec![effect(far(1), Action::CaughtUp)]))),
@@ -385,6 +400,7 @@ async fn effects_before_the_answer_to_an_attach_are_left_to_the_ledger_to_tell_a
 
 #[actix_web::test]
 async fn acks_go_before_an_attach_that_is_done_again_and_after_a_first_one() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let kinds = |house: &House| -> Vec<&str> {
         let kind = |command: &Command| if matches!(command, Command::Ack { .. }) { "ack" } else { "attach" };
@@ -407,6 +423,7 @@ async fn acks_go_before_an_attach_that_is_done_again_and_after_a_first_one() {
 
 #[actix_web::test]
 async fn a_shard_that_is_not_owned_is_not_served() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     house.registry.disowned(SHARD);
     house.hear(far_hello(1));
@@ -418,6 +435,7 @@ async fn a_shard_that_is_not_owned_is_not_served() {
 
 #[actix_web::test]
 async fn a_shard_that_is_lost_leaves_no_connection_and_no_caller_waiting() {
+    tokio::time::pause();
     let ledger = FakeLedger::new(|command| match command {
         Command::Withdraw { .. } => None,
         _ => Some(Ok(yes(command))),
@@ -443,6 +461,7 @@ async fn a_shard_that_is_lost_leaves_no_connection_and_no_caller_waiting() {
 
 #[actix_web::test]
 async fn the_connections_of_a_node_whose_link_broke_are_lost_and_no_others() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let (outbox, _) = house.connect(attach("phone", 1));
     house.hear(far_hello(1));
@@ -456,6 +475,7 @@ async fn the_connections_of_a_node_whose_link_broke_are_lost_and_no_others() {
 
 #[actix_web::test]
 async fn acks_that_cross_the_end_of_an_old_id_count() {
+    tokio::time::pause();
     let house = House::new(offering());
     let everyone: Arc<dyn Users> = house.registry.clone();
     house.registry.lead_to(&everyone);
@@ -476,6 +496,7 @@ async fn acks_that_cross_the_end_of_an_old_id_count() {
 
 #[actix_web::test]
 async fn an_edge_that_missed_something_is_told_to_ask_anew_when_it_can_be() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     house.hear(far_hello(1));
     house.next_sent().await;
@@ -503,6 +524,7 @@ async fn the_connections_of_an_actor_that_dies_are_attached_anew_and_live_on() {
 
 #[actix_web::test]
 async fn a_big_step_goes_over_the_link_in_parts_and_in_order() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => {
             let mut effects: Vec<_> = (0..40).map(|at| effect(far(1), offer(&format!("a{at}"), Scope::User, 16_000))).collect();

@@ -126,7 +126,7 @@ async fn say(socket: &mut Socket, message: &Value) {
 }
 
 async fn next(socket: &mut Socket) -> Message {
-    tokio::time::timeout(Duration::from_secs(10), socket.next())
+    tokio::time::timeout(Duration::from_secs(30), socket.next())
         .await
         .expect("something comes in time")
         .expect("the connection lives")
@@ -201,7 +201,8 @@ async fn a_connection_that_breaks_is_lost_not_closed() {
 
 #[actix_web::test]
 async fn what_a_client_must_not_send_ends_its_connection_with_the_reason() {
-    let node = agreeable();
+    // The node must not cut the socket while the test is still sending.
+    let node = node(FakeLedger::agreeable(), Limits { close_timeout_ms: 60_000, ..Limits::default() });
     let text = |text: &str| vec![Message::text(text)];
     assert_eq!(fate(&node, text("{")).await, ("bad_message".to_owned(), 4400));
     assert_eq!(fate(&node, vec![Message::binary(vec![1, 2])]).await, ("bad_message".to_owned(), 4400));
@@ -231,7 +232,8 @@ async fn a_message_in_fragments_is_one_message() {
 
 #[actix_web::test]
 async fn a_hello_must_come_first_and_be_good() {
-    let node = node(FakeLedger::agreeable(), Limits { hello_timeout_ms: 300, ..Limits::default() });
+    let impatient = node(FakeLedger::agreeable(), Limits { hello_timeout_ms: 300, ..Limits::default() });
+    let node = agreeable();
     let other_device = mint_hs256(SECRET, &user("u1"), Some(&DeviceId::parse("d2").unwrap()), clock::wall_ms() / 1000 + 60).unwrap();
     let other_key = mint_hs256(b"another secret of the same length", &user("u1"), None, clock::wall_ms() / 1000 + 60).unwrap();
     let expired = mint_hs256(SECRET, &user("u1"), None, 1_000).unwrap();
@@ -250,10 +252,10 @@ async fn a_hello_must_come_first_and_be_good() {
         let (last, closed) = end(&mut socket).await;
         assert_eq!((last["code"].as_str().unwrap(), closed), (code, close), "{message}");
     }
-    let mut silent = node.open().await;
+    let mut silent = impatient.open().await;
     let (last, closed) = end(&mut silent).await;
     assert_eq!((last["code"].as_str().unwrap(), closed), ("hello_timeout", 4408));
-    assert!(node.ledger.commands().is_empty());
+    assert!(node.ledger.commands().is_empty() && impatient.ledger.commands().is_empty());
 }
 
 /// It was told that there is no such delivery, or no such step.
@@ -284,8 +286,10 @@ async fn who_begins_without_a_hello_is_told_so_whatever_else_is_wrong() {
 async fn a_token_is_renewed_in_time_or_ends_the_connection() {
     let node = agreeable();
     let (mut renewed, mut expiring) = (node.open().await, node.open().await);
+    // Token expiry follows the wall clock. This leaves at least 5 s for both hellos and the renewal.
+    let short_lived = token(6);
     for (socket, device) in [(&mut renewed, "d1"), (&mut expiring, "d2")] {
-        say(socket, &json!({"type": "hello", "token": token(1), "device": device})).await;
+        say(socket, &json!({"type": "hello", "token": short_lived, "device": device})).await;
         assert_eq!(hear(socket).await["type"], "welcome");
     }
     say(&mut renewed, &json!({"type": "token", "token": token(60)})).await;
@@ -325,10 +329,15 @@ async fn a_stream_is_a_connection_without_a_websocket() {
     let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 100, ..Limits::default() });
     let mut answer = node.post("/v1/stream", &json!({"type": "hello", "token": token(60), "device": "d1"})).await;
     assert_eq!((answer.status().as_u16(), answer.headers()["content-type"].to_str().unwrap()), (200, "text/event-stream"));
-    let first = answer.chunk().await.unwrap().unwrap();
-    let welcome: Value = serde_json::from_slice(first.strip_prefix(b"data: ").unwrap()).unwrap();
+    // A heartbeat may precede the welcome or share its chunk.
+    let mut text = String::new();
+    while !(text.contains("data: ") && text.ends_with("\n\n:\n\n")) {
+        text.push_str(std::str::from_utf8(&answer.chunk().await.unwrap().unwrap()).unwrap());
+    }
+    let events: Vec<&str> = text.split_terminator("\n\n").filter(|event| *event != ":").collect();
+    let [welcome] = events[..] else { panic!("{text:?}") };
+    let welcome: Value = serde_json::from_str(welcome.strip_prefix("data: ").unwrap()).unwrap();
     assert_eq!(welcome["type"], "welcome");
-    assert_eq!(&answer.chunk().await.unwrap().unwrap()[..], b":\n\n");
     drop(answer);
     until("the ledger knows", || node.departures() == [Departure::Lost]).await;
     for (body, status) in [(json!({"type": "ping"}), 400), (json!({"type": "hello", "device": "d"}), 401), (json!("x".repeat(70_000)), 413)]
@@ -496,7 +505,7 @@ async fn a_drain_says_goodbye_to_everybody() {
         })
         .collect();
     let connections = Arc::clone(&node.connections);
-    let cut_count = actix_rt::spawn(async move { connections.drain(Duration::from_secs(3), Duration::from_secs(5)).await });
+    let cut_count = actix_rt::spawn(async move { connections.drain(Duration::from_secs(3), Duration::from_secs(60)).await });
     for client in clients {
         let (bye, code) = client.await.unwrap();
         assert_eq!(
@@ -514,13 +523,14 @@ async fn a_drain_says_goodbye_to_everybody() {
 
 #[actix_web::test]
 async fn a_silent_client_is_closed_and_one_that_answers_pings_is_not() {
-    let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 300, close_timeout_ms: 200, ..Limits::default() });
+    // A client has one heartbeat interval to respond. The second ping is sent only if it responded to the first.
+    let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });
     let mut answering = node.hello("d1").await;
     // This one never reads, so it never answers a ping.
     let _silent = node.hello("d2").await;
     let reading = actix_rt::spawn(async move {
         let mut pings = 0;
-        while pings < 6 {
+        while pings < 2 {
             if let Message::Ping(_) = next(&mut answering).await {
                 pings += 1;
             }

@@ -31,7 +31,11 @@ fn settings() -> Settings {
 }
 
 async fn start(settings: Settings) -> Server {
-    let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    start_at(SocketAddr::from(([127, 0, 0, 1], 0)), settings).await
+}
+
+async fn start_at(address: SocketAddr, settings: Settings) -> Server {
+    let listener = bind(address).unwrap();
     let routes = |app: &mut web::ServiceConfig| {
         app.route("/users/{user}", web::get().to(async || HttpResponse::Ok().body("here")));
         app.route("/length", web::post().to(async |body: web::Bytes| HttpResponse::Ok().body(body.len().to_string())));
@@ -42,7 +46,7 @@ async fn start(settings: Settings) -> Server {
 /// Sends this, and reads until the server closes.
 fn exchange(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
-    stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
     let mut answer = String::new();
     stream.read_to_string(&mut answer).unwrap();
@@ -117,7 +121,11 @@ async fn a_client_that_does_not_finish_its_body_is_cut() {
 
 #[actix_web::test]
 async fn a_server_that_stopped_has_let_go_of_its_address() {
-    let server = start(settings()).await;
+    // This socket never listens. It keeps the kernel from assigning the port to another test after the stop.
+    let reserved = tokio::net::TcpSocket::new_v4().unwrap();
+    reserved.set_reuseaddr(true).unwrap();
+    reserved.bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let server = start_at(reserved.local_addr().unwrap(), settings()).await;
     let (address, mut has_ended) = (server.address(), server.has_ended());
     // A connection that stays open must not hold it up.
     let mut idle = TcpStream::connect(address).unwrap();

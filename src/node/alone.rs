@@ -79,8 +79,9 @@ mod tests {
     use crate::config::{Config, Secret};
     use crate::ports::peers::NodeId;
 
-    #[tokio::test(flavor = "multi_thread")]
+    #[tokio::test]
     async fn of_nodes_that_have_each_served_alone_and_start_together_one_goes_on() {
+        let _time = clock::testing::SteppedTime::start(1);
         let mut config = Config::default();
         config.cluster.secret = Some(Secret::new("the-secret-of-nodes-0123456789-abcdef"));
         let nodes = ["b", "a", "c"].map(|cluster_id| (cluster_id, TcpListener::bind("127.0.0.1:0").unwrap()));

@@ -10,7 +10,9 @@ use super::parts::LinkKeys;
 use super::seeds::Seeds;
 use super::*;
 use crate::clock;
-use crate::config::Storage;
+use crate::clock::testing::SteppedTime;
+use crate::cluster::links::Host;
+use crate::config::{Span, Storage};
 use crate::ports::peers::NodeId;
 use crate::shard::Home;
 
@@ -23,6 +25,19 @@ fn config(dir: &Path, storage: Storage) -> Config {
     config.cluster.shards = 2;
     config.check().unwrap();
     config
+}
+
+/// Probes the seeds until `count` members respond. A single probe gives up after 500 ms.
+async fn wait_for_hosts(seeds: &Seeds, count: usize) -> Vec<Host> {
+    let probing = async {
+        loop {
+            let hosts = seeds.hosts().await;
+            if hosts.len() == count {
+                return hosts;
+            }
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), probing).await.expect("the members respond")
 }
 
 /// The API of a node, with its own key.
@@ -112,7 +127,7 @@ async fn two_nodes_cannot_have_one_data_directory_or_one_address() {
     node.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn what_was_restored_does_not_give_way_to_the_cluster_that_it_is_to_replace() {
     let [old, restored] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let member = Node::start(config(old.path(), Storage::Memory)).await.unwrap();
@@ -120,7 +135,10 @@ async fn what_was_restored_does_not_give_way_to_the_cluster_that_it_is_to_replac
     config.cluster.secret = member.config().cluster.secret.clone();
     // As a restore leaves it.
     drop(Home::open(Some(&config.node.data_dir)).unwrap().found(2).unwrap());
+    // The join probes the member once, for 500 ms. The member runs on other threads, which may stall.
+    let time = SteppedTime::start(10);
     let error = Node::join(config, &[member.cluster_address().to_string()], |_| {}).await.err().unwrap();
+    drop(time);
     assert!(matches!(error, NodeError::NeverServed { .. }) && !error.is_about_its_data(), "{error}");
     member.stop().await;
 }
@@ -141,14 +159,13 @@ async fn one_stray_cluster_keeps_no_member_from_its_own() {
     home.joined(own_node.cluster_id(), NodeId(2), 2).unwrap();
 
     let mut both = seeds(&[&stray_node, &own_node]);
-    let hosts = both.hosts().await;
-    assert_eq!(hosts.len(), 2);
+    let hosts = wait_for_hosts(&both, 2).await;
     // No error: `--set-aside` finds no reason to put its data away.
     both.meet(hosts.clone(), &home, own.path()).unwrap();
     let newcomer = both.meet(hosts, &Home::open(None).unwrap(), own.path()).unwrap_err();
     assert!(matches!(newcomer, NodeError::SeedsDiffer { .. }), "{newcomer}");
     let mut one = seeds(&[&stray_node]);
-    let hosts = one.hosts().await;
+    let hosts = wait_for_hosts(&one, 1).await;
     let elsewhere = one.meet(hosts, &home, own.path()).unwrap_err();
     assert!(matches!(elsewhere, NodeError::OtherCluster { .. }) && elsewhere.is_about_its_data(), "{elsewhere}");
     for node in [own_node, stray_node] {
@@ -165,11 +182,13 @@ async fn a_member_that_was_seen_is_asked_before_who_says_nothing() {
     let names = [silent.local_addr().unwrap(), member.cluster_address()].map(|address| address.to_string());
     let keys = LinkKeys::read(member.config()).unwrap();
     let mut seeds = Seeds::new(names.to_vec(), member.config(), keys, "127.0.0.1:1".parse().unwrap());
-    let hosts = seeds.hosts().await;
-    assert_eq!(hosts.len(), 1);
+    let hosts = wait_for_hosts(&seeds, 1).await;
     seeds.meet(hosts, &Home::open(None).unwrap(), folder.path()).unwrap();
-    let asked = tokio::time::timeout(Duration::from_secs(2), seeds.ask("newcomer", bytes::Bytes::new())).await;
-    asked.expect("a handshake that does not end takes longer").unwrap();
+    silent.set_nonblocking(true).unwrap();
+    // Discard the connections of the probes.
+    while silent.accept().is_ok() {}
+    seeds.ask("newcomer", bytes::Bytes::new()).await.unwrap();
+    assert!(silent.accept().is_err(), "the silent seed was contacted first");
     member.stop().await;
 }
 
@@ -179,7 +198,7 @@ async fn a_signal_that_comes_while_a_node_starts_stops_it() {
     kill_process(getpid(), Signal::TERM).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start(config(dir.path(), Storage::Memory)).await.unwrap();
-    let ended = tokio::time::timeout(Duration::from_secs(20), node.run_until_signal(&mut signals)).await;
+    let ended = tokio::time::timeout(Duration::from_secs(60), node.run_until_signal(&mut signals)).await;
     assert_eq!(ended, Ok(RunEnd::Stopped));
 }
 
@@ -198,7 +217,10 @@ async fn a_token_key_that_can_not_be_used_is_named() {
 async fn a_stopping_node_says_goodbye_to_every_client_and_is_gone_in_time() {
     use futures_util::StreamExt as _;
     let dir = tempfile::tempdir().unwrap();
-    let node = Node::start(config(dir.path(), Storage::Disk)).await.unwrap();
+    let mut config = config(dir.path(), Storage::Disk);
+    // Both exceed the deadline below, so the stop succeeds only if it waits for neither.
+    (config.limits.close_timeout, config.limits.drain_timeout) = (Span::from_secs(60), Span::from_secs(60));
+    let node = Node::start(config).await.unwrap();
     let url = format!("ws://{}/v1/connect", node.address());
     let mut clients = Vec::new();
     for number in 0..20 {
@@ -206,7 +228,6 @@ async fn a_stopping_node_says_goodbye_to_every_client_and_is_gone_in_time() {
         clients.push(hello(&url, &token(secret.expose(), &format!("u{number}"))).await);
     }
     assert_eq!(node.connection_count(), 20);
-    let started = clock::monotonic();
     let goodbyes = tokio::spawn(async move {
         let mut goodbye_count = 0;
         for client in clients {
@@ -217,8 +238,7 @@ async fn a_stopping_node_says_goodbye_to_every_client_and_is_gone_in_time() {
         }
         goodbye_count
     });
-    node.stop().await;
-    assert!(clock::monotonic().saturating_duration_since(started) < Duration::from_secs(5));
+    tokio::time::timeout(Duration::from_secs(30), node.stop()).await.expect("the node stops once its clients have left");
     assert_eq!(goodbyes.await.unwrap(), 20);
 }
 

@@ -118,6 +118,7 @@ async fn an_actor_that_a_message_waits_for_may_not_leave() {
 
 #[actix_web::test]
 async fn there_are_only_so_many_actors() {
+    tokio::time::pause();
     let registry = registry(FakeLedger::agreeable(), Limits { actors_max: 2, actor_idle_ms: 20, ..Limits::default() });
     let call = |name: &str| registry.call(command(name));
     assert!(call("u1").await.is_ok() && call("u2").await.is_ok());

@@ -55,6 +55,7 @@ fn said_ack(name: &str, reference: i64) -> Heard {
 
 #[actix_web::test]
 async fn the_answer_comes_before_the_effects_and_all_of_it_in_one_frame() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| {
         let to = connection(1);
         let effects = match command {
@@ -80,6 +81,7 @@ async fn the_answer_comes_before_the_effects_and_all_of_it_in_one_frame() {
 
 #[actix_web::test]
 async fn what_a_client_says_before_its_welcome_comes_after_its_hello() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|_| None));
     let (outbox, handle) = house.connect(attach("phone", 1));
     say(&handle, vec![said_ack("a", 1), Said::Visible(Visibility::Hidden).into()]);
@@ -95,6 +97,7 @@ async fn what_a_client_says_before_its_welcome_comes_after_its_hello() {
 
 #[actix_web::test]
 async fn acks_of_a_hello_are_answered_in_their_order_with_the_bad_ones_in_their_places() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let hello = Attach { acks: vec![ack("a"), ack("c")], ..attach("phone", 1) };
     let bad = |name: &str| Refusal::new(Code::BadMessage, "no").with_key(name, "?");
@@ -108,6 +111,7 @@ async fn acks_of_a_hello_are_answered_in_their_order_with_the_bad_ones_in_their_
 
 #[actix_web::test]
 async fn only_so_much_is_in_flight_and_what_waits_is_bounded_too() {
+    tokio::time::pause();
     let house = House::with(FakeLedger::new(|_| None), Limits { user_in_flight_max: 2, user_queue_max: 3, ..Limits::default() });
     let (outbox, handle) = house.connect(attach("phone", 1));
     until("the hello is proposed", || house.ledger.held_count() == 1).await;
@@ -131,6 +135,7 @@ async fn only_so_much_is_in_flight_and_what_waits_is_bounded_too() {
 
 #[actix_web::test]
 async fn a_client_that_cannot_take_more_is_cut_and_the_ledger_told() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let (outbox, handle) = house.connect_to(FakeOutbox::full_after(1), attach("phone", 1), Vec::new());
     say(&handle, vec![said_ack("a", 1)]);
@@ -145,6 +150,7 @@ async fn a_client_that_cannot_take_more_is_cut_and_the_ledger_told() {
 
 #[actix_web::test]
 async fn a_shard_that_takes_nothing_for_too_long_is_told_to_the_clients_to_retry() {
+    tokio::time::pause();
     let ledger = FakeLedger::new(|command| match command {
         Command::Ack { .. } => Some(Err(ProposeError::Unavailable)),
         Command::Attach { attach, .. } if attach.device.as_str() == "laptop" => Some(Err(ProposeError::Unavailable)),
@@ -171,6 +177,7 @@ async fn a_shard_that_takes_nothing_for_too_long_is_told_to_the_clients_to_retry
 
 #[actix_web::test]
 async fn after_a_result_that_is_not_known_all_devices_are_attached_anew_and_the_ack_is_answered() {
+    tokio::time::pause();
     let mut has_failed = false;
     let house = House::new(FakeLedger::new(move |command| match command {
         Command::Ack { .. } if !std::mem::replace(&mut has_failed, true) => Some(Err(ProposeError::Unknown)),
@@ -190,6 +197,7 @@ async fn after_a_result_that_is_not_known_all_devices_are_attached_anew_and_the_
 
 #[actix_web::test]
 async fn the_ledger_is_told_of_an_end_until_it_has_heard() {
+    tokio::time::pause();
     let mut refusals = 0;
     let house = House::with(
         FakeLedger::new(move |command| match command {
@@ -209,6 +217,7 @@ async fn the_ledger_is_told_of_an_end_until_it_has_heard() {
 
 #[actix_web::test]
 async fn the_ledger_hears_the_last_that_a_device_said_of_itself() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Visible { .. } => None,
         _ => Some(Ok(yes(command))),
@@ -228,6 +237,7 @@ async fn the_ledger_hears_the_last_that_a_device_said_of_itself() {
 
 #[actix_web::test]
 async fn a_connection_that_is_replaced_hears_bye_and_is_not_detached() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Attach { attach, .. } if attach.connection == connection(2) => {
             Some(Ok(yes_and(command, vec![effect(connection(1), Action::Close(CloseReason::Replaced))])))
@@ -253,6 +263,7 @@ async fn a_connection_that_is_replaced_hears_bye_and_is_not_detached() {
 /// Right behind its hello, a client whose person had signed out acked and dismissed.
 #[actix_web::test]
 async fn what_comes_before_the_answer_to_a_hello_is_judged_by_its_token() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes(command))),
@@ -282,6 +293,7 @@ async fn what_comes_before_the_answer_to_a_hello_is_judged_by_its_token() {
 /// It stood in the ledger as if it were there, until the next change of the owner.
 #[actix_web::test]
 async fn a_connection_that_is_refused_for_its_newer_token_is_gone_for_the_ledger() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| match command {
         Command::Attach { attach, .. } if attach.issued_at == 1 => {
             Some(Ok(Applied { reply: Reply::Attach(AttachReply::SignedOut), ..yes(command) }))
@@ -297,6 +309,7 @@ async fn a_connection_that_is_refused_for_its_newer_token_is_gone_for_the_ledger
 
 #[actix_web::test]
 async fn one_device_too_many_is_told_so_and_its_acks_are_answered() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::new(|command| {
         let Command::Attach { attach, .. } = command else { return Some(Ok(yes(command))) };
         let acks = attach.acks.iter().map(|ack| AckReply::Unknown { id: ack.id.clone(), window: ack.window }).collect();
@@ -310,6 +323,7 @@ async fn one_device_too_many_is_told_so_and_its_acks_are_answered() {
 
 #[actix_web::test]
 async fn a_notice_goes_to_the_device_in_use_and_is_seen_once() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let send = |name: &str, targets| house.registry.notice(user("u1"), engagement(name), Payload("{}".into()), targets);
     assert_eq!(send("x", Targets::All).await, Ok(0));
@@ -335,6 +349,7 @@ async fn a_notice_goes_to_the_device_in_use_and_is_seen_once() {
 
 #[actix_web::test]
 async fn an_offer_after_its_confirm_is_noticed() {
+    tokio::time::pause();
     let mut settled = RecentlySettled::default();
     settled.confirmed(&confirm(&engagement("a"), window("w1"), State::InProgress), &device("phone"));
     settled.confirmed(&confirm(&engagement("b"), window("w1"), State::Completed), &device("phone"));
@@ -350,6 +365,7 @@ async fn an_offer_after_its_confirm_is_noticed() {
 
 #[actix_web::test]
 async fn effects_of_time_reach_the_devices_that_are_there() {
+    tokio::time::pause();
     let house = House::new(FakeLedger::agreeable());
     let expired = || Action::Withdraw { id: engagement("a"), window: window("w1"), reason: WithdrawReason::Expired, at: LedgerTime(1) };
     house.registry.carry_out(vec![effect(connection(1), expired())]);

@@ -58,8 +58,7 @@ impl Image {
         for (path, content, length) in &self.files {
             let path = to.join(path);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-            std::fs::write(&path, content).unwrap();
-            std::fs::File::options().write(true).open(&path).unwrap().set_len(*length).unwrap();
+            write_sparse(&path, content, *length);
         }
     }
 }
@@ -83,9 +82,11 @@ fn collect(root: &Path, folder: &Path, files: &mut Vec<(PathBuf, Vec<u8>, u64)>)
             collect(root, &path, files);
             continue;
         }
-        let mut content = std::fs::read(&path).unwrap();
-        let length = content.len() as u64;
-        content.truncate(content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
+        let (content, length) = match read_trimmed(&path) {
+            // A running node renames and deletes files. `still` then sees a difference and reads again.
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
+            read => read.unwrap(),
+        };
         files.push((path.strip_prefix(root).unwrap().to_owned(), content, length));
     }
 }
@@ -172,10 +173,10 @@ impl<'i> Place<'i> {
 
     fn inflict(&self, folder: &Path) {
         let path = folder.join(self.file);
-        let mut content = std::fs::read(&path).unwrap();
+        let (mut content, mut file_length) = read_trimmed(&path).unwrap();
         match self.damage {
             Damage::Removed => return std::fs::remove_file(&path).unwrap(),
-            Damage::CutAt(length) => content.truncate(length as usize),
+            Damage::CutAt(length) => file_length = file_length.min(length),
             Damage::FlippedBit(bit) => {
                 if let Some(byte) = content.get_mut(bit as usize / 8) {
                     *byte ^= 1 << (bit % 8);
@@ -191,7 +192,7 @@ impl<'i> Place<'i> {
                 content[(at as usize).min(end)..end].fill(0);
             }
         }
-        std::fs::write(&path, content).unwrap();
+        write_sparse(&path, &content, file_length);
     }
 }
 

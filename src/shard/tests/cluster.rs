@@ -1,4 +1,6 @@
 //! A cluster in one process: nodes with real groups, and links that can fail.
+//!
+//! The cluster runs on one thread in paused time, so a stalled machine cannot cause an election or a timeout.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -10,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::net::{Net, Port};
 use super::support::*;
+use crate::clock::testing::SimulatedClocks;
 use crate::ledger::effect::Effect;
 use crate::ledger::ids::ShardId;
 use crate::ledger::version::Version;
@@ -101,27 +104,31 @@ pub struct Cluster {
     /// What the logs of the first nodes are on; of the others, it is in the folder.
     disks: Vec<RamDisk>,
     tune: fn(&mut ShardsConfig),
+    /// `None` if the test simulates the clocks itself.
+    _clocks: Option<SimulatedClocks>,
 }
 
 impl Cluster {
+    fn empty(folder: Option<&Path>, disks: &[RamDisk], tune: fn(&mut ShardsConfig)) -> Cluster {
+        crate::dice::simulate(1);
+        let _clocks = (!crate::clock::is_simulated()).then(SimulatedClocks::start);
+        Cluster { net: Arc::default(), nodes: Vec::new(), folder: folder.map(Path::to_owned), disks: disks.to_vec(), tune, _clocks }
+    }
+
     /// One node that is alone, and `count - 1` that have joined and are members of nothing yet.
     pub async fn start(count: u64, folder: Option<&Path>, tune: fn(&mut ShardsConfig)) -> Cluster {
-        let cluster = Cluster { net: Arc::default(), nodes: Vec::new(), folder: folder.map(Path::to_owned), disks: Vec::new(), tune };
-        cluster.with_nodes(count).await
+        Cluster::empty(folder, &[], tune).with_nodes(count).await
     }
 
     /// A node for each disk, all of them voters of all groups.
     pub async fn on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
-        let folder = Some(folder.to_owned());
-        let cluster = Cluster { net: Arc::default(), nodes: Vec::new(), folder, disks: disks.to_vec(), tune: |_| () };
-        cluster.with_nodes(disks.len() as u64).await.widened().await
+        Cluster::empty(Some(folder), disks, |_| ()).with_nodes(disks.len() as u64).await.widened().await
     }
 
     /// Nodes in memory that are known to have the released rules alone, all of them voters of all groups.
     pub async fn released(count: u64) -> Cluster {
-        let net = Arc::<Net>::default();
-        net.all_know(Version::RELEASED);
-        let cluster = Cluster { net, nodes: Vec::new(), folder: None, disks: Vec::new(), tune: |_| () };
+        let cluster = Cluster::empty(None, &[], |_| ());
+        cluster.net.all_know(Version::RELEASED);
         cluster.with_nodes(count).await.widened().await
     }
 

@@ -20,7 +20,10 @@ fn copy(from: &Path, to: &Path) {
         let target = to.join(file.file_name());
         match file.file_type().unwrap().is_dir() {
             true => copy(&file.path(), &target),
-            false => drop(std::fs::copy(file.path(), target).unwrap()),
+            false => {
+                let (content, length) = read_trimmed(&file.path()).unwrap();
+                write_sparse(&target, &content, length);
+            }
         }
     }
 }
@@ -85,7 +88,7 @@ async fn a_log_file_with_a_flipped_bit_is_refused_or_loses_nothing() {
     }
     shards.stop().await;
     let journal = journal(&folder.path().join("log"));
-    let length = std::fs::read(&journal).unwrap().iter().rposition(|byte| *byte != 0).unwrap();
+    let length = read_trimmed(&journal).unwrap().0.len() - 1;
     let mut refused = 0;
     for step in 0..24 {
         let copies = tempfile::tempdir().unwrap();
@@ -113,7 +116,7 @@ async fn the_loss_of_the_last_entry_is_noticed_after_a_stop_and_after_a_kill() {
     let shards = start(config(Some(folder.path()))).await.unwrap();
     propose(&shards, command(0)).await.unwrap();
     propose(&shards, command(1)).await.unwrap();
-    let content = |folder: &Path| std::fs::read(journal(&folder.join("log"))).unwrap();
+    let content = |folder: &Path| read_trimmed(&journal(&folder.join("log"))).unwrap().0;
     eventually("nothing is written any more", async || {
         let before = content(folder.path());
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -124,7 +127,7 @@ async fn the_loss_of_the_last_entry_is_noticed_after_a_stop_and_after_a_kill() {
     shards.stop().await;
     for folder in [folder.path(), killed.path()] {
         let journal = journal(&folder.join("log"));
-        let last = content(folder).iter().rposition(|byte| *byte != 0).unwrap();
+        let last = content(folder).len() - 1;
         std::fs::File::options().write(true).open(journal).unwrap().set_len(last as u64 - 20).unwrap();
         let error = start(config(Some(folder))).await.err().expect("it refuses").to_string();
         assert!(error.contains("it was synced, and is gone"), "{error}");

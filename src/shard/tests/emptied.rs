@@ -73,7 +73,7 @@ async fn at_start(folder: Option<&Path>) -> Cluster {
     cluster
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_emptied_replica_voted_for_one_that_lacked_what_was_committed() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {

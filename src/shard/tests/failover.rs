@@ -13,7 +13,7 @@ use crate::ports::{Propose, ProposeError, Read};
 
 const SHARD: ShardId = ShardId(0);
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn what_was_confirmed_outlives_the_leader_and_all_replicas_hold_the_same() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
@@ -46,7 +46,7 @@ async fn what_was_confirmed_outlives_the_leader_and_all_replicas_hold_the_same()
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_ceases_to_own_a_shard_before_it_owns_it_again() {
     let cluster = Cluster::full(3, None).await;
     for _ in 0..4 {
@@ -78,7 +78,7 @@ async fn a_node_ceases_to_own_a_shard_before_it_owns_it_again() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn an_owner_that_is_cut_off_sees_its_majority_grow_old_and_confirms_nothing() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
@@ -101,7 +101,7 @@ async fn another_owns(cluster: &Cluster, leader: &TestNode) {
     eventually("another one owns the shard", async || cluster.owner(SHARD).await.id != leader.id).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn of_what_was_not_committed_nobody_is_told_and_its_caller_learns_that_it_is_not_known() {
     let cluster = Cluster::full(3, None).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
@@ -134,7 +134,7 @@ async fn of_what_was_not_committed_nobody_is_told_and_its_caller_learns_that_it_
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn without_a_majority_a_shard_takes_nothing_and_with_one_it_goes_on() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
@@ -152,7 +152,7 @@ async fn without_a_majority_a_shard_takes_nothing_and_with_one_it_goes_on() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nodes_that_start_again_together_know_everything() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::full(3, Some(folder.path())).await;

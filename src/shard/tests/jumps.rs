@@ -22,7 +22,7 @@ fn entries(metrics: &PrometheusHandle) -> u64 {
 }
 
 /// Found by the simulation, seeds 20298 and 20450: it proposed without a pause that leases begin anew, and was refused each time.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_has_lost_its_majority_does_not_wear_itself_out_when_its_clock_jumps_ahead() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let metrics = recorder.handle();

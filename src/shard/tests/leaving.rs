@@ -16,7 +16,7 @@ use crate::shard::{ChangeError, Leave};
 
 const SHARD: ShardId = ShardId(0);
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
@@ -64,7 +64,7 @@ async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
 }
 
 /// Found by the simulation, seed 84: a founder that was emptied and added again read first that it is the only voter, elected itself, and what the others had was truncated.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_left_does_not_elect_itself_as_it_reads_how_the_group_began() {
     const LONG: Duration = Duration::from_secs(2);
     let (founder, other) = (NodeId(1), NodeId(2));

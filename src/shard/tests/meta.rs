@@ -57,7 +57,7 @@ impl Cluster {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn commands_are_applied_by_all_and_outlive_the_leader() {
     let cluster = Cluster::start(3, None, |_| ()).await;
     assert_eq!(cluster.say("one ").await, "4");
@@ -81,7 +81,7 @@ async fn commands_are_applied_by_all_and_outlive_the_leader() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn the_state_comes_back_from_the_disk_and_goes_over_in_a_snapshot() {
     let folder = tempfile::tempdir().unwrap();
     let tune = |config: &mut crate::shard::ShardsConfig| {
@@ -109,7 +109,7 @@ async fn the_state_comes_back_from_the_disk_and_goes_over_in_a_snapshot() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_leader_counts_as_one_when_an_entry_of_its_term_is_applied() {
     let cluster = Cluster::start(1, None, |_| ()).await;
     let meta = cluster.node(1).shards.meta();

@@ -18,7 +18,7 @@ use crate::shard::{ChangeError, ShardsConfig};
 
 const SHARD: ShardId = ShardId(0);
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_group_of_one_grows_to_three_and_shrinks_again_and_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
@@ -53,7 +53,7 @@ async fn a_group_of_one_grows_to_three_and_shrinks_again_and_loses_nothing() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_change_that_is_made_already_is_no_error_and_one_that_makes_no_sense_says_why() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
@@ -73,7 +73,7 @@ async fn a_change_that_is_made_already_is_no_error_and_one_that_makes_no_sense_s
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_learner_that_cannot_be_reached_does_not_become_a_voter() {
     let cluster = Cluster::start(2, None, |_| ()).await;
     cluster.net.cut_off(NodeId(2));
@@ -88,7 +88,7 @@ async fn a_learner_that_cannot_be_reached_does_not_become_a_voter() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_no_member_owns_nothing_and_takes_nothing() {
     let cluster = Cluster::start(2, None, |_| ()).await;
     let stranger = &cluster.node(2).shards;
@@ -120,7 +120,7 @@ async fn outgrow_the_log(cluster: &Cluster, name: &str) {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_learner_that_is_far_behind_gets_a_snapshot_and_then_the_rest() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
@@ -138,7 +138,7 @@ async fn a_learner_that_is_far_behind_gets_a_snapshot_and_then_the_rest() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_snapshot_of_which_a_part_got_lost_is_sent_again() {
     let cluster = Cluster::start(2, None, short_logs).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
@@ -153,7 +153,7 @@ async fn a_snapshot_of_which_a_part_got_lost_is_sent_again() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_replica_that_answers_and_lags_does_not_keep_all_of_the_log() {
     let cluster = Cluster::start(3, None, short_logs).await;
     cluster.widen(SHARD).await;
@@ -167,6 +167,8 @@ async fn a_replica_that_answers_and_lags_does_not_keep_all_of_the_log() {
         let engagement = Arc::new(Engagement { payload: payload.clone(), ..engagement(&format!("e{number}")) });
         cluster.propose(Command::Publish { user: user(&name), engagement }).await;
         kept_most = kept_most.max(log.kept_bytes());
+        // Commits take no paused time. This rate is still twice what the slow replica can receive.
+        tokio::time::sleep(Duration::from_millis(2)).await;
     }
     // Some is written while it is noticed.
     assert!(kept_most < 2 * 1024 * 1024, "{kept_most} bytes of log were kept for a replica that lags");

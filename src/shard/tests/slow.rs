@@ -119,7 +119,7 @@ impl Held {
 }
 
 /// A commit needs two of three disks, and the third may be the owner's own.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn nobody_waits_for_one_slow_disk() {
     let folder = tempfile::tempdir().unwrap();
     let disks = [(); 3].map(|()| RamDisk::default());
@@ -174,7 +174,7 @@ async fn the_p99_of_a_shard_that_is_led_on_a_slow_disk_stays_within_twice_that_o
 }
 
 /// On one thread, whoever waits for the disk holds up all groups.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn how_far_a_replica_is_can_be_asked_while_its_snapshot_is_put_in_its_place() {
     let folder = tempfile::tempdir().unwrap();
     // The second node is a member of nothing yet: it has no log that would say it.
@@ -192,7 +192,7 @@ async fn how_far_a_replica_is_can_be_asked_while_its_snapshot_is_put_in_its_plac
     is_begun.recv().unwrap();
     let (told, is_told) = mpsc::channel();
     thread::spawn(move || told.send(shards.last_change(SHARD)));
-    assert_eq!(is_told.recv_timeout(Duration::from_secs(10)), Ok(None), "it waits for the disk");
+    assert_eq!(is_told.recv_timeout(Duration::from_secs(60)), Ok(None), "it waits for the disk");
     drop(release);
     publishing.join().unwrap().unwrap();
     cluster.stop().await;

@@ -1,5 +1,7 @@
 //! Snapshots bound the log, and a start from a snapshot and the log behind it gives what was there before.
 
+use futures_util::future::try_join_all;
+
 use super::support::*;
 use crate::ports::Read;
 use crate::shard::{Shards, ShardsConfig};
@@ -18,8 +20,9 @@ fn users() -> Vec<String> {
 
 async fn publish_to_all(shards: &Shards, rounds: std::ops::Range<u32>) {
     for round in rounds {
-        for name in users() {
-            propose(shards, publish(&name, &format!("e{round}"))).await.unwrap();
+        // Concurrent commands share an entry and a sync.
+        for names in users().chunks(20) {
+            try_join_all(names.iter().map(|name| propose(shards, publish(name, &format!("e{round}"))))).await.unwrap();
         }
     }
 }

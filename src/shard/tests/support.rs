@@ -1,5 +1,7 @@
 //! What the tests of the shards share: starting them, asking them, waiting for something with a deadline.
 
+use std::io::Read as _;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -21,7 +23,7 @@ use crate::ports::{CarryOut, Propose, ProposeError, Read};
 use crate::shard::{Home, Seams, ShardError, Shards, ShardsConfig};
 
 /// No wait in a test is longer.
-const DEADLINE: Duration = Duration::from_secs(30);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Keeps the effects that nobody asked for.
 #[derive(Default)]
@@ -126,9 +128,37 @@ pub async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>
 
 /// Flips a bit of a file.
 pub fn flip(path: &Path, position: usize) {
-    let mut bytes = std::fs::read(path).unwrap();
-    bytes[position] ^= 0x10;
-    std::fs::write(path, bytes).unwrap();
+    let file = std::fs::File::options().read(true).write(true).open(path).unwrap();
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, position as u64).unwrap();
+    file.write_all_at(&[byte[0] ^ 0x10], position as u64).unwrap();
+}
+
+/// Returns a file's content without trailing zeros, and its full length. Journals are preallocated, so they are mostly
+/// zeros, and scanning those byte by byte is slow in an unoptimised build.
+pub fn read_trimmed(path: &Path) -> std::io::Result<(Vec<u8>, u64)> {
+    static ZEROS: [u8; 64 * 1024] = [0; 64 * 1024];
+    let mut file = std::fs::File::open(path)?;
+    let (mut content, mut block, mut length) = (Vec::new(), vec![0; ZEROS.len()], 0);
+    loop {
+        let count = file.read(&mut block)?;
+        if count == 0 {
+            break;
+        }
+        if block[..count] != ZEROS[..count] {
+            content.resize(length, 0);
+            content.extend_from_slice(&block[..count]);
+        }
+        length += count;
+    }
+    content.truncate(content.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
+    Ok((content, length as u64))
+}
+
+/// Writes `content` and extends the file to `length` with a hole.
+pub fn write_sparse(path: &Path, content: &[u8], length: u64) {
+    std::fs::write(path, content).unwrap();
+    std::fs::File::options().write(true).open(path).unwrap().set_len(length).unwrap();
 }
 
 /// The newest journal of the log's database.

@@ -10,6 +10,7 @@ use crate::clock;
 use crate::ledger::ids::ShardId;
 use crate::ports::peers::NodeId;
 use crate::ports::{Propose, ProposeError};
+use crate::shard::ram_disk::RamDisk;
 use crate::shard::wire::Kind;
 use crate::shard::{ChangeError, Shards};
 
@@ -38,20 +39,22 @@ fn publish_on(shards: Arc<Shards>, name: String, number: usize, fates: Arc<Fates
             Err(ProposeError::Unknown) => &fates.unknown,
         };
         fate.fetch_add(1, Ordering::SeqCst);
-        let is_refused = matches!(result, Err(ProposeError::Unavailable));
         tokio::spawn(async move {
-            if is_refused {
-                tokio::time::sleep(Duration::from_millis(1)).await;
-            }
+            // Paused time advances only while all tasks wait.
+            tokio::time::sleep(Duration::from_millis(1)).await;
             publish_on(next, name, number + 1, fates);
         });
     };
     shards.propose(command, Box::new(done));
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_transfer_is_quick_and_no_command_is_left_unknown() {
-    let cluster = Cluster::full(3, None).await;
+    // Syncs take time, so commands are in flight when a transfer begins.
+    let disks = [(); 3].map(|()| RamDisk::default());
+    disks.iter().for_each(|disk| disk.slow_down(Duration::from_millis(2)));
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = Cluster::on_disks(folder.path(), &disks).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
     let fates = Arc::new(Fates::default());
     for node in &cluster.nodes {
@@ -76,12 +79,12 @@ async fn a_transfer_is_quick_and_no_command_is_left_unknown() {
     fates.is_over.store(true, Ordering::SeqCst);
     times_ms.sort_unstable();
     println!("transfers took {times_ms:?} ms");
-    assert!(times_ms[4] < 100, "{times_ms:?}");
+    assert!(times_ms.iter().all(|took_ms| *took_ms < 100), "{times_ms:?}");
     assert!(fates.applied.load(Ordering::SeqCst) > 0 && fates.refused.load(Ordering::SeqCst) > 0, "the test checked nothing");
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_has_not_answered_lately_is_not_given_the_lead() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
@@ -96,7 +99,7 @@ async fn a_voter_that_has_not_answered_lately_is_not_given_the_lead() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_lead_that_is_not_taken_is_led_on_soon() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
@@ -113,7 +116,7 @@ async fn a_lead_that_is_not_taken_is_led_on_soon() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_about_to_stop_hands_all_over() {
     let cluster = Cluster::full(3, None).await;
     cluster.widen_meta().await;
@@ -129,7 +132,7 @@ async fn a_node_that_is_about_to_stop_hands_all_over() {
     cluster.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_is_alone_has_nobody_to_hand_over_to() {
     let cluster = Cluster::start(1, None, |_| ()).await;
     assert_eq!(cluster.node(1).shards.hand_over_all(Duration::from_secs(1), |_| 0).await, 0);

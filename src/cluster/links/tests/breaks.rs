@@ -1,15 +1,13 @@
 //! Links that break, and come back.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::super::frame::{Header, Kind, Rest};
 use super::super::*;
-use super::support::{Forged, KEEP, Node, SOON, config, pair, until};
-use crate::clock;
+use super::support::{Forged, KEEP, LONG, Node, SOON, config, pair, reserve_port, until};
 use crate::cluster::fakes_for_tests::Logged;
 
 #[tokio::test]
@@ -44,18 +42,16 @@ async fn who_waits_for_an_answer_learns_at_once_that_the_link_broke() {
     let asking: Vec<_> = (0..50)
         .map(|_| {
             let links = Arc::clone(&one.links);
-            let ask =
-                async move { links.ask(NodeId(2), Lane::Raft, Service::Raft, Bytes::from_static(KEEP), Duration::from_secs(60)).await };
+            let ask = async move { links.ask(NodeId(2), Lane::Raft, Service::Raft, Bytes::from_static(KEEP), LONG).await };
             tokio::spawn(ask)
         })
         .collect();
     until("the questions", || two.raft.kept.lock().unwrap().len() == 50).await;
-    let before = clock::monotonic();
     two.links.stop().await;
     for asked in asking {
-        assert_eq!(asked.await.unwrap(), Err(PeerError::NoAnswer));
+        let asked = tokio::time::timeout(SOON, asked).await.expect("the request fails before its own timeout");
+        assert_eq!(asked.unwrap(), Err(PeerError::NoAnswer));
     }
-    assert!(clock::monotonic() - before < SOON);
     until("the link to be down", || !one.is_linked_to(2)).await;
     assert_eq!(one.ask(2, b"x", SOON).await, Err(PeerError::NotSent));
 }
@@ -93,17 +89,16 @@ async fn a_peer_that_falls_silent_is_given_up() {
     config.tuning.ping_ms = 50;
     config.tuning.silent_ms = 300;
     let node = Node::start(config);
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let (_silent, _) = Forged::MEMBER.dial(node.address).await.unwrap();
-    node.until_linked(9).await;
-    until("it to be given up", || !node.is_linked_to(9)).await;
     node.until_seen(&[(NodeId(9), 1, true), (NodeId(9), 1, false)]).await;
+    assert!(!node.is_linked_to(9));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_newer_connection_takes_the_place_of_the_older() {
     let node = Node::start(config(1));
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let (mut older, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     let (_newer, _) = Forged::MEMBER.dial(node.address).await.unwrap();
@@ -119,7 +114,7 @@ async fn what_is_damaged_or_too_long_ends_the_link_and_is_counted() {
     let mut config = config(1);
     config.tuning.frame_max_bytes = 100_000;
     let node = Node::start(config);
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let mut bad_sum = Vec::new();
     let header = Header { kind: Kind::Tell, lane: Lane::Session, service: Service::Session as u8, id: 0, len_bytes: 5, rest: Rest::None };
     header.write(b"hello", &mut bad_sum);

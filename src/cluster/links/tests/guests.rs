@@ -6,11 +6,7 @@ use tokio::io::AsyncReadExt as _;
 use super::super::frame::Kind;
 use super::super::guest_frame;
 use super::super::*;
-use super::support::{DROP, Forged, KEEP, Node, SECRET, SOON, config, until};
-
-fn guest(secret: &str) -> GuestConfig {
-    GuestConfig::new(LinkSecret::new(secret), "uuid-g".to_owned(), "newcomer".to_owned())
-}
+use super::support::{DROP, Forged, KEEP, Node, SECRET, SOON, config, guest, reserve_port, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_guest_asks_to_join_and_gets_its_answer() {
@@ -32,7 +28,7 @@ async fn a_guest_is_told_what_is_wrong() {
     assert!(error.to_string().contains("cluster.secret") && error.to_string().contains(&address), "{error}");
     assert!(matches!(ask(SECRET, Bytes::from(vec![0; 65_537])).await, GuestError::TooLong));
     assert!(matches!(ask(SECRET, Bytes::from_static(DROP)).await, GuestError::NoAnswer { .. }));
-    let nobody = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let nobody = reserve_port().to_string();
     let error = ask_as_guest(&nobody, &guest(SECRET), Bytes::new()).await.unwrap_err();
     assert!(matches!(error, GuestError::Unreachable { .. }), "{error}");
 }
@@ -92,7 +88,7 @@ async fn whoever_lives_at_an_address_says_who_it_is_and_nobody_asks_itself() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_says_who_it_is_before_its_links_listen_and_is_nobody_to_join_yet() {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let listener = std::net::TcpListener::bind(reserve_port()).unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (secret, [cluster_id, uuid, name]) = (LinkSecret::new(SECRET), ["c", "uuid-1", "n1"].map(str::to_owned));
     let starting = Starting { secret, tls: None, cluster_id, node: NodeId(1), uuid, name };

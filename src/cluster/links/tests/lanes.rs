@@ -1,68 +1,41 @@
 //! What is urgent is not held up, and no lane holds more than it may.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-
 use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 
 use super::super::*;
-use super::support::{Forged, Node, SOON, config, pair, until};
-use crate::clock;
+use super::support::{Forged, LONG, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 
 const CHUNK_BYTES: usize = 1024 * 1024;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// Both nodes share one thread, so the chunk count does not depend on scheduling. `cargo bench --bench shard -- lanes`
+/// measures the latency.
+#[tokio::test]
 async fn a_snapshot_that_fills_the_link_delays_no_heartbeat() {
     let (one, two) = pair().await;
-    let is_over = Arc::new(AtomicBool::new(false));
-    let stream = tokio::spawn({
-        let (links, is_over) = (Arc::clone(&one.links), Arc::clone(&is_over));
-        async move {
-            let chunk = Bytes::from(vec![7; CHUNK_BYTES]);
-            let mut sent = 0_u64;
-            while !is_over.load(Ordering::Relaxed) {
-                match links.tell(NodeId(2), Lane::Snapshot, Service::Join, chunk.clone()) {
-                    Ok(()) => sent += 1,
-                    Err(_) => tokio::time::sleep(Duration::from_micros(200)).await,
-                }
-            }
-            sent
+    let chunk = Bytes::from(vec![7; CHUNK_BYTES]);
+    let take_received = || std::mem::take(&mut *two.join.told.lock().unwrap()).len();
+    let (mut sent, mut received) = (0, 0);
+    while received < 30 {
+        while one.links.tell(NodeId(2), Lane::Snapshot, Service::Join, chunk.clone()).is_ok() {
+            sent += 1;
         }
-    });
-    until("the snapshot to run", || two.join.told.lock().unwrap().len() > 20).await;
-    let took = p99_of_heartbeats(&one, &two).await;
-    is_over.store(true, Ordering::Relaxed);
-    let sent = stream.await.unwrap();
-    assert!(sent > 50, "the snapshot stood still: {sent}");
-    // On a machine that is busy with other things, what an ask takes by itself is the measure.
-    until("the snapshot to end", || one.links.shared.link_to(NodeId(2)).unwrap().lanes.queued_bytes()[2] == 0).await;
-    let alone = p99_of_heartbeats(&one, &two).await;
-    println!("p99 {took:?} with {sent} MiB meanwhile, {alone:?} alone");
-    assert!(took < Duration::from_millis(50).max(alone * 10), "p99 {took:?}, alone {alone:?}");
-}
-
-async fn p99_of_heartbeats(from: &Node, to: &Node) -> Duration {
-    let mut took = Vec::new();
-    for _ in 0..300 {
-        let before = clock::monotonic();
-        assert_eq!(from.ask(2, b"heartbeat", SOON).await.unwrap(), "heartbeat");
-        took.push(clock::monotonic() - before);
-        to.join.told.lock().unwrap().clear();
+        assert!(sent - received >= 7, "the snapshot lane is not full");
+        assert_eq!(one.ask(2, b"heartbeat", SOON).await.unwrap(), "heartbeat");
+        let ahead = take_received();
+        assert!(ahead <= 3, "the heartbeat waited for {ahead} of {} queued chunks", sent - received);
+        until("the next chunk", || !two.join.told.lock().unwrap().is_empty()).await;
+        received += ahead + take_received();
     }
-    took.sort_unstable();
-    took[took.len() * 99 / 100]
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn a_lane_is_bounded_and_a_peer_that_does_not_read_is_given_up() {
     let mut config = config(1);
     config.tuning.session_lane = LaneBound { bytes: 1024 * 1024, frames: 1_000 };
-    config.tuning.silent_ms = 1_000;
     let node = Node::start(config);
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let (_stuck, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     let body = Bytes::from(vec![1; 16 * 1024]);
@@ -78,22 +51,24 @@ async fn a_lane_is_bounded_and_a_peer_that_does_not_read_is_given_up() {
     // What the lane may hold, and what one write and the kernel on both sides take, which grows to a few MiB.
     assert!(taken * body.len() < 32 * 1024 * 1024, "{taken}");
     assert_eq!(node.links.tell(NodeId(9), Lane::Raft, Service::Raft, Bytes::new()), Ok(()), "another lane has room of its own");
+    skip_long_timeout().await;
     until("the silence to end it", || !node.is_linked_to(9)).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn questions_without_an_answer_are_bounded() {
     let mut config = config(1);
     config.tuning.asks_max = 3;
     let node = Node::start(config);
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let (_quiet, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
-    let ask = || node.links.ask(NodeId(9), Lane::Raft, Service::Raft, Bytes::new(), SOON);
+    let ask = || node.links.ask(NodeId(9), Lane::Raft, Service::Raft, Bytes::new(), 10 * LONG);
     let mut asking: FuturesUnordered<_> = (0..3).map(|_| ask()).collect();
     assert_eq!(asking.next().now_or_never(), None, "nobody answers");
     assert_eq!(ask().await, Err(PeerError::NotSent));
-    while let Some(asked) = asking.next().await {
+    skip_long_timeout().await;
+    while let Some(asked) = tokio::time::timeout(SOON, asking.next()).await.unwrap() {
         assert_eq!(asked, Err(PeerError::NoAnswer), "the silence ends the link and with it the question");
     }
 }

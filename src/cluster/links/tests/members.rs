@@ -1,13 +1,13 @@
 //! Members that come, move and go.
 
 use super::super::*;
-use super::support::{Forged, Node, SOON, config, pair, until};
+use super::support::{Forged, Node, SOON, config, pair, reserve_port, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stranger_is_let_in_once_it_is_a_member() {
     let (one, two) = (Node::start(config(1)), Node::start(config(2)));
     // Ids are given out in order: one that joined before the last one is known, or is no member.
-    one.links.know(NodeId(3), "127.0.0.1:1".to_owned());
+    one.links.know(NodeId(3), reserve_port().to_string());
     two.links.know(NodeId(1), one.address.to_string());
     one.until_refused(LinkRefusal::Stranger).await;
     one.links.know(NodeId(2), two.address.to_string());
@@ -68,7 +68,7 @@ async fn a_member_that_moved_says_where_it_is_when_it_knocks() {
     let (one, two) = pair().await;
     one.links.stop().await;
     until("the link to be down", || two.links.up().is_empty()).await;
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let free = reserve_port();
     // It has the lower id, so it is for node 2 to dial, whom nobody else tells anything.
     let moved = Node::start_at(LinkConfig { address: free.to_string(), ..config(1) }, free);
     moved.links.know(NodeId(2), two.address.to_string());
@@ -78,7 +78,7 @@ async fn a_member_that_moved_says_where_it_is_when_it_knocks() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_that_stands_outlives_a_change_of_the_address() {
     let (one, two) = pair().await;
-    two.links.know(NodeId(1), "127.0.0.1:1".to_owned());
+    two.links.know(NodeId(1), reserve_port().to_string());
     two.links.know(NodeId(1), one.address.to_string());
     assert_eq!(two.ask(1, b"still the same", SOON).await.unwrap(), "still the same");
     assert_eq!(two.links.up()[0].link, 1);
@@ -91,7 +91,7 @@ async fn the_lower_id_knocks_and_the_higher_one_dials() {
     patient.tuning.backoff_first_ms = 600_000;
     patient.tuning.backoff_max_ms = 600_000;
     let two = Node::start(patient);
-    let nobody = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let nobody = reserve_port();
     two.links.know(NodeId(1), nobody.to_string());
     let one = Node::start_at(config(1), nobody);
     one.links.know(NodeId(2), two.address.to_string());

@@ -9,14 +9,14 @@ use tokio::net::TcpStream;
 use super::super::handshake::{HandshakeError, Proven};
 use super::super::hello::{PREFIX_BYTES, Role};
 use super::super::*;
-use super::support::{Forged, Node, SOON, config, linked, until};
+use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 use crate::cluster::fakes_for_tests::Logged;
 use crate::ports::network::Unheard;
 
 /// Node 1, which knows 9.
 fn node() -> Node {
     let node = Node::start(config(1));
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     node
 }
 
@@ -77,13 +77,14 @@ async fn a_second_data_directory_under_one_id_is_refused_both_ways() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_process_of_a_member_is_refused_and_told_where_the_first_one_runs() {
-    let node = node();
+    let (node, first_address) = (Node::start(config(1)), reserve_port().to_string());
+    node.links.know(NodeId(9), first_address.clone());
     let (_first, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     let copy = Forged { run: 2, sync_count: 5, ..Forged::MEMBER };
     match copy.dial(node.address).await {
         Err(HandshakeError::RefusedBy { refusal: LinkRefusal::RunsElsewhere, proof: Proven::Yes, by }) => {
-            assert_eq!(by.other, "127.0.0.1:1")
+            assert_eq!(by.other, first_address)
         }
         other => panic!("{:?}", other.map(|(_, peer)| peer)),
     }
@@ -113,7 +114,7 @@ fn tuned(node: u64) -> LinkConfig {
 #[tokio::test]
 async fn a_copy_that_tries_again_and_again_is_one_line_in_its_log_and_one_in_that_of_the_member_that_refuses_it() {
     let log = Logged::from_now_on();
-    let (one, _two) = linked(tuned(1), tuned(2)).await;
+    let (one, _two) = pair().await;
     let copy = Node::start(tuned(2));
     copy.links.know(NodeId(1), one.address.to_string());
     let mut unheard = copy.links.unheard();
@@ -130,7 +131,7 @@ async fn a_copy_that_tries_again_and_again_is_one_line_in_its_log_and_one_in_tha
 async fn a_copy_learns_that_nobody_hears_it_and_the_member_notices_nothing() {
     // The one dials, the other is dialed: a copy of either must learn it.
     for (copied, member) in [(2, 1), (1, 2)] {
-        let (one, two) = linked(tuned(1), tuned(2)).await;
+        let (one, two) = pair().await;
         let (one, two) = if copied == 2 { (one, two) } else { (two, one) };
         let copy = Node::start(tuned(copied));
         copy.links.know(NodeId(member), one.address.to_string());
@@ -189,13 +190,12 @@ async fn a_hello_of_another_version_or_length_is_refused() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn who_dawdles_is_cut_off_and_members_still_get_in() {
     let mut config = config(1);
-    config.tuning.handshake_timeout_ms = 2_000;
     config.tuning.handshakes_max = 8;
     let node = Node::start(config);
-    node.links.know(NodeId(9), "127.0.0.1:1".to_owned());
+    node.links.know(NodeId(9), reserve_port().to_string());
     let mut slow = Vec::new();
     for _ in 0..20 {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
@@ -205,6 +205,7 @@ async fn who_dawdles_is_cut_off_and_members_still_get_in() {
     until("the oldest to give way", || node.links.refused_count(LinkRefusal::Busy) >= 12).await;
     let (_member, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
+    skip_long_timeout().await;
     until("the rest to be cut off", || node.links.refused_count(LinkRefusal::Timeout) >= 7).await;
     for mut stream in slow {
         let mut answer = Vec::new();

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::Handle;
 
 use super::super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
@@ -18,9 +18,12 @@ use crate::ledger::ids::EdgeId;
 use crate::ports::peers::PeerAnswer;
 
 pub const SECRET: &str = "a cluster's secret";
-pub const SOON: Duration = Duration::from_secs(10);
+pub const SOON: Duration = Duration::from_secs(30);
+/// Replaces every timeout that a test is not about. It exceeds [`SOON`], so no such timeout can satisfy a wait.
+pub const LONG: Duration = Duration::from_secs(60);
+const LONG_MS: u64 = LONG.as_secs() * 1_000;
 
-/// Waits until a condition holds; fails after ten seconds.
+/// Waits until a condition holds; fails after [`SOON`].
 pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = clock::monotonic() + SOON;
     while !condition() {
@@ -41,8 +44,43 @@ pub fn config(node: u64) -> LinkConfig {
         disks: Arc::new(KnownDisks::new(EdgeId(node), BTreeMap::new())),
         secret: LinkSecret::new(SECRET),
         tls: None,
-        tuning: LinkTuning::default(),
+        tuning: LinkTuning {
+            connect_timeout_ms: LONG_MS,
+            handshake_timeout_ms: LONG_MS,
+            silent_ms: LONG_MS,
+            user_timeout_ms: u32::try_from(LONG_MS).unwrap(),
+            flush_ms: LONG_MS,
+            guest_answer_ms: LONG_MS,
+            ..LinkTuning::default()
+        },
     }
+}
+
+/// Settings of a joining node.
+pub fn guest(secret: &str) -> GuestConfig {
+    let config = GuestConfig::new(LinkSecret::new(secret), "uuid-g".to_owned(), "newcomer".to_owned());
+    GuestConfig { connect_timeout_ms: LONG_MS, handshake_timeout_ms: LONG_MS, answer_timeout_ms: LONG_MS, ..config }
+}
+
+/// Reserves a loopback port until the test's runtime ends. The port refuses connections while no node listens on it,
+/// and the kernel does not assign it to another test.
+pub fn reserve_port() -> SocketAddr {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.set_reuseaddr(true).unwrap();
+    socket.bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let address = socket.local_addr().unwrap();
+    tokio::spawn(async move {
+        let _reserved = socket;
+        std::future::pending::<()>().await;
+    });
+    address
+}
+
+/// Lets a timeout of [`LONG`] expire in paused time. Needs a single-threaded runtime.
+pub async fn skip_long_timeout() {
+    tokio::time::pause();
+    tokio::time::sleep(LONG + Duration::from_secs(1)).await;
+    tokio::time::resume();
 }
 
 /// Records what it is told, and answers questions with the question; keeps those that say so.
@@ -102,11 +140,11 @@ pub struct Node {
 
 impl Node {
     pub fn start(config: LinkConfig) -> Node {
-        Node::start_at(config, "127.0.0.1:0".parse().unwrap())
+        Node::start_at(config, reserve_port())
     }
 
     pub fn start_at(config: LinkConfig, address: SocketAddr) -> Node {
-        // A port that was free a moment ago may have become that of somebody's outgoing connection.
+        // The previous listener on this port may still be closing.
         let deadline = clock::monotonic() + SOON;
         let listener = loop {
             match TcpListener::bind(address) {

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 
 use super::super::*;
-use super::support::{DROP, KEEP, SOON, config, linked, pair, until};
-use crate::clock;
+use super::support::{DROP, KEEP, LONG, SOON, config, linked, pair, until};
+use crate::clock::testing::SteppedTime;
 
 const COUNT: u32 = 5_000;
 
@@ -46,11 +46,11 @@ async fn every_question_gets_its_own_answer() {
 async fn a_question_without_an_answer_times_out_and_a_dropped_one_says_so_at_once() {
     let (one, two) = pair().await;
     assert_eq!(one.ask(2, KEEP, Duration::from_millis(50)).await, Err(PeerError::NoAnswer));
+    until("the request to arrive", || !two.raft.kept.lock().unwrap().is_empty()).await;
     let kept = two.raft.kept.lock().unwrap().pop().unwrap();
     kept.send(Bytes::from_static(b"too late"));
-    let before = clock::monotonic();
-    assert_eq!(one.ask(2, DROP, Duration::from_secs(60)).await, Err(PeerError::NoAnswer));
-    assert!(clock::monotonic() - before < SOON);
+    let dropped = tokio::time::timeout(SOON, one.ask(2, DROP, LONG)).await.expect("the request fails before its own timeout");
+    assert_eq!(dropped, Err(PeerError::NoAnswer));
     assert_eq!(one.ask(2, b"and on it goes", SOON).await.unwrap(), "and on it goes");
 }
 
@@ -66,8 +66,9 @@ async fn nobody_serves_it_and_nobody_is_there_are_told_apart() {
     assert!(two.is_linked_to(1));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test]
 async fn an_idle_link_stays_up() {
+    let _time = SteppedTime::start(1);
     let mut configs = [config(1), config(2)];
     for config in &mut configs {
         config.tuning.ping_ms = 20;
@@ -76,8 +77,7 @@ async fn an_idle_link_stays_up() {
     let [one, two] = configs;
     let (one, two) = linked(one, two).await;
     // Ten times the silence that would end it.
-    let end = clock::monotonic() + Duration::from_millis(2_000);
-    until("time to pass", || clock::monotonic() >= end).await;
+    tokio::time::sleep(Duration::from_millis(2_000)).await;
     assert_eq!(one.links.up()[0].link, 1);
     assert_eq!(two.links.up()[0].link, 1);
 }

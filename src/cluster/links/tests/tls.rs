@@ -7,7 +7,7 @@ use bytes::Bytes;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 
 use super::super::*;
-use super::support::{Node, SECRET, SOON, config, linked};
+use super::support::{Node, SECRET, SOON, config, guest, linked};
 
 fn authority() -> CertifiedIssuer<'static, KeyPair> {
     let mut params = CertificateParams::new([]).unwrap();
@@ -42,7 +42,7 @@ async fn nodes_with_certificates_of_one_authority_talk() {
     let long = vec![9; 3_000_000];
     assert!(one.ask(2, &long, SOON * 5).await.unwrap() == long);
     assert!(two.ask(1, &long, SOON * 5).await.unwrap() == long);
-    let mut guest = GuestConfig::new(LinkSecret::new(SECRET), "uuid-g".to_owned(), "newcomer".to_owned());
+    let mut guest = guest(SECRET);
     let address = one.address.to_string();
     assert!(ask_as_guest(&address, &guest, Bytes::new()).await.is_err(), "a guest without a certificate");
     guest.tls = make("127.0.0.1");
