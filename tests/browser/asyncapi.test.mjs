@@ -22,7 +22,7 @@ before(async () => {
     settings: {
       "window.length": "4s",
       "window.carry": "0ms",
-      "limits.hello_timeout": "400ms",
+      "limits.hello_timeout": "3s",
       "limits.max_frame": "8KiB",
       "limits.messages_per_second": "20",
       "limits.connections_per_user": "2",

@@ -170,9 +170,9 @@ test("the shards are shown, sorted by any column with the keyboard too, and pick
   assert.equal(await page.getByRole("columnheader", { name: "Shard" }).getAttribute("aria-sort"), "descending");
   await page.keyboard.press("Enter");
   await shots("shards");
-  const led = (await cluster.api.cluster()).shards.filter((shard) => shard.leader === "n2").length;
+  const led = async () => (await cluster.api.cluster()).shards.filter((shard) => shard.leader === "n2").length;
   await page.getByLabel("led by").selectOption("n2");
-  await until("only those of n2 are shown", async () => (await rows()).length === led);
+  await until("only those of n2 are shown", async () => (await rows()).length === (await led()));
   await page.getByLabel("led by").selectOption("");
 });
 
@@ -301,9 +301,10 @@ test("when the node that serves the page dies, the page says so, leads to the ot
   assert.match(await alert(), /n1 does not answer/);
   await shots("lost");
   await n1.start();
+  // The button is gone if the page has already reconnected.
   await line
     .getByRole("button", { name: "Try now" })
-    .click()
+    .click({ timeout: 1_000 })
     .catch(() => {});
   await page.getByText("has not answered since").waitFor({ state: "detached", timeout: 30_000 });
   await page.getByText("live from n1").waitFor();

@@ -159,15 +159,17 @@ test("what is for all devices is on both, and progress of one is seen on the oth
 test("the form says everything a publish can say, and what is wrong with it is shown", async () => {
   const it = await open();
   const phone = it.screen("phone");
-  await it.fill({ Kind: "Survey", Id: "my own", "Time to live": "1s", Priority: "7" });
+  await it.fill({ Kind: "Survey", Id: "my own", "Time to live": "4s", Priority: "7" });
   assert.deepEqual(await it.answer().then(({ code }) => code), "201");
   await phone.getByText("Its time was up").waitFor();
   await it.ends("my own", "expired");
 
   await it.fill({ Kind: "Tour", Snooze: "1s" });
   const tour = phone.getByRole("dialog", { name: "Find your roast" });
+  // The handle stays detached when the tour returns, so a slow test cannot miss the gap.
+  const snoozed = await tour.elementHandle();
   await tour.getByRole("button", { name: "Close" }).click();
-  await tour.waitFor({ state: "detached" });
+  await until("the snoozed tour is removed", () => snoozed.evaluate((element) => !element.isConnected));
   // It is back after a second.
   await tour.getByRole("button", { name: "Close" }).click();
 

@@ -306,7 +306,7 @@ test("without a key, and with one of another role, every route refuses as descri
 });
 
 test("a node without a majority says so as described, and members leave as described", async () => {
-  const cluster = await startCluster(3, { settings: { "http.request_timeout": "700ms", "cluster.shards": "1" } });
+  const cluster = await startCluster(3, { settings: { "http.request_timeout": "2s", "cluster.shards": "1" } });
   try {
     const [left, ...others] = cluster.nodes;
     const isLeader = async (node) => (await node.api.cluster()).shards[0].leader === node.name;

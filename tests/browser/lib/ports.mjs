@@ -1,23 +1,22 @@
-// Free ports on loopback, from below the range that the system gives to outgoing connections: a node that starts again finds its port free.
+// Loopback ports for nodes. Each port stays reserved until the test process exits, including while its node is down.
 
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
 
-let next = process.pid % 20_000;
-
-/** A port on which nobody listens. */
+/**
+ * Reserves a port on which nothing listens.
+ *
+ * Node.js cannot bind a socket without using it, so an idle connection holds the port after its listener has closed.
+ * The kernel then assigns the port to no other socket, but a server that sets SO_REUSEADDR can still bind it.
+ */
 export async function freePort() {
-  for (let tried = 0; tried < 20_000; tried += 1) {
-    next = (next + 1) % 20_000;
-    const port = 10_000 + next;
-    if (await isFree(port)) return port;
-  }
-  throw new Error("no free port");
-}
-
-function isFree(port) {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  const client = connect(port, "127.0.0.1");
+  const [[accepted]] = await Promise.all([once(server, "connection"), once(client, "connect")]);
+  server.close();
+  client.unref();
+  accepted.unref();
+  return port;
 }
