@@ -4,6 +4,21 @@ use std::sync::OnceLock;
 
 use crate::support::node::{Node, Settings};
 
+/// The minimum time that a test gets for steps that must finish before a window, lease or token expires.
+///
+/// A busy machine can stall any process for two seconds. Prefer an order of steps that has no such deadline.
+pub const MARGIN_MS: u64 = 4_000;
+
+/// The default settings, except for the timeouts that a busy machine could trigger.
+pub fn settings() -> Settings {
+    Settings::new().with("http.request_timeout", "60s").with("limits.hello_timeout", "60s").with("limits.close_timeout", "60s")
+}
+
+/// Starts a single-shard node for one test, with these keys set.
+pub fn dedicated(keys: &[(&str, &str)]) -> Node {
+    Node::start(keys.iter().fold(settings().with("cluster.shards", "1"), |settings, (key, value)| settings.with(key, value)))
+}
+
 macro_rules! shared {
     ($(#[$doc:meta])* $name:ident, $settings:expr) => {
         $(#[$doc])*
@@ -15,32 +30,28 @@ macro_rules! shared {
 }
 
 shared!(
-    /// The defaults of the contract.
-    common, Settings::new());
-shared!(
-    /// Session windows that last 3 s, of which what settles in the last second is carried over.
-    brief, Settings::new().with("window.length", "3s").with("window.carry", "1s"));
+    /// The default limits.
+    common, settings());
 shared!(
     /// A lease short enough to wait for, and few connections and messages for each user.
-    strict, Settings::new()
-        .with("cluster.lease", "2s")
+    strict, settings()
+        .with("cluster.lease", &format!("{MARGIN_MS}ms"))
         .with("limits.connections_per_user", "3")
-        .with("limits.messages_per_second", "20")
-        .with("limits.publishes_per_second", "20")
-        .with("limits.hello_timeout", "1s")
+        .with("limits.messages_per_second", "1")
         .with("http.allowed_origins", "https://app.example,https://shop.example:8443"));
 shared!(
     /// A replay buffer of three deliveries or 32 KiB, that refuses what exceeds it.
-    small, Settings::new().with("buffer.max_deliveries", "3").with("buffer.max_bytes", "32KiB"));
+    small, settings().with("buffer.max_deliveries", "3").with("buffer.max_bytes", "32KiB"));
 shared!(
     /// The same, but the oldest gives way.
-    small_dropping, Settings::new()
+    small_dropping, settings()
         .with("buffer.max_deliveries", "3")
         .with("buffer.max_bytes", "32KiB")
         .with("buffer.overflow", "drop_oldest"));
 shared!(
     /// One shard that keeps about a thousand outcomes.
-    forgetful, Settings::new().with("cluster.shards", "1").with("limits.outcomes_per_shard", "1024"));
+    forgetful, settings().with("cluster.shards", "1").with("limits.outcomes_per_shard", "1024"));
 shared!(
-    /// A heart that beats every 400 ms.
-    lively, Settings::new().with("limits.heartbeat", "400ms"));
+    /// A heartbeat short enough to wait for. A client has one heartbeat to respond to a ping. A silent client ignores
+    /// the Close frame too, so it is removed only after the close timeout.
+    lively, settings().with("limits.heartbeat", &format!("{MARGIN_MS}ms")).with("limits.close_timeout", "200ms"));

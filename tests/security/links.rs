@@ -1,7 +1,9 @@
 //! The cluster port, and who is not let in there. What a node says of a refusal stands in its metrics: `engage_link_refused_total` by reason.
 
 use std::sync::OnceLock;
+use std::time::Duration;
 
+use engage::clock;
 use reqwest::Method;
 use tokio::sync::{Mutex, MutexGuard};
 
@@ -236,14 +238,16 @@ async fn a_stranger_that_says_nothing_is_hung_up_on() {
     let expected = answered("link timeout");
     let port = port().await;
     let before = port.refused(expected.link()).await;
+    let start = clock::monotonic();
     let mut silent = Raw::to(&port.address()).await;
     let mut dawdling = Raw::to(&port.address()).await;
     dawdling.send(&Claims::GUEST.hello()[..20]).await;
     let mut unproven = Raw::to(&port.address()).await;
     unproven.send(Claims::GUEST.hello()).await;
     let mut unasked = peer::dial(&port.address(), &Claims::GUEST, SECRET).await.expect("a verdict");
-    assert!(!silent.is_closed().await, "it is given a moment");
-    for wire in [&mut silent, &mut dawdling, &mut unasked.wire] {
+    assert_eq!(silent.rest_bytes().await, b"");
+    assert!(clock::monotonic() - start >= Duration::from_secs(1), "a peer gets time for its handshake");
+    for wire in [&mut dawdling, &mut unasked.wire] {
         assert_eq!(wire.rest_bytes().await, b"");
     }
     assert_eq!(unproven.rest_bytes().await.len(), 48, "a challenge, and no more");

@@ -9,6 +9,11 @@ pub fn settings() -> Settings {
     Settings::new().with("cluster.shards", "1").with("node.storage", "memory").with("http.workers", "1").with("cluster.threads", "1")
 }
 
+/// Starts a node for one test, with these keys set. Tests that exhaust a node-wide limit must not share a node.
+pub fn dedicated(keys: &[(&str, &str)]) -> Node {
+    Node::start(keys.iter().fold(settings(), |settings, (key, value)| settings.with(key, value)))
+}
+
 macro_rules! shared {
     ($(#[$doc:meta])* $name:ident, $settings:expr) => {
         $(#[$doc])*
@@ -27,16 +32,9 @@ shared!(
     /// The bounds of the contract, and two origins.
     common, settings().with("http.allowed_origins", &format!("{ORIGIN},{ORIGIN_WITH_PORT}")));
 shared!(
-    /// Bounds that a case can meet.
+    /// Low limits per user, connection and request. The rate is so low that even a stalled client exceeds it.
     narrow, settings()
         .with("limits.connections_per_user", "2")
-        .with("limits.messages_per_second", "20")
-        .with("limits.publishes_per_second", "20")
-        .with("limits.bulk_requests", "1")
-        .with("limits.feeds", "1")
-        .with("limits.max_bulk_body", "64KiB")
-        .with("limits.hello_timeout", "3s")
-        .with("http.body_timeout", "2s"));
-shared!(
-    /// One call at a time, and two connections.
-    tiny, settings().with("limits.requests", "1").with("limits.connections", "2"));
+        .with("limits.messages_per_second", "1")
+        .with("limits.close_timeout", "60s")
+        .with("limits.max_bulk_body", "64KiB"));

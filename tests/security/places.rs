@@ -4,12 +4,12 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::answer::answered;
-use crate::nodes::{narrow, tiny};
+use crate::nodes::{dedicated, narrow};
 use crate::raw::{Raw, head};
 use crate::support::api::{Answer, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
-use crate::support::node::{ADMIN_KEY, PUBLISH_KEY};
+use crate::support::node::{ADMIN_KEY, Node, PUBLISH_KEY};
 use crate::support::stream::Stream;
 use crate::support::{fresh, wait};
 
@@ -29,24 +29,21 @@ async fn a_connection_more_than_a_user_may_have_is_refused() {
 #[tokio::test]
 async fn a_connection_more_than_the_node_may_have_is_refused() {
     let expected = answered("503 unavailable");
-    let (first, _second) = (Device::open(tiny()).await, Device::open(tiny()).await);
-    expected.to_upgrade(Device::open_with(tiny(), &[]).await);
+    let node = dedicated(&[("limits.connections", "2"), ("limits.hello_timeout", "5m")]);
+    let (first, _second) = (Device::open(&node).await, Device::open(&node).await);
+    expected.to_upgrade(Device::open_with(&node, &[]).await);
     let hello = Hello::new(&fresh("user"), "d1");
-    expected.over_http(&Api::with_key(tiny(), None).post("/v1/stream", hello.message()).await);
+    expected.over_http(&Api::with_key(&node, None).post("/v1/stream", hello.message()).await);
     first.vanish();
-    wait::until("the place is free again", || async { Device::open_with(tiny(), &[]).await.ok() }).await;
+    wait::until("the place is free again", || async { Device::open_with(&node, &[]).await.ok() }).await;
 }
 
 #[tokio::test]
 async fn a_connection_that_says_no_hello_is_closed() {
     let expected = answered("4408 hello_timeout");
-    let mut device = Device::open(narrow()).await;
+    let node = dedicated(&[("limits.hello_timeout", "200ms")]);
+    let mut device = Device::open(&node).await;
     expected.closes(&mut device).await;
-}
-
-/// Calls until the answer has this status: what holds the place may not be there yet.
-async fn until_refused(status: u16, api: &Api, request: impl Fn() -> reqwest::RequestBuilder) -> Answer {
-    wait::until("the place is taken", || async { Some(api.send(request()).await).filter(|answer| answer.status == status) }).await
 }
 
 /// A post whose body does not come.
@@ -56,13 +53,31 @@ async fn dawdling(address: &str, call: &str, key: &str) -> Raw {
     raw
 }
 
+/// Occupies the only slot for `call`. Returns the connection that holds it, and the 429 response to `probe`.
+async fn occupy_slot(node: &Node, call: &str, probe: impl AsyncFn() -> Answer) -> (Raw, Answer) {
+    let occupy = async {
+        let mut holder = dawdling(&node.address(), call, PUBLISH_KEY).await;
+        loop {
+            let response = probe().await;
+            if response.status == 429 {
+                return (holder, response);
+            }
+            // The holder is rejected if it arrives while a probe has the slot.
+            if holder.is_readable().await {
+                holder = dawdling(&node.address(), call, PUBLISH_KEY).await;
+            }
+        }
+    };
+    wait::within("the slot is occupied", occupy).await
+}
+
 #[tokio::test]
 async fn a_call_too_many_at_once_is_refused() {
     let expected = answered("429 rate_limited");
-    let api = Api::admin(tiny());
+    let node = dedicated(&[("limits.requests", "1")]);
+    let api = Api::admin(&node);
     assert_eq!(api.get("/v1/cluster").await.status, 200);
-    let holder = dawdling(&tiny().address(), "POST /v1/users/u/engagements", PUBLISH_KEY).await;
-    let refused = until_refused(429, &api, || api.request(Method::GET, "/v1/cluster")).await;
+    let (holder, refused) = occupy_slot(&node, "POST /v1/users/u/engagements", async || api.get("/v1/cluster").await).await;
     expected.over_http(&refused);
     assert_eq!(refused.header("retry-after"), "1", "{refused:?}");
     assert_eq!(api.get("/healthz").await.status, 200, "how the node is can always be seen");
@@ -73,23 +88,19 @@ async fn a_call_too_many_at_once_is_refused() {
 #[tokio::test]
 async fn a_publish_to_many_too_many_at_once_is_refused() {
     let expected = answered("429 rate_limited");
-    let api = Api::publisher(narrow());
-    let address = narrow().address();
+    let node = dedicated(&[("limits.bulk_requests", "1")]);
+    let api = Api::publisher(&node);
     let body = json!({"items": []});
-    wait::until("the place is free", || async { (api.post("/v1/engagements", &body).await.status == 200).then_some(()) }).await;
-    let refused = wait::until("the place is taken", || async {
-        let _holder = dawdling(&address, "POST /v1/engagements", PUBLISH_KEY).await;
-        let answer = api.post("/v1/engagements", &body).await;
-        (answer.status == 429).then_some(answer)
-    })
-    .await;
+    api.post("/v1/engagements", &body).await.ok(200);
+    let (_holder, refused) = occupy_slot(&node, "POST /v1/engagements", async || api.post("/v1/engagements", &body).await).await;
     expected.over_http(&refused);
 }
 
 #[tokio::test]
 async fn a_feed_too_many_is_refused() {
     let expected = answered("429 rate_limited");
-    let api = Api::reader(narrow());
+    let node = dedicated(&[("limits.feeds", "1")]);
+    let api = Api::reader(&node);
     let feed = || api.request(Method::GET, "/v1/outcomes").header("accept", "text/event-stream");
     let open = Stream::of(feed().send().await.expect("the node answers"));
     expected.over_http(&api.send(feed()).await);
@@ -97,7 +108,7 @@ async fn a_feed_too_many_is_refused() {
     drop(open);
     // That its reader is gone is noticed when there is something to tell.
     wait::until("the place is free again", || async {
-        Api::publisher(narrow()).publish(&fresh("user"), &json!({"id": "x", "payload": 1})).await;
+        Api::publisher(&node).publish(&fresh("user"), &json!({"id": "x", "payload": 1})).await;
         (api.get("/v1/outcomes").await.status == 200).then_some(())
     })
     .await;
@@ -125,15 +136,10 @@ async fn a_head_that_does_not_come_behind_an_answer_ends_the_connection() {
 #[tokio::test]
 async fn a_body_that_does_not_come_is_given_up() {
     let expected = answered("400 bad_request");
+    let node = dedicated(&[("http.body_timeout", "500ms")]);
     for call in ["POST /v1/users/u/engagements", "POST /v1/engagements"] {
-        // The one place for a publish to many may be another case's at this moment.
-        let answer = wait::until("an answer", || async {
-            let answer = dawdling(&narrow().address(), call, ADMIN_KEY).await.answer().await;
-            (answer.status != 429).then_some(answer)
-        })
-        .await;
-        expected.over_http(&answer);
+        expected.over_http(&dawdling(&node.address(), call, ADMIN_KEY).await.answer().await);
     }
-    let mut raw = dawdling(&narrow().address(), "POST /v1/messages", "x").await;
+    let mut raw = dawdling(&node.address(), "POST /v1/messages", "x").await;
     assert_eq!(raw.answer().await.status, 401, "a bad token is refused before the body is waited for");
 }

@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
 use crate::answer::answered;
-use crate::nodes::narrow;
+use crate::nodes::{dedicated, narrow};
 use crate::support::api::Api;
 use crate::support::device::Device;
-use crate::support::fresh;
 use crate::support::token::token;
+use crate::support::{fresh, wait};
 
 /// More than a full burst and a second's worth of refusals take.
 const FLOOD: usize = 600;
@@ -24,13 +24,24 @@ async fn a_message_too_many_is_refused() {
     // What a full frame holds is taken at any rate.
     let frame: Vec<Value> = (0..256).map(|reference| json!({"type": "ping", "ref": reference})).collect();
     device.send(&json!(frame)).await;
-    device.send(&json!([{"type": "ping", "ref": 256}, {"type": "ping", "ref": 257}])).await;
     for reference in 0..256 {
         assert_eq!(device.expect("pong").await["ref"], reference);
     }
-    let refused = device.expect("error").await;
+    // The allowance has grown by one message for each second that has passed since.
+    let (reference, refused) = wait::within("a message is rejected", async {
+        let mut reference = 256;
+        loop {
+            device.send(&json!({"type": "ping", "ref": reference})).await;
+            let response = device.expect_any_of(&["pong", "error"]).await;
+            if response["type"] == "error" {
+                return (reference, response);
+            }
+            reference += 1;
+        }
+    })
+    .await;
     expected.to_message(&refused);
-    assert_eq!((&refused["ref"], &refused["retry"]), (&json!(256), &json!(true)), "{refused}");
+    assert_eq!((&refused["ref"], &refused["retry"]), (&json!(reference), &json!(true)), "{refused}");
 }
 
 #[tokio::test]
@@ -80,7 +91,8 @@ async fn a_posted_message_too_many_is_refused() {
 #[tokio::test]
 async fn a_publish_too_many_is_refused() {
     let expected = answered("429 rate_limited");
-    let (api, user) = (Api::publisher(narrow()), fresh("user"));
+    let node = dedicated(&[("limits.publishes_per_second", "1")]);
+    let (api, user) = (Api::publisher(&node), fresh("user"));
     let notice = |id: String| json!({"id": id, "payload": 1, "mode": "fire_and_forget"});
     let bodies: Vec<Value> = (0..60).map(|number| notice(number.to_string())).collect();
     let answers = futures_util::future::join_all(bodies.iter().map(|body| api.publish(&user, body))).await;

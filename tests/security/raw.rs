@@ -88,10 +88,9 @@ impl Raw {
         within("the end of the connection", sending).await;
     }
 
-    /// Whether the other side has closed it, as far as can be seen in a moment.
-    pub async fn is_closed(&mut self) -> bool {
-        let mut byte = [0];
-        matches!(tokio::time::timeout(LOOK_EVERY, self.0.read(&mut byte)).await, Ok(Ok(0) | Err(_)))
+    /// Returns whether the peer has sent data or closed the connection. Waits briefly, and consumes nothing.
+    pub async fn is_readable(&self) -> bool {
+        tokio::time::timeout(LOOK_EVERY, self.0.peek(&mut [0])).await.is_ok()
     }
 }
 

@@ -4,13 +4,13 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
 use crate::answer::answered;
-use crate::nodes::{common, narrow};
+use crate::nodes::{common, dedicated, narrow};
 use crate::raw::{Raw, head};
 use crate::support::api::{Api, engagements};
 use crate::support::device::Device;
+use crate::support::fresh;
 use crate::support::node::ADMIN_KEY;
 use crate::support::token::token;
-use crate::support::{fresh, wait};
 
 /// `limits.max_frame` and `limits.max_body`.
 const MAX_BYTES: usize = 64 * 1024;
@@ -84,7 +84,8 @@ async fn a_body_that_is_too_large_is_refused() {
 #[tokio::test]
 async fn a_body_that_goes_on_after_its_answer_is_not_read_for_ever() {
     let expected = answered("closed");
-    let mut device = Device::connect_idle(narrow(), &fresh("user"), "d1").await;
+    let node = dedicated(&[("http.body_timeout", "1s")]);
+    let mut device = Device::connect_idle(&node, &fresh("user"), "d1").await;
     let connected_at = device.server_time().await;
     // To route after route, with and without the right to be there, and as what claims to be a WebSocket.
     let upgrade = "Connection: upgrade\r\nUpgrade: websocket\r\n";
@@ -100,30 +101,25 @@ async fn a_body_that_goes_on_after_its_answer_is_not_read_for_ever() {
         ("OPTIONS /v1/messages", none),
     ];
     let heads = calls.iter().flat_map(|(call, key)| ["", upgrade].map(|more| format!("{call} HTTP/1.1\r\nHost: x\r\n{key}{more}")));
-    let endless = heads.map(|head| async move {
-        let mut raw = Raw::connect(narrow()).await;
+    let endless = heads.map(async |head| {
+        let mut raw = Raw::connect(&node).await;
         raw.send(format!("{head}Transfer-Encoding: chunked\r\n\r\n")).await;
         println!("{head}");
         raw.send_until_closed(b"1\r\n \r\n").await;
     });
     futures_util::future::join_all(endless).await;
-    // What is a WebSocket has no such end: the node gives a body two seconds.
-    device.wait_for_server_time(connected_at + 2_500).await;
+    // What is a WebSocket has no such end: the node gives a body one second.
+    device.wait_for_server_time(connected_at + 1_500).await;
     device.assert_silent().await;
-    assert_eq!(Api::admin(narrow()).get("/v1/cluster").await.status, 200, "{}", expected.words());
+    assert_eq!(Api::admin(&node).get("/v1/cluster").await.status, 200, "{}", expected.words());
 }
 
 #[tokio::test]
 async fn a_publish_to_many_that_is_too_large_is_refused() {
     let expected = answered("413 too_large");
-    // The one place for it may be another case's for a moment.
-    let answer = wait::until("the place is free", || async {
-        let mut raw = Raw::connect(narrow()).await;
-        raw.send(format!("{}Content-Length: 65537\r\n\r\n{{", head("POST /v1/engagements", ADMIN_KEY))).await;
-        Some(raw.answer().await).filter(|answer| answer.status != 429)
-    })
-    .await;
-    expected.over_http(&answer);
+    let mut raw = Raw::connect(narrow()).await;
+    raw.send(format!("{}Content-Length: 65537\r\n\r\n{{", head("POST /v1/engagements", ADMIN_KEY))).await;
+    expected.over_http(&raw.answer().await);
 }
 
 #[tokio::test]

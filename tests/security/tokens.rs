@@ -146,7 +146,8 @@ async fn a_token_of_another_user_or_device_renews_nothing() {
 async fn a_connection_ends_with_its_token() {
     let expected = answered("4401 token_expired");
     let user = fresh("user");
-    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, 1))).connect(common()).await;
+    // The hello must arrive before the token expires, even on a busy machine. A later one would get `auth.leeway` too.
+    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, 5))).connect(common()).await;
     device.expect("caught_up").await;
     expected.closes_after_a_while(&mut device).await;
 }

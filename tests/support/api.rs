@@ -92,7 +92,9 @@ impl Api {
         PROVIDER.get_or_init(|| {
             let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         });
-        let http = reqwest::Client::builder().no_proxy().timeout(Duration::from_secs(60)).build().expect("a client can be built");
+        // Plain HTTP needs no root certificates, and loading the system's would cost more than most requests.
+        let builder = reqwest::Client::builder().no_proxy().tls_certs_only([]);
+        let http = builder.timeout(Duration::from_secs(60)).build().expect("a client can be built");
         Api { base: format!("http://{}", address.0), key: key.map(str::to_owned), http }
     }
 
@@ -154,6 +156,13 @@ impl Api {
         let list = self.get(&engagements(user)).await.ok(200);
         let found = list["deliveries"].as_array().expect("a list").iter().find(|delivery| delivery["id"] == id).cloned();
         found.unwrap_or_else(|| panic!("no delivery {id} in {list}"))
+    }
+
+    /// Waits until the ledger lists no device of `user`. A closed connection is recorded after its Close frame is echoed.
+    pub async fn until_disconnected(&self, user: &str) {
+        let path = format!("/v1/users/{}", encode(user));
+        let is_disconnected = || async { (self.get(&path).await.ok(200)["devices"] == json!([])).then_some(()) };
+        super::wait::until("the user has no connected device", is_disconnected).await;
     }
 
     /// The whole feed of outcomes from the oldest kept, of one user.

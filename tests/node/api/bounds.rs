@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::nodes::{small, small_dropping, strict};
+use crate::nodes::{dedicated, small, small_dropping};
 use crate::support::api::{Api, engagement};
 use crate::support::device::Device;
 use crate::support::{fresh, wait};
@@ -72,10 +72,11 @@ async fn with_drop_oldest_the_oldest_gives_way_and_is_reported() {
 
 #[tokio::test]
 async fn too_many_publishes_in_a_second_are_told_when_to_come_back() {
-    let (api, user) = (Api::publisher(strict()), fresh("user"));
+    let node = dedicated(&[("limits.publishes_per_second", "1")]);
+    let (api, user) = (Api::publisher(&node), fresh("user"));
     let limited = wait::until("a burst of publishes is limited", || async {
         let body = json!({"id": fresh("e"), "payload": 1, "mode": "fire_and_forget"});
-        let answers = futures_util::future::join_all((0..100).map(|_| api.publish(&user, &body))).await;
+        let answers = futures_util::future::join_all((0..20).map(|_| api.publish(&user, &body))).await;
         answers.into_iter().find(|answer| answer.status != 202)
     })
     .await;

@@ -1,7 +1,5 @@
 //! Campaigns over HTTP: for whom, how often, edited, counted, taken back; and what is refused.
 
-use std::time::Duration;
-
 use jsonwebtoken::Algorithm;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -244,12 +242,8 @@ async fn once_enough_have_completed_it_nobody_new_is_asked() {
     let offer = device.expect("offer").await;
     device.expect("caught_up").await;
     device.ack(&offer, 0).await;
-    let ended = async {
-        while api.get(&format!("/v1/campaigns/{id}")).await.ok(200)["ended_by"] != "stop_after" {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(10), ended).await.expect("it ends by itself");
+    let has_ended = || async { (api.get(&format!("/v1/campaigns/{id}")).await.ok(200)["ended_by"] == "stop_after").then_some(()) };
+    wait::until("the campaign ends", has_ended).await;
     tagged(&fresh("bob"), "phone", &id).await.expect("caught_up").await;
 }
 
@@ -328,7 +322,8 @@ async fn who_signed_out_is_refused_with_tokens_of_before_everywhere() {
     refused.send(with_claims(&ann, "phone", &with(now)).message()).await;
     refused.expect_error("unauthorized").await;
     refused.expect_closed(4401).await;
-    with_claims(&ann, "phone", &with(now + 2)).connect(common()).await.expect("caught_up").await;
+    let after_sign_out = engage::clock::wall_ms() / 1_000 + 2;
+    with_claims(&ann, "phone", &with(after_sign_out)).connect(common()).await.expect("caught_up").await;
     call(&api, Method::POST, &path, &json!({"before": (now + 1_000) * 1_000})).await.problem(400, "bad_request");
 }
 

@@ -2,13 +2,12 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use reqwest::Method;
 
 use crate::nodes::common;
 use crate::support::api::{Api, engagements};
-use crate::support::fresh;
+use crate::support::{DEADLINE, fresh};
 
 #[tokio::test]
 async fn a_route_that_does_not_exist_is_a_problem() {
@@ -60,7 +59,7 @@ fn what_is_no_http_is_cut_off_and_the_node_goes_on() {
     ];
     for head in heads {
         let mut socket = TcpStream::connect(common().address()).expect("the node accepts");
-        socket.set_read_timeout(Some(Duration::from_secs(10))).expect("a timeout can be set");
+        socket.set_read_timeout(Some(DEADLINE)).expect("a timeout can be set");
         let _ = socket.write_all(head);
         let mut answer = [0_u8; 1024];
         let read = socket.read(&mut answer);

@@ -5,11 +5,11 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::nodes::{common, forgetful, small};
+use crate::nodes::{common, dedicated, forgetful, small};
 use crate::support::api::{Answer, Api, encode};
 use crate::support::device::Device;
 use crate::support::stream::Stream;
-use crate::support::{DEADLINE, fresh, keys, wait, words};
+use crate::support::{fresh, keys, wait, words};
 
 fn told(lines: &[Value]) -> Vec<&str> {
     lines.iter().filter_map(|line| line["outcome"].as_str()).collect()
@@ -49,16 +49,16 @@ async fn everything_that_becomes_of_a_delivery_is_told_in_order() {
 #[tokio::test]
 async fn every_end_is_told_with_its_reason() {
     let (api, user) = (Api::admin(common()), fresh("user"));
-    for (id, more) in [("withdrawn", json!({})), ("dismissed", json!({})), ("ttl", json!({"ttl": "400ms"}))] {
-        let mut body = json!({"id": id, "payload": 1});
-        body.as_object_mut().expect("an object").extend(more.as_object().expect("an object").clone());
-        api.queue(&user, &body).await;
+    for id in ["withdrawn", "dismissed"] {
+        api.queue_plain(&user, id).await;
     }
     let mut device = Device::connect(common(), &user, "d1").await;
     let offers = device.offers_until_caught_up().await;
     device.dismiss(&offers[1]).await;
     api.delete(&crate::support::api::engagement(&user, "withdrawn")).await.ok(200);
     device.expect("withdraw").await;
+    api.queue(&user, &json!({"id": "ttl", "payload": 1, "ttl": "400ms"})).await;
+    device.expect("offer").await;
     device.expect("withdraw").await;
     let lines = api.outcomes_of(&user).await;
     let end = |id: &str| {
@@ -72,7 +72,8 @@ async fn every_end_is_told_with_its_reason() {
 
 #[tokio::test]
 async fn reading_goes_on_after_a_cursor() {
-    let api = Api::admin(common());
+    let node = dedicated(&[("cluster.shards", "4")]);
+    let api = Api::admin(&node);
     let cursor = newest_cursor(&api).await;
     let users: Vec<String> = (0..12).map(|_| fresh("user")).collect();
     api.post("/v1/engagements", &json!({"users": users, "engagement": {"id": "x", "payload": 1}})).await.ok(200);
@@ -108,38 +109,29 @@ async fn what_is_kept_for_a_reader_is_in_the_metrics_within_seconds() {
 
 #[tokio::test]
 async fn a_reader_may_wait_for_what_comes_next() {
-    let api = Api::admin(common());
-    let cursor = newest_cursor(&api).await;
+    let node = dedicated(&[("cluster.shards", "4")]);
+    let api = Api::admin(&node);
+    // The wait is longer than the deadline below, so only the publish can end it in time.
+    let path = format!("/v1/outcomes?wait=60s&after={}", encode(&newest_cursor(&api).await));
     let user = fresh("user");
-    let waiting = async {
-        let mut after = cursor;
-        loop {
-            let lines = api.get(&format!("/v1/outcomes?wait=10s&after={}", encode(&after))).await.lines();
-            after = lines.last().expect("waiting ends with something, or at its end")["cursor"].as_str().expect("a cursor").to_owned();
-            if lines.iter().any(|line| line["user"] == *user) {
-                return;
-            }
-        }
-    };
     let publishing = async {
+        // Lets the read start waiting. The test also passes if the publish comes first.
         wait::pass(Duration::from_millis(200)).await;
         api.queue_plain(&user, "x").await;
     };
-    let start = engage::clock::monotonic();
-    tokio::join!(waiting, publishing);
-    assert!(engage::clock::monotonic() - start < Duration::from_secs(8), "it does not wait to the end when something comes");
+    let (response, ()) = wait::within("the publish ends the wait", async { tokio::join!(api.get(&path), publishing) }).await;
+    assert_eq!(response.lines().first().map(|line| &line["user"]), Some(&json!(user)));
 }
 
 #[tokio::test]
 async fn waiting_in_vain_ends_with_nothing() {
-    // Not where others make outcomes go.
-    let api = Api::admin(small());
+    let node = dedicated(&[]);
+    let api = Api::admin(&node);
+    let path = format!("/v1/outcomes?wait=1s&after={}", encode(&newest_cursor(&api).await));
     let start = engage::clock::monotonic();
-    let cursor = newest_cursor(&api).await;
-    let lines = api.get(&format!("/v1/outcomes?wait=1s&after={}", encode(&cursor))).await.lines();
+    let lines = wait::within("the wait ends", api.get(&path)).await.lines();
     let took = engage::clock::monotonic() - start;
-    assert!(took < DEADLINE, "{took:?}");
-    assert!(!lines.is_empty() || took >= Duration::from_secs(1), "{took:?}");
+    assert!(lines.is_empty() && took >= Duration::from_secs(1), "{lines:?} after {took:?}");
 }
 
 #[tokio::test]

@@ -2,7 +2,6 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -14,7 +13,7 @@ use crate::support::device::Device;
 use crate::support::hello::Hello;
 use crate::support::node::{ADMIN_KEY, Node, Settings};
 use crate::support::token::token;
-use crate::support::{fresh, wait};
+use crate::support::{DEADLINE, fresh, wait};
 
 #[tokio::test]
 async fn where_there_is_a_get_there_is_a_head_with_the_same_head_and_no_body() {
@@ -107,7 +106,7 @@ async fn a_byte_order_mark_before_json_means_nothing() {
 /// All that a client of HTTP/1.0 is answered, or its beginning, for an answer that has no end.
 fn by_http_1_0(node: &Node, path: &str, headers: &str, enough: &str) -> String {
     let mut socket = TcpStream::connect(node.address()).expect("the node accepts");
-    socket.set_read_timeout(Some(Duration::from_secs(10))).expect("a timeout can be set");
+    socket.set_read_timeout(Some(DEADLINE)).expect("a timeout can be set");
     let request = format!("GET {path} HTTP/1.0\r\nAuthorization: Bearer {ADMIN_KEY}\r\n{headers}\r\n");
     socket.write_all(request.as_bytes()).expect("it takes a request");
     let (mut answer, mut chunk) = (String::new(), [0_u8; 4096]);

@@ -30,7 +30,7 @@ impl Receiver {
 
     /// What became of deliveries, by the next message.
     async fn next(&mut self) -> Vec<String> {
-        let (socket, _) = self.listener.accept().await.expect("a message comes");
+        let (socket, _) = wait::within("a webhook request", self.listener.accept()).await.expect("a message comes");
         let mut received = Received::read(socket).await;
         received.answer(self.statuses.pop().unwrap_or(204)).await;
         let message: Value = serde_json::from_slice(&received.body).expect("it is JSON");
@@ -115,8 +115,7 @@ async fn a_machine_without_certificates_sends_without_tls_and_with_it_once_some_
     let error = async || api.post("/v1/webhooks/secure/test", &nothing).await.ok(200)["error"].to_string();
     let before = error().await;
     assert!(before.contains("No CA certificates"), "{before}");
-    let message = wait::within("a message without TLS", receiver.next());
-    let (tried, _) = tokio::join!(api.post("/v1/webhooks/plain/test", &nothing), message);
+    let (tried, _) = tokio::join!(api.post("/v1/webhooks/plain/test", &nothing), receiver.next());
     assert_eq!(tried.ok(200)["delivered"], true);
     std::fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/test_tls/cert.pem"), &trusted).expect("it can be copied");
     let after = error().await;

@@ -38,6 +38,7 @@ async fn some_of_each(node: &Node, api: &Api, user: &str) {
     device.ack(offer("shown"), 1).await;
     device.ack_with_data(offer("halfway"), 2, &json!({"q1": 9})).await;
     device.close().await;
+    api.until_disconnected(user).await;
 }
 
 #[tokio::test]

@@ -28,7 +28,7 @@ impl Demo {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let place = folder.path().to_str().expect("a path of UTF-8");
         // A person's own settings don't matter to a demo; with these no node would start.
-        let own = [("ENGAGE_CLUSTER__SHARDS", "none"), ("ENGAGE_CONFIG", "/nowhere/engage.toml"), ("ENGAGE_HTTP__LISTEN", "8.8.8.8:1")];
+        let own = [("ENGAGE_CLUSTER__SHARDS", "none"), ("ENGAGE_CONFIG", "/nowhere/engage.toml"), ("ENGAGE_HTTP__LISTEN", "nowhere")];
         let environment: Vec<(&str, &str)> = own.into_iter().chain([("TMPDIR", place)]).collect();
         let mut running = Running::start(&["demo", "--no-open"], &environment);
         let url = running.line();
@@ -99,7 +99,8 @@ async fn a_demo_starts_serves_kills_and_brings_back_and_leaves_nothing() {
     let owner = demo.owner().await;
     demo.press(&format!("/demo/nodes/{owner}/kill")).await;
     demo.node_is(&owner, "down").await;
-    assert_ne!(demo.owner().await, owner, "another took over");
+    let has_new_owner = async || (demo.owner().await != owner).then_some(());
+    until_or_tell(DEADLINE, has_new_owner, || format!("another node takes over from {owner}")).await;
     let (_, again) = demo.call(Method::POST, "/demo/engagements", &json!({"id": "x", "payload": {}})).await;
     assert_eq!(again["status"], "duplicate", "what was accepted is known to the others");
     demo.press(&format!("/demo/nodes/{owner}/start")).await;

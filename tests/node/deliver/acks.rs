@@ -137,6 +137,7 @@ async fn data_replaces_data_unless_the_ack_is_for_a_lower_step() {
     device.ack_with_data(&offer, 1, &json!({"late": true})).await;
     device.ack(&offer, 3).await;
     device.close().await;
+    Api::reader(common()).until_disconnected(&user).await;
     let mut again = Device::connect(common(), &user, "d2").await;
     let offer = again.expect("offer").await;
     assert_eq!((&offer["step"], &offer["data"]), (&json!(4), &json!({"q1": 9, "q2": [1, "ü"]})));

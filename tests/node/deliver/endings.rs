@@ -3,7 +3,7 @@
 use engage::clock;
 use serde_json::{Value, json};
 
-use crate::nodes::common;
+use crate::nodes::{MARGIN_MS, common};
 use crate::support::api::{Api, engagement};
 use crate::support::device::Device;
 use crate::support::{fresh, wait};
@@ -22,10 +22,11 @@ async fn take_offer(device: &mut Device) -> Value {
 #[tokio::test]
 async fn a_ttl_ends_a_delivery_also_when_a_device_holds_it() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
+    // Connect first: the publish then makes the offer, and the ttl cannot pass before it.
+    let mut device = Device::connect_idle(common(), &user, "d1").await;
     let before = clock::wall_ms();
     api.queue(&user, &json!({"id": "x", "payload": 1, "ttl": "700ms"})).await;
-    let mut device = Device::connect(common(), &user, "d1").await;
-    let offer = take_offer(&mut device).await;
+    let offer = device.expect("offer").await;
     assert!(offer["expires_in_ms"].as_u64().is_some_and(|left| left <= 700), "{offer}");
     let withdraw = device.expect("withdraw").await;
     assert_eq!((&withdraw["id"], &withdraw["window"], &withdraw["reason"]), (&json!("x"), &offer["window"], &json!("expired")));
@@ -51,13 +52,15 @@ async fn a_ttl_ends_a_delivery_that_nobody_holds() {
 async fn nothing_is_offered_before_its_not_before() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let mut device = Device::connect_idle(common(), &user, "d1").await;
-    let not_before = device.server_time().await + 800;
-    api.queue(&user, &json!({"id": "later", "payload": 1, "not_before": not_before, "priority": 100})).await;
+    let in_an_hour = device.server_time().await + 3_600_000;
+    api.queue(&user, &json!({"id": "later", "payload": 1, "not_before": in_an_hour, "priority": 100})).await;
     api.queue_plain(&user, "now").await;
     assert_eq!(device.expect("offer").await["id"], "now");
     assert_eq!(ended(&user, "later").await.0, "queued");
+    let not_before = device.server_time().await + 800;
+    api.queue(&user, &json!({"id": "soon", "payload": 1, "not_before": not_before})).await;
     let offer = device.expect("offer").await;
-    assert_eq!(offer["id"], "later");
+    assert_eq!(offer["id"], "soon");
     assert!(offer["at"].as_u64().is_some_and(|at| at >= not_before), "{offer}");
 }
 
@@ -74,7 +77,6 @@ async fn a_dismiss_with_snooze_offers_it_again_after_that_time() {
         (&json!("in_progress"), &json!(1), &json!(false)),
         "it keeps its state"
     );
-    device.assert_silent().await;
     let again = device.expect("offer").await;
     assert_eq!((&again["offer"], &again["step"], &again["data"]), (&json!(2), &json!(2), &json!("half")));
     assert!(again["at"].as_u64() >= confirm["at"].as_u64().map(|at| at + 800), "{again} after {confirm}");
@@ -122,12 +124,12 @@ async fn the_last_offer_can_still_be_acked() {
 async fn an_engagement_with_a_window_of_its_own_lives_in_that_one() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
     let session = api.queue_plain(&user, "session").await;
-    let prompt = json!({"id": "prompt", "payload": 1, "window": "1s"});
+    let prompt = json!({"id": "prompt", "payload": 1, "window": format!("{MARGIN_MS}ms")});
     let before = clock::wall_ms();
     let own = api.queue(&user, &prompt).await;
     assert_ne!(own["window"], session["window"]);
     let closes_at = own["closes_at"].as_u64().expect("ms");
-    assert!((before + 1_000..=clock::wall_ms() + 1_000).contains(&closes_at), "{own}");
+    assert!((before + MARGIN_MS..=clock::wall_ms() + MARGIN_MS).contains(&closes_at), "{own}");
     assert_eq!(api.publish(&user, &prompt).await.ok(200)["window"], own["window"]);
 
     let mut device = Device::connect(common(), &user, "d1").await;
@@ -153,7 +155,7 @@ async fn api_timeline(user: &str, id: &str) -> String {
 #[tokio::test]
 async fn a_settled_delivery_blocks_its_own_window_until_it_closes() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
-    let prompt = json!({"id": "prompt", "payload": 1, "window": "1s"});
+    let prompt = json!({"id": "prompt", "payload": 1, "window": format!("{MARGIN_MS}ms")});
     let own = api.queue(&user, &prompt).await;
     let mut device = Device::connect(common(), &user, "d1").await;
     let offer = take_offer(&mut device).await;

@@ -20,6 +20,7 @@ async fn an_unsettled_delivery_is_offered_again_after_the_last_confirmed_step() 
         device.expect("caught_up").await;
         device.ack_with_data(&offer, u32::try_from(number).expect("small") + 1, &json!({"done": number + 1})).await;
         device.close().await;
+        api.until_disconnected(&user).await;
     }
 }
 

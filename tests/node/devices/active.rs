@@ -1,9 +1,8 @@
 //! `targets: "active"`: one holder at a time, the connected visible device that became visible last (G5).
 
-use engage::clock;
 use serde_json::{Value, json};
 
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
 use crate::support::api::{Api, engagement};
 use crate::support::device::Device;
 use crate::support::fresh;
@@ -115,17 +114,17 @@ async fn nothing_is_offered_while_no_device_is_visible() {
 
 #[tokio::test]
 async fn a_holder_that_closes_its_connection_gives_it_up_at_once() {
-    let (api, user) = (Api::publisher(common()), fresh("user"));
+    // The lease outlasts the test, so only the Close frame can release the delivery.
+    let node = dedicated(&[("cluster.lease", "10m")]);
+    let (api, user) = (Api::publisher(&node), fresh("user"));
     api.queue_plain(&user, "x").await;
-    let mut holder = Device::connect(common(), &user, "d1").await;
+    let mut holder = Device::connect(&node, &user, "d1").await;
     holder.expect("offer").await;
     holder.expect("caught_up").await;
-    let mut other = Device::connect_idle(common(), &user, "d2").await;
-    let before = clock::wall_ms();
+    let mut other = Device::connect_idle(&node, &user, "d2").await;
     holder.close().await;
     let offer = other.expect("offer").await;
     assert_eq!(offer["offer"], 2);
-    assert!(offer["at"].as_u64().is_some_and(|at| at < before + 8_000), "long before the lease of 10 s: {offer}");
 }
 
 #[tokio::test]

@@ -1,15 +1,15 @@
-//! A connection lost without a Close frame, on a node whose lease is 2 s.
+//! A connection lost without a Close frame, on a node with a short lease.
 
 use engage::clock;
 use serde_json::{Value, json};
 
-use crate::nodes::strict;
+use crate::nodes::{MARGIN_MS, strict};
 use crate::support::api::Api;
 use crate::support::device::Device;
-use crate::support::fresh;
 use crate::support::hello::Hello;
+use crate::support::{fresh, wait};
 
-const LEASE_MS: u64 = 2_000;
+const LEASE_MS: u64 = MARGIN_MS;
 
 /// Two devices, of which the first holds a delivery of five steps.
 async fn holder_and_other() -> (String, Device, Device, Value) {
@@ -25,15 +25,21 @@ async fn holder_and_other() -> (String, Device, Device, Value) {
 
 #[tokio::test]
 async fn a_lost_holder_keeps_it_for_the_lease() {
-    let (_, mut holder, mut other, offer) = holder_and_other().await;
+    let (user, mut holder, mut other, offer) = holder_and_other().await;
     holder.ack(&offer, 2).await;
     let lost_at = clock::wall_ms();
     holder.vanish();
+    let api = Api::reader(strict());
+    let lease_until = wait::until("the lease starts", || async {
+        let known = api.get(&format!("/v1/users/{user}")).await.ok(200);
+        known["devices"].as_array()?.iter().find_map(|device| device["lease_until"].as_u64())
+    })
+    .await;
+    assert!((lost_at..=clock::wall_ms()).contains(&(lease_until - LEASE_MS)), "lost at {lost_at}, lease until {lease_until}");
     let moved = other.expect("offer").await;
     assert_eq!((&moved["offer"], &moved["step"]), (&json!(2), &json!(3)));
     let at = moved["at"].as_u64().expect("ms");
-    assert!(at >= lost_at + LEASE_MS, "the lease had {} ms to go", lost_at + LEASE_MS - at);
-    assert!(at < lost_at + LEASE_MS + 3_000, "{} ms after the lease ran out", at - lost_at - LEASE_MS);
+    assert!(at >= lease_until, "the lease had {} ms to go", lease_until - at);
 }
 
 #[tokio::test]

@@ -47,10 +47,10 @@ async fn what_another_device_holds_now_is_taken_off_the_screen() {
 #[tokio::test]
 async fn what_expired_or_was_withdrawn_says_so() {
     let (api, user) = (Api::publisher(common()), fresh("user"));
+    let mut device = Device::connect_idle(common(), &user, "d1").await;
     api.queue_plain(&user, "a").await;
     api.queue(&user, &json!({"id": "b", "payload": 1, "ttl": "300ms"})).await;
-    let mut device = Device::connect(common(), &user, "d1").await;
-    let offers = device.offers_until_caught_up().await;
+    let offers = [device.expect("offer").await, device.expect("offer").await];
     device.expect("withdraw").await;
     api.delete(&engagement(&user, "a")).await.ok(200);
     device.expect("withdraw").await;

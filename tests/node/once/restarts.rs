@@ -10,7 +10,8 @@ use crate::support::{fresh, wait};
 
 #[tokio::test]
 async fn a_killed_node_comes_back_with_every_accepted_publish_and_every_confirmed_ack() {
-    let mut node = Node::start(Settings::new());
+    // The second device gets its offers when the lease of the first one ends.
+    let mut node = Node::start(Settings::new().with("cluster.lease", "2s"));
     let (api, user) = (Api::admin(&node), fresh("user"));
     api.queue_plain(&user, "done").await;
     api.queue(&user, &json!({"id": "half", "payload": {"v": 1}, "steps": 5})).await;
@@ -29,12 +30,9 @@ async fn a_killed_node_comes_back_with_every_accepted_publish_and_every_confirme
     let mut device = Device::connect(&node, &user, "d2").await;
     assert_eq!(device.welcome["window"]["id"], half["window"], "the window goes on");
     let again = wait::within("the offers", async {
-        let mut offers = Vec::new();
+        let mut offers = device.offers_until_caught_up().await;
         while offers.len() < 2 {
-            let message = device.expect_any_of(&["offer", "caught_up"]).await;
-            if message["type"] == "offer" {
-                offers.push(message);
-            }
+            offers.push(device.expect("offer").await);
         }
         offers
     })

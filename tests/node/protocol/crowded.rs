@@ -1,8 +1,10 @@
 //! More connections than the node may open files for: the surplus is refused at the door, and the node, its log and its snapshots go on.
 
+use crate::nodes::settings;
 use crate::support::api::Api;
 use crate::support::device::Device;
-use crate::support::node::{Node, Settings};
+use crate::support::node::Node;
+use crate::support::wait;
 
 /// Few enough that the connections below would use them all up.
 const OPEN_FILES: u32 = 400;
@@ -10,7 +12,7 @@ const OPEN_FILES: u32 = 400;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_never_use_up_the_open_files_that_the_log_needs() {
     // Snapshots open files: one becomes due after a few publishes.
-    let settings = Settings::new().with("cluster.snapshot_log_bytes", "1MiB").with("cluster.shards", "1");
+    let settings = settings().with("cluster.snapshot_log_bytes", "1MiB").with("cluster.shards", "1");
     let node = Node::start_with_open_files(settings, OPEN_FILES);
     let api = Api::publisher(&node);
     let mut open = Vec::new();
@@ -28,6 +30,7 @@ async fn connections_never_use_up_the_open_files_that_the_log_needs() {
         api.queue(&format!("user-{number}"), &body).await;
     }
     drop(open);
+    wait::until("the node has released the connections", || async { (api.metric("engage_connections").await == 0.0).then_some(()) }).await;
     let mut device = Device::connect(&node, "user-7", "d1").await;
     assert_eq!(device.expect("offer").await["id"], "big");
 }

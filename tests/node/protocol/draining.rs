@@ -1,5 +1,7 @@
-//! SIGTERM: every client gets `bye` and a Close frame, and the node is gone in under 5 s. `ENGAGE_TEST_CONNECTIONS=10000 cargo test --test node draining`
-//! does it with as many connections as the contract speaks of (it needs as many file descriptors: `ulimit -n`).
+//! SIGTERM: every client gets `bye` and a Close frame, and the node exits.
+//!
+//! `ENGAGE_TEST_CONNECTIONS=10000 cargo test --test node draining` is the benchmark: it uses the default timeouts and
+//! requires the node to exit within 5 s. Run it on an idle machine, with enough file descriptors (`ulimit -n`).
 
 use std::time::Duration;
 
@@ -8,6 +10,7 @@ use futures_util::StreamExt;
 use serde_json::json;
 use tokio::net::UnixDatagram;
 
+use crate::nodes::{MARGIN_MS, settings};
 use crate::support::api::Api;
 use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
@@ -18,9 +21,12 @@ use crate::support::stream::Stream;
 use crate::support::{DEADLINE, wait, whole_number_from};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopped_node_says_goodbye_to_every_client_and_is_gone_in_five_seconds() {
+async fn a_stopped_node_says_goodbye_to_every_client_and_exits() {
     let count = whole_number_from("ENGAGE_TEST_CONNECTIONS", 300);
-    let mut node = Node::start(Settings::new().with("node.storage", "memory"));
+    let is_benchmark = std::env::var_os("ENGAGE_TEST_CONNECTIONS").is_some();
+    // The drain timeout outlasts the test, so the node exits only if it notices that every client has left.
+    let settings = if is_benchmark { Settings::new() } else { settings().with("limits.drain_timeout", "10m") };
+    let mut node = Node::start(settings.with("node.storage", "memory"));
     let connects = futures_util::stream::iter(0..count).map(|number| {
         let node = &node;
         async move { Device::connect_idle(node, &format!("user-{number}"), "d1").await }
@@ -40,7 +46,7 @@ async fn a_stopped_node_says_goodbye_to_every_client_and_is_gone_in_five_seconds
     let (status, _) = tokio::task::block_in_place(|| node.wait_for_exit());
     let took = clock::monotonic() - start;
     assert!(status.success(), "it exits with 0, not {status}");
-    assert!(took < Duration::from_secs(5), "it took {took:?} with {count} connections");
+    assert!(!is_benchmark || took < Duration::from_secs(5), "it took {took:?} with {count} connections");
 }
 
 async fn farewell(mut device: Device) {
@@ -87,7 +93,8 @@ async fn a_stopping_node_serves_until_load_balancers_have_noticed_and_systemd_is
         String::from_utf8_lossy(&words[..count]).trim().to_owned()
     };
     let seat = Seat::on_loopback().with("NOTIFY_SOCKET", path.to_str().expect("a path of UTF-8"));
-    let mut member = Member::new("n1", Settings::new().with("http.shutdown_grace", "2s").with("node.storage", "memory"), seat);
+    let mut member =
+        Member::new("n1", Settings::new().with("http.shutdown_grace", &format!("{MARGIN_MS}ms")).with("node.storage", "memory"), seat);
     member.start(&["serve"]);
     assert_eq!(said().await, "READY=1");
     wait::until("the node is ready", || std::future::ready(member.is_ready_now().then_some(()))).await;
@@ -98,5 +105,5 @@ async fn a_stopping_node_serves_until_load_balancers_have_noticed_and_systemd_is
     wait::until("load balancers are told", || std::future::ready((!member.is_ready_now()).then_some(()))).await;
     member.publisher().queue_plain("user", "late").await;
     let (status, _) = tokio::task::block_in_place(|| member.wait_for_exit());
-    assert!(status.success() && clock::monotonic() - start >= Duration::from_secs(2), "{status}: {}", member.log_tail(5));
+    assert!(status.success() && clock::monotonic() - start >= Duration::from_millis(MARGIN_MS), "{status}: {}", member.log_tail(5));
 }

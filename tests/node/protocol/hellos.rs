@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
-use crate::nodes::{common, strict};
+use crate::nodes::{common, dedicated};
 use crate::support::api::Api;
 use crate::support::device::Device;
 use crate::support::fresh;
@@ -49,7 +49,8 @@ async fn a_hello_with_a_field_of_the_wrong_kind_is_refused() {
 
 #[tokio::test]
 async fn a_hello_that_does_not_come_ends_the_connection() {
-    let mut device = Device::open(strict()).await;
+    let node = dedicated(&[("limits.hello_timeout", "200ms")]);
+    let mut device = Device::open(&node).await;
     device.expect_error("hello_timeout").await;
     device.expect_closed(4408).await;
 }

@@ -106,8 +106,9 @@ async fn a_binary_frame_is_an_error() {
 #[tokio::test]
 async fn a_pong_tells_the_servers_time() {
     let (_, mut device, _) = holding().await;
-    let pong = device.ask(json!({"type": "ping"}), "pong").await;
-    assert!(pong["server_time"].as_u64().is_some_and(|time| time.abs_diff(engage::clock::wall_ms()) < 5_000), "{pong}");
+    let before = engage::clock::wall_ms();
+    let server_time = device.server_time().await;
+    assert!((before..=engage::clock::wall_ms()).contains(&server_time), "{server_time}, requested at {before}");
     device.send(&json!({"type": "ping"})).await;
     assert!(device.expect("pong").await["ref"].is_null());
 }

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
+use crate::nodes::MARGIN_MS;
 use crate::support::api::{Api, engagements};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
@@ -160,12 +161,12 @@ async fn rotated(old: &Key, new: &Key, settings: impl FnOnce(Settings) -> Settin
 async fn a_token_with_a_new_key_renews_an_open_connection() {
     let (old, new) = (Key::new("2025"), Key::new("2026"));
     let (_provider, node) = rotated(&old, &new, |settings| settings).await;
-    let ends_at = seconds_from_now(3);
+    let ends_at = seconds_from_now(1 + MARGIN_MS.cast_signed() / 1_000);
     let first = old.sign(&claims(&json!({"exp": ends_at})));
     let mut device = Hello::new("ann", "d2").with("token", json!(first)).connect(&node).await;
     device.expect("caught_up").await;
     device.send(&json!({"type": "token", "token": new.sign(&claims(&json!({})))})).await;
-    device.wait_for_server_time(u64::try_from(ends_at).expect("a time after the epoch") * 1_000 + 1_500).await;
+    device.wait_for_server_time(u64::try_from(ends_at).expect("a time after the epoch") * 1_000 + 500).await;
     device.assert_silent().await;
 }
 
@@ -182,14 +183,17 @@ async fn a_token_with_a_new_key_may_be_posted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hello_with_a_new_key_waits_for_the_provider_whatever_follows_it() {
     let (old, new) = (Key::new("2025"), Key::new("2026"));
-    let (provider, node) = rotated(&old, &new, |settings| settings.with("limits.hello_timeout", "1s")).await;
+    // The node waits 5 s for the provider. Half of that is the margin for the hello, and half for the response.
+    let (provider, node) = rotated(&old, &new, |settings| settings.with("limits.hello_timeout", "2400ms")).await;
     provider.turns(Mood::Hangs);
     let asked = *provider.asked.lock().unwrap();
     let mut device = Device::open(&node).await;
+    let mut silent = Device::open(&node).await;
     device.send(Hello::new("ann", "d2").with("token", json!(new.sign(&claims(&json!({}))))).message()).await;
     device.send(&json!({"type": "ping", "ref": 7})).await;
     until("the provider is asked", || ready((*provider.asked.lock().unwrap() > asked).then_some(()))).await;
-    pass(Duration::from_millis(1_500)).await;
+    // This connection is the newer one, so the hello timeout of `device` has passed too.
+    silent.expect_error("hello_timeout").await;
     provider.turns(Mood::Keys(vec![old.public(), new.public()]));
     assert_eq!(device.expect("welcome").await["user"], "ann");
     let mut then = [device.expect_any_of(&["caught_up", "pong"]).await, device.expect_any_of(&["caught_up", "pong"]).await];

@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use socket2::SockRef;
 
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
 use crate::support::api::{Answer, Api};
 use crate::support::device::Device;
 use crate::support::hello::Hello;
@@ -155,13 +155,15 @@ async fn a_hello_whose_client_has_left_replaces_no_connection_that_came_since() 
 /// It was noticed a heartbeat or two later, nearly a minute by default, in which offers went to nobody.
 #[tokio::test]
 async fn a_client_that_leaves_its_stream_is_gone_at_once() {
+    // No heartbeat is due during the test, so only the closed socket can reveal that the client has left.
+    let node = dedicated(&[("limits.heartbeat", "10m")]);
     let user = fresh("user");
-    let mut stream = Stream::connect(common(), &Hello::new(&user, "d1")).await;
+    let mut stream = Stream::connect(&node, &Hello::new(&user, "d1")).await;
     stream.expect("welcome").await;
     stream.expect("caught_up").await;
-    let mut other = Device::connect_idle(common(), &user, "d2").await;
+    let mut other = Device::connect_idle(&node, &user, "d2").await;
     drop(stream);
-    let api = Api::admin(common());
+    let api = Api::admin(&node);
     wait::until("the lease of the stream's device runs", || async {
         let known = api.get(&format!("/v1/users/{user}")).await.ok(200);
         let device = known["devices"].as_array()?.iter().find(|device| device["device"] == "d1").cloned();

@@ -3,13 +3,16 @@
 use jsonwebtoken::Algorithm;
 use serde_json::{Value, json};
 
-use crate::nodes::common;
+use crate::nodes::{MARGIN_MS, common};
 use crate::support::device::{Device, Event, SUBPROTOCOL};
 use crate::support::fresh;
 use crate::support::hello::Hello;
 use crate::support::token::{
     self, SECRET, device_token, relabelled, seconds_from_now, signed, token_ending_in, unsigned, with_swapped_claims,
 };
+
+/// The lifetime of a token that expires during a test. `exp` is rounded down to a whole second.
+const SHORT_TTL_SECONDS: i64 = 1 + MARGIN_MS.cast_signed() / 1_000;
 
 async fn says(token: &str) -> Device {
     let mut device = Device::open(common()).await;
@@ -123,7 +126,7 @@ async fn a_forged_token_with_the_upgrade_is_refused() {
 #[tokio::test]
 async fn a_connection_whose_token_expires_is_closed() {
     let user = fresh("user");
-    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, 2))).connect(common()).await;
+    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, SHORT_TTL_SECONDS))).connect(common()).await;
     device.expect("caught_up").await;
     let told = device.expect_any_of(&["error", "bye"]).await;
     assert_eq!(told["code"], "token_expired", "{told}");
@@ -133,11 +136,12 @@ async fn a_connection_whose_token_expires_is_closed() {
 #[tokio::test]
 async fn a_renewed_token_keeps_the_connection() {
     let user = fresh("user");
-    let ends_at = u64::try_from(seconds_from_now(2)).expect("a time after the epoch") * 1000;
-    let mut device = Hello::new(&user, "d1").with("token", json!(token_ending_in(&user, 2))).connect(common()).await;
+    let first = token_ending_in(&user, SHORT_TTL_SECONDS);
+    let ends_at = u64::try_from(seconds_from_now(SHORT_TTL_SECONDS)).expect("a time after the epoch") * 1000;
+    let mut device = Hello::new(&user, "d1").with("token", json!(first)).connect(common()).await;
     device.expect("caught_up").await;
     device.send(&json!({"type": "token", "token": token::token(&user)})).await;
-    device.wait_for_server_time(ends_at + 1_500).await;
+    device.wait_for_server_time(ends_at + 500).await;
     device.assert_silent().await;
 }
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
 use crate::support::api::Api;
 use crate::support::device::Device;
 use crate::support::fresh;
@@ -96,7 +96,9 @@ async fn a_bulk_publish_says_whom_it_is_for_in_one_way() {
 
 #[tokio::test]
 async fn ten_thousand_items_are_taken_and_one_more_is_refused() {
-    let api = Api::publisher(common());
+    // On a shared node, every test that reads the feed would have to page through these outcomes.
+    let node = dedicated(&[("cluster.shards", "4")]);
+    let api = Api::publisher(&node);
     let stem = fresh("crowd");
     let users: Vec<String> = (0..10_001).map(|number| format!("{stem}-{number}")).collect();
     let engagement = json!({"id": "news", "payload": 1, "window": "1m"});
