@@ -6,10 +6,10 @@
 //! the one that `ENGAGE_BIN` names.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use crate::ports::reserve_port;
 use crate::source::root;
 use crate::terminal::Terminal;
 
@@ -52,12 +52,9 @@ fn the_walk_in_readme_prints_what_readme_says() {
 struct Addresses(Vec<(&'static str, String)>);
 
 impl Addresses {
-    /// Ports that nobody has.
+    /// Reserves a port for each address. The ports stay reserved while a node is down.
     fn free() -> Addresses {
-        // All are taken before one is let go, so that no two are the same.
-        let sockets: Vec<TcpListener> = ADDRESSES.iter().map(|_| TcpListener::bind("127.0.0.1:0").expect("there is a free port")).collect();
-        let free = sockets.iter().map(|socket| socket.local_addr().expect("it is bound").to_string());
-        Addresses(ADDRESSES.into_iter().zip(free).collect())
+        Addresses(ADDRESSES.map(|shown| (shown, format!("127.0.0.1:{}", reserve_port()))).into())
     }
 
     /// A text with the free addresses in it.
