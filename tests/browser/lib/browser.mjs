@@ -10,10 +10,30 @@ const SHOTS = join(dirname(fileURLToPath(import.meta.url)), "../shots");
 /** Where the browser is: `CHROMIUM`, else Debian's. */
 export const CHROMIUM = process.env.CHROMIUM ?? "/usr/bin/chromium";
 
+/** Chromium reads only the last `--disable-features`, so this list repeats the features that Playwright disables. */
+const DISABLED_FEATURES = [
+  "AimEnabled",
+  "AvoidCorsURLLoaderRestartOnRedirect",
+  "AvoidUnnecessaryBeforeUnloadCheckSync",
+  "DestroyProfileOnBrowserClose",
+  "HttpsFirstBalancedModeAutoEnable",
+  "HttpsUpgrades",
+  "LensOverlay",
+  "MediaRouter",
+  "NetworkTimeServiceQuerying",
+  "OptimizationHints",
+  "PaintHolding",
+  "PreconnectToSearch",
+  "ThirdPartyStoragePartitioning",
+  // Every new context would render the address bar's popups, which costs more CPU time than most test pages.
+  "WebUIOmniboxAimPopup",
+  "WebUIOmniboxPopup",
+];
+
 /** Opens a browser. Each test makes a context of its own in it: `browser.newContext()`. */
 export async function openBrowser(options = {}) {
   if (!existsSync(CHROMIUM)) throw new Error(`no browser at ${CHROMIUM}; hint: apt-get install chromium, or set CHROMIUM`);
-  return chromium.launch({ executablePath: CHROMIUM, ...options, args: ["--no-sandbox", ...(options.args ?? [])] });
+  return chromium.launch({ executablePath: CHROMIUM, ...options, args: ["--no-sandbox", `--disable-features=${DISABLED_FEATURES}`, ...(options.args ?? [])] });
 }
 
 /** A picture of a page, as `tests/browser/shots/<name>.png`. */
