@@ -1,8 +1,10 @@
 //! What a shard's commit path carries: acks in a closed loop through [`Shards`], in memory and on disk, with few and many at a time. Says nothing of sockets.
 //! With `snapshot` as its argument: how long commands wait while a shard of a million users is snapshot and moved to another node; with `idle`: what nodes take that
 //! have nothing to do.
+//! With `lanes`: heartbeat latency on a link that a snapshot saturates.
 
 mod idle;
+mod lanes;
 mod nodes;
 mod snapshot;
 
@@ -147,6 +149,8 @@ fn main() {
         snapshot::run();
     } else if std::env::args().any(|argument| argument == "idle") {
         idle::run();
+    } else if std::env::args().any(|argument| argument == "lanes") {
+        lanes::run();
     } else {
         benches();
         Criterion::default().configure_from_args().final_summary();
