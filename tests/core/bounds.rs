@@ -147,10 +147,12 @@ fn a_forgotten_user_is_gone_and_every_open_delivery_is_reported() {
 #[test]
 fn outcomes_are_bounded_and_a_reader_that_is_too_late_is_told() {
     let mut person = Person::with(Settings { outcomes_max: 2_048, ..Settings::default() });
-    for number in 0..4_000 {
-        person.publish(Engagement { window: Some(ms(1_000)), ..engagement(&format!("e{number}")) });
-        person.pass(1_000);
-    }
+    person.bulk(|person| {
+        for number in 0..4_000 {
+            person.publish(Engagement { window: Some(ms(1_000)), ..engagement(&format!("e{number}")) });
+            person.pass(1_000);
+        }
+    });
     let outcomes = person.ledger.outcomes();
     assert_eq!(outcomes.last(), 8_000);
     let oldest = outcomes.before_oldest();

@@ -54,17 +54,19 @@ fn totals(ledger: &Ledger) -> Totals {
 #[test]
 fn a_campaign_too_many_is_refused_until_another_one_has_ended() {
     let mut person = Person::new();
-    let mut change = |number: u32, change: fn(EngagementId) -> Change| {
+    let change = |person: &mut Person, number: u32, change: fn(EngagementId) -> Change| {
         let id = EngagementId::parse(&format!("c{number}")).unwrap();
         person.apply(Command::ChangeCampaign { id: id.clone(), change: change(id) }).reply
     };
     let put = |id: EngagementId| Change::Put(Box::new(Wanted { engagement: Engagement { id, ..nps().engagement }, ..nps() }));
-    for number in 0..256 {
-        assert!(matches!(change(number, put), Reply::Campaign(CampaignReply::Made(_))), "{number}");
-    }
-    assert!(matches!(change(256, put), Reply::Campaign(CampaignReply::Full)));
-    change(0, |_| Change::TakeBack);
-    assert!(matches!(change(256, put), Reply::Campaign(CampaignReply::Made(_))));
+    person.bulk(|person| {
+        for number in 0..256 {
+            assert!(matches!(change(person, number, put), Reply::Campaign(CampaignReply::Made(_))), "{number}");
+        }
+    });
+    assert!(matches!(change(&mut person, 256, put), Reply::Campaign(CampaignReply::Full)));
+    change(&mut person, 0, |_| Change::TakeBack);
+    assert!(matches!(change(&mut person, 256, put), Reply::Campaign(CampaignReply::Made(_))));
 }
 
 #[test]
@@ -602,9 +604,11 @@ fn one_that_has_ended_goes_on_only_where_there_is_room() {
     let ends_at = Some(LedgerTime(person.now + 1));
     assert!(matches!(put_of(&mut person, Wanted { ends_at, ..nps() }), CampaignReply::Made(_)));
     person.now += 1;
-    for number in 0..256 {
-        assert!(matches!(put_of(&mut person, named(&format!("c{number}"))), CampaignReply::Made(_)));
-    }
+    person.bulk(|person| {
+        for number in 0..256 {
+            assert!(matches!(put_of(person, named(&format!("c{number}"))), CampaignReply::Made(_)));
+        }
+    });
     assert_eq!(put_of(&mut person, named("more")), CampaignReply::Full);
     assert_eq!(put_of(&mut person, nps()), CampaignReply::Full);
 }

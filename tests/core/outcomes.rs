@@ -60,11 +60,13 @@ fn where_little_happens_answers_go_too_when_their_time_is_over() {
 #[test]
 fn of_thousands_those_go_whose_time_is_over_and_a_snapshot_has_the_others() {
     let mut person = with_a_week();
-    for number in 0..1_500 {
-        person.publish(engagement(&format!("e{number}")));
-        person.withdraw(&format!("e{number}"));
-        person.pass(DAY / 200);
-    }
+    person.bulk(|person| {
+        for number in 0..1_500 {
+            person.publish(engagement(&format!("e{number}")));
+            person.withdraw(&format!("e{number}"));
+            person.pass(DAY / 200);
+        }
+    });
     let kept = kept_count(&person);
     assert!((2 * 7 * 200..2 * 7 * 205).contains(&kept), "{kept} are kept");
     let copy = restored(&bytes_of(&person.ledger)).unwrap();
@@ -132,23 +134,25 @@ fn a_small_store_is_seen_to_fill_before_it_loses_a_part_of_what_it_has() {
         let mut person = Person::with(Settings { outcomes_bytes_max: BYTES_MAX, ..Settings::default() });
         person.attach("phone");
         let (mut noise, mut lost_count) = (1_u64, 0);
-        for number in 0..1_000 {
-            let before = person.ledger.feed_state();
-            let id = format!("e{number}");
-            person.publish(engagement(&id));
-            // Packed, it takes as much.
-            let letters = std::iter::repeat_with(|| {
-                noise = noise.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-                char::from(b'0' + (noise >> 58) as u8)
-            });
-            let answer = person.ack_of(&id, 0, Some(&letters.take(data_bytes).collect::<String>()));
-            person.ack_with("phone", answer);
-            let gone = person.ledger.outcomes().before_oldest() - before.before_oldest;
-            let kept = before.last - before.before_oldest;
-            assert!(gone * 4 <= kept, "{gone} of {kept} are gone at once");
-            assert!(gone == 0 || before.bytes * 100 / before.bytes_max >= 90, "{gone} are gone, and {} bytes were told", before.bytes);
-            lost_count += gone;
-        }
+        person.bulk(|person| {
+            for number in 0..1_000 {
+                let before = person.ledger.feed_state();
+                let id = format!("e{number}");
+                person.publish(engagement(&id));
+                // Packed, it takes as much.
+                let letters = std::iter::repeat_with(|| {
+                    noise = noise.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+                    char::from(b'0' + (noise >> 58) as u8)
+                });
+                let answer = person.ack_of(&id, 0, Some(&letters.take(data_bytes).collect::<String>()));
+                person.ack_with("phone", answer);
+                let gone = person.ledger.outcomes().before_oldest() - before.before_oldest;
+                let kept = before.last - before.before_oldest;
+                assert!(gone * 4 <= kept, "{gone} of {kept} are gone at once");
+                assert!(gone == 0 || before.bytes * 100 / before.bytes_max >= 90, "{gone} are gone, and {} bytes were told", before.bytes);
+                lost_count += gone;
+            }
+        });
         let bytes = person.ledger.feed_state().bytes;
         assert!(lost_count > 0 && (BYTES_MAX / 2..=BYTES_MAX).contains(&bytes), "{lost_count} are gone, and {bytes} bytes are left");
         assert_eq!(restored(&bytes_of(&person.ledger)).unwrap().outcomes(), person.ledger.outcomes());

@@ -33,6 +33,9 @@ pub struct Person {
     pub user: UserId,
     pub now: u64,
     connections: u64,
+    command_count: u64,
+    /// The invariants are checked once per this many commands.
+    check_interval: u64,
     /// Which device a connection belongs to, and whether it is the newest.
     devices: BTreeMap<ConnectionId, String>,
     current: BTreeMap<String, ConnectionId>,
@@ -56,6 +59,8 @@ impl Person {
             user: UserId::parse("u1").unwrap(),
             now: 1_000_000,
             connections: 0,
+            command_count: 0,
+            check_interval: 1,
             devices: BTreeMap::new(),
             current: BTreeMap::new(),
             windows: BTreeMap::new(),
@@ -64,10 +69,24 @@ impl Person {
         person
     }
 
+    /// Checks the invariants only after every 37th command and at the end of `fill`.
+    ///
+    /// A check costs far more than a command, so use this for loops that repeat the same commands to reach a limit. The
+    /// interval is prime so that the checks cover every position in a loop.
+    pub fn bulk(&mut self, fill: impl FnOnce(&mut Person)) {
+        self.check_interval = 37;
+        fill(self);
+        self.check_interval = 1;
+        self.ledger.check().unwrap();
+    }
+
     /// Applies a command now, and checks that everything holds afterwards.
     pub fn apply(&mut self, command: Command) -> Applied {
         let applied = self.ledger.apply(command, LedgerTime(self.now));
-        self.ledger.check().unwrap();
+        self.command_count += 1;
+        if self.command_count.is_multiple_of(self.check_interval) {
+            self.ledger.check().unwrap();
+        }
         self.note_windows(&applied.effects);
         applied
     }
