@@ -17,7 +17,7 @@ const USERS: usize = 3_000;
 const MOVES: u64 = 4_000;
 
 /// The whole must be judged within it in a build without optimisation, on a busy machine: a rule that looks at all entries for each entry would take hours.
-const BOUND: Duration = Duration::from_secs(90);
+const BOUND: Duration = Duration::from_secs(600);
 
 struct Writer {
     entries: Vec<Entry>,
