@@ -13,7 +13,22 @@ use crate::shard::wire::Kind;
 
 const SHARD: ShardId = ShardId(0);
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
+async fn takeover_keeps_numbering_and_rules_of_an_empty_shard() {
+    let cluster = Cluster::released(3).await;
+    let previous = cluster.owner(SHARD).await.id;
+    cluster.net.all_know(Version::NEWEST);
+    cluster.net.cut_off(previous);
+    eventually("another node owns the shard", async || cluster.owner(SHARD).await.id != previous).await;
+
+    let group = cluster.owner(SHARD).await.group(SHARD);
+    assert_eq!(group.ledger.read(|ledger| ledger.outcomes().last()), 0);
+    assert_eq!(group.ledger.version(), Some(Version::RELEASED));
+    cluster.net.heal();
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_upgrade_that_was_refused_comes_again_with_the_next_command() {
     let cluster = Cluster::released(3).await;
     let leader = cluster.owner(SHARD).await;
