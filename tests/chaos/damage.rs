@@ -14,7 +14,8 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::support::api::Api;
-use crate::support::node::{ADMIN_KEY, Address, Settings, free_port, is_ready};
+use crate::support::node::{ADMIN_KEY, Address, Settings, is_ready};
+use crate::support::ports::reserve_port;
 use crate::support::process::{Process, Start, log_path, tail};
 use crate::support::runner::run;
 use crate::support::wait::until_blocking_for;
@@ -46,7 +47,7 @@ impl Served {
     /// A home with nothing in it.
     fn new() -> Served {
         let home = tempfile::Builder::new().prefix("engage-test-").tempdir().expect("a temporary directory").keep();
-        Served { home, address: Address(format!("127.0.0.1:{}", free_port())), process: None }
+        Served { home, address: Address(format!("127.0.0.1:{}", reserve_port())), process: None }
     }
 
     fn data(&self) -> PathBuf {
@@ -59,7 +60,7 @@ impl Served {
             .without("auth.jwt_secret")
             .with("node.data_dir", self.data().to_str().expect("a path of UTF-8"))
             .with("http.listen", &self.address.0)
-            .with("cluster.listen", &format!("127.0.0.1:{}", free_port()))
+            .with("cluster.listen", "127.0.0.1:0")
     }
 
     fn start(&mut self) -> Started {

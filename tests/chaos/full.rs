@@ -6,7 +6,7 @@ use crate::blow::Blow;
 use crate::changes;
 use crate::lines;
 use crate::said::aloud;
-use crate::scenario::storm;
+use crate::scenario::{CROWD, storm};
 
 /// How long each scenario is to last, in seconds.
 const SECONDS: &str = "ENGAGE_CHAOS_SECONDS";
@@ -22,7 +22,7 @@ fn asked_for(name: &str) -> Option<Duration> {
 
 async fn storm_if_asked_for(name: &'static str, menu: &[Blow]) {
     if let Some(span) = asked_for(name) {
-        storm(name, menu, span).await;
+        storm(name, menu, CROWD, span).await;
     }
 }
 

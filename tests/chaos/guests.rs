@@ -14,10 +14,9 @@ use crate::said::{aloud, skipped};
 use crate::scenario::{Needs, Stage};
 use crate::storm::Storm;
 use crate::support::cluster::{Cluster, Plan};
-use crate::support::wait::pass;
 
 /// Most users have a device with the JS client, beside one that speaks the protocol by itself.
-const CROWD: Size = Size { users: 16, devices_each: 1, publishers: 4, pause_ms: 60, manners: Manners::Lively };
+const CROWD: Size = Size { users: 16, devices_each: 1, publishers: 3, pause_ms: 80, manners: Manners::Lively };
 const PEOPLE: usize = 12;
 
 /// How much they must have seen, or nothing was shown.
@@ -35,6 +34,7 @@ async fn people_with_the_js_client_are_shown_nothing_twice_through_kills_and_pau
     let load = Load::start(name, &cluster, CROWD).invite(Invitation { people: PEOPLE, planted: Planted::Nothing });
     load.in_full_swing().await;
     Storm::over(&mut cluster, &load, &stage).rage(&menu, Duration::from_secs(8)).await;
+    load.until_more_publishes(150).await;
     let ended = load.end(&cluster).await;
     let verdict = ended.judge();
     let seen = Seen::of(&ended.entries);
@@ -54,7 +54,7 @@ async fn a_client_that_loses_its_outbox_is_found() {
     let cluster = Cluster::start(Plan::of(1).in_memory()).await;
     let load = Load::start(name, &cluster, CROWD).invite(Invitation { people: PEOPLE, planted: Planted::Forgetful });
     load.in_full_swing().await;
-    pass(Duration::from_secs(5)).await;
+    load.until_more_publishes(250).await;
     let ended = load.end(&cluster).await;
     let verdict = history::judge(&ended.entries);
     assert!(blames_the_guests(&ended.entries, &verdict), "{:?}", Seen::of(&ended.entries));

@@ -17,7 +17,7 @@ use crate::support::seat::Seat;
 /// Seats for nodes that join later, too.
 pub const SEATS: usize = 5;
 
-/// A hundred and twenty devices, and, where the machine lets them, about a hundred publishes a second.
+/// The load of the long scenarios: 120 devices and up to about 100 publishes per second.
 pub const CROWD: Size = Size { users: 40, devices_each: 3, publishers: 8, pause_ms: 60, manners: Manners::Lively };
 
 /// So far is any clock off, at most, in seconds.
@@ -105,7 +105,7 @@ impl Stage {
 }
 
 /// Three nodes under load in a storm of the blows of a menu, for so long.
-pub async fn storm(name: &'static str, menu: &[Blow], span: Duration) {
+pub async fn storm(name: &'static str, menu: &[Blow], size: Size, span: Duration) {
     let stage = match Stage::build(Needs::of(menu)) {
         Ok(stage) => stage,
         Err(why) => return skipped(name, &why),
@@ -113,7 +113,7 @@ pub async fn storm(name: &'static str, menu: &[Blow], span: Duration) {
     let seats = stage.seats();
     stage.set_clocks_apart();
     let mut cluster = Cluster::start(Plan::of(3).seated(seats)).await;
-    let load = Load::start(name, &cluster, CROWD);
+    let load = Load::start(name, &cluster, size);
     load.in_full_swing().await;
     let mut storm = Storm::over(&mut cluster, &load, &stage);
     storm.rage(menu, span).await;

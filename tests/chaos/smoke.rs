@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::blow::Blow;
 use crate::ground::Ground;
+use crate::load::Size;
 use crate::said::{aloud, skipped};
 use crate::scenario::storm;
 
@@ -20,15 +21,15 @@ fn it_was_run_with_network_namespaces_or_says_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_storm_of_mixed_faults_breaks_no_promise() {
-    storm("smoke-mixed", &MIXED, Duration::from_secs(12)).await;
+    storm("smoke-mixed", &MIXED, Size::CROWD, Duration::from_secs(12)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_nodes_killed_at_once_have_lost_nothing_that_was_accepted() {
-    storm("smoke-all-killed", &[Blow::KillAll], Duration::from_secs(5)).await;
+    storm("smoke-all-killed", &[Blow::KillAll], Size::CROWD, Duration::from_secs(5)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_whose_clocks_are_an_hour_off_break_no_promise() {
-    storm("smoke-clocks", &[Blow::ClockJump], Duration::from_secs(6)).await;
+    storm("smoke-clocks", &[Blow::ClockJump], Size::CROWD, Duration::from_secs(6)).await;
 }

@@ -17,7 +17,8 @@ async fn a_ttl_ended_early_when_the_owner_was_an_hour_ahead_of_the_others() {
         Ok(stage) => stage,
         Err(why) => return skipped("a_ttl_ended_early_when_the_owner_was_an_hour_ahead_of_the_others", &why),
     };
-    let cluster = Cluster::start(Plan::of(3).seated(stage.seats())).await;
+    let cluster = Cluster::start(Plan::of(3).without_election_timeouts().seated(stage.seats())).await;
+    cluster.spread().await;
     let (api, name) = (cluster.admin(), cluster.member(OFF).name.clone());
     // One whom that member owns.
     let path = loop {

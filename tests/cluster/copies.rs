@@ -1,14 +1,8 @@
 //! One identity, one process: a copy of a member's disk, and a disk that went back in time, are not heard, and nobody else is touched.
 
-use std::time::Duration;
-
 use crate::load::{Load, Size, shows_enough};
 use crate::support::cluster::{Cluster, Plan};
-use crate::support::wait::pass;
 use engage::history::record::Fault;
-
-/// So long goes the load on between a snapshot of a disk and its return.
-const MEANWHILE: Duration = Duration::from_secs(3);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_that_is_started_beside_a_living_member_is_refused_and_nobody_else_notices() {
@@ -43,7 +37,7 @@ async fn a_disk_that_went_back_in_time_does_not_count_and_its_node_comes_back_as
         let folder = tempfile::tempdir().expect("a temporary directory");
         let snapshot = folder.path().join("data");
         cluster.member_mut(place).snapshot_disk(&snapshot);
-        pass(MEANWHILE).await;
+        load.until_more_publishes(50).await;
         load.fault(&name, Fault::Kill);
         cluster.member_mut(place).kill();
         cluster.member(place).put_disk(&snapshot);

@@ -19,7 +19,7 @@ fn sum(figures: &Value, count: impl Fn(&Value) -> u64) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_node_shows_what_all_measure_and_a_dead_one_has_no_figures() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.spread().await;
     let mut probes = Probe::for_each_shard(&cluster).await;
     let shards = probes.len() as u64;
@@ -28,7 +28,12 @@ async fn any_node_shows_what_all_measure_and_a_dead_one_has_no_figures() {
         probe.ack().await;
     }
     for index in 0..3 {
-        let figures = cluster.member(index).admin().get("/v1/cluster/figures").await.ok(200);
+        // A node that responds slowly is left out of that response.
+        let complete = || async {
+            let figures = cluster.member(index).admin().get("/v1/cluster/figures").await.ok(200);
+            ["n1", "n2", "n3"].iter().all(|name| of(&figures, name)["figures"].is_object()).then_some(figures)
+        };
+        let figures = wait::until("all nodes report their metrics", complete).await;
         assert_eq!(figures["node"], cluster.name(index));
         assert!(sum(&figures, |node| node["counts"]["offers"].as_u64().expect("offers")) >= shards, "{figures}");
         assert!(sum(&figures, |node| node["counts"]["acks"]["confirm"].as_u64().unwrap_or(0)) >= shards, "{figures}");
@@ -47,7 +52,7 @@ async fn any_node_shows_what_all_measure_and_a_dead_one_has_no_figures() {
     cluster.member_mut(2).kill();
     let silent = || async {
         let figures = cluster.member(0).admin().get("/v1/cluster/figures").await.ok(200);
-        of(&figures, "n3")["figures"].is_null().then(|| of(&figures, "n2")["figures"].is_object())
+        (of(&figures, "n3")["figures"].is_null() && of(&figures, "n2")["figures"].is_object()).then_some(())
     };
-    assert!(wait::until("the dead node has no figures", silent).await, "the others still have theirs");
+    wait::until("only the dead node has no metrics", silent).await;
 }

@@ -8,9 +8,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::support::network::{Network, Way};
+use crate::support::wait::within;
 
-/// Nothing that is to come takes longer; nothing that is held back is waited for longer.
-const MOMENT: Duration = Duration::from_millis(300);
+/// How long a cut is watched to see that nothing gets through.
+const WATCHED: Duration = Duration::from_millis(300);
 
 /// A node that says back what it is told.
 async fn echo() -> SocketAddr {
@@ -27,10 +28,10 @@ async fn echo() -> SocketAddr {
     address
 }
 
-/// What comes back for a byte, if something does in a moment.
-async fn ask(stream: &mut TcpStream) -> Option<std::io::Result<u8>> {
+/// Sends a byte and waits for its echo.
+async fn ask(stream: &mut TcpStream) -> u8 {
     stream.write_all(b"x").await.expect("the proxy takes it");
-    tokio::time::timeout(MOMENT, stream.read_u8()).await.ok()
+    within("the echo", stream.read_u8()).await.expect("the connection is open")
 }
 
 #[tokio::test]
@@ -40,20 +41,21 @@ async fn a_cut_holds_back_one_way_or_both_and_lets_go_when_it_is_healed() {
     network.is_run_by(0, std::process::id());
     let address = network.stand_before(1, echo().await);
     let mut stream = TcpStream::connect(address).await.expect("the proxy listens");
-    assert!(matches!(ask(&mut stream).await, Some(Ok(b'x'))));
+    assert_eq!(ask(&mut stream).await, b'x');
     for (from, to) in [(0, 1), (1, 0)] {
         network.set(from, to, Way::Cut);
-        assert!(ask(&mut stream).await.is_none(), "nothing comes through from {from} to {to}");
+        stream.write_all(b"x").await.expect("the proxy takes it");
+        assert!(tokio::time::timeout(WATCHED, stream.read_u8()).await.is_err(), "nothing comes through from {from} to {to}");
         network.heal();
-        let late = tokio::time::timeout(MOMENT, stream.read_u8()).await.expect("what was under way comes").expect("the line held");
+        let late = within("the delayed echo", stream.read_u8()).await.expect("the line held");
         assert_eq!(late, b'x');
     }
     network.set_both(2, 1, Way::Cut);
-    assert!(matches!(ask(&mut stream).await, Some(Ok(b'x'))), "the cut of another pair is none of ours");
+    assert_eq!(ask(&mut stream).await, b'x', "the cut of another pair is none of ours");
     network.set(0, 1, Way::Slow(Duration::from_millis(100)));
     let start = clock::monotonic();
-    assert!(matches!(ask(&mut stream).await, Some(Ok(b'x'))));
+    assert_eq!(ask(&mut stream).await, b'x');
     assert!(clock::monotonic() - start >= Duration::from_millis(100));
     network.break_links(1, 0);
-    assert!(matches!(tokio::time::timeout(MOMENT, stream.read_u8()).await, Ok(Err(_))), "the connection breaks");
+    assert!(within("the end of the connection", stream.read_u8()).await.is_err(), "the connection breaks");
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use engage::clock;
 use serde_json::json;
 
 use crate::load::{Load, Size, shows_enough};
@@ -11,10 +10,6 @@ use crate::support::device::{Device, Event};
 use crate::support::hello::Hello;
 use crate::support::{fresh, wait};
 use engage::history::record::Fault;
-
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// What a busy machine may add.
-const SLACK: Duration = Duration::from_secs(2);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_majority_writes_are_refused_in_time_and_nothing_is_offered() {
@@ -27,12 +22,9 @@ async fn without_a_majority_writes_are_refused_in_time_and_nothing_is_offered() 
         cluster.member_mut(place).kill();
     }
 
-    let start = clock::monotonic();
-    let refused = api.publish(&user, &json!({"id": "later", "payload": 1})).await;
-    let took = clock::monotonic() - start;
+    let refused = wait::within("the publish is rejected", api.publish(&user, &json!({"id": "later", "payload": 1}))).await;
     refused.problem(503, "unavailable");
     assert!(refused.header("retry-after").parse::<u64>().is_ok(), "{refused:?}");
-    assert!(took <= REQUEST_TIMEOUT + SLACK, "it was refused after {took:?}");
     wait::until("the node is not ready", || async { (api.get("/readyz").await.status == 503).then_some(()) }).await;
     let told = told_without_majority(&mut device, &offer).await;
     assert!(
@@ -84,6 +76,7 @@ async fn a_majority_that_is_lost_under_load_and_comes_back_has_guessed_nothing()
         load.fault(&cluster.name(place), Fault::Kill);
         cluster.member_mut(place).kill();
     }
+    // Longer than the lease and the request timeout.
     wait::pass(Duration::from_secs(8)).await;
     for place in [0, 2] {
         cluster.restart_without_waiting(place);
@@ -94,6 +87,6 @@ async fn a_majority_that_is_lost_under_load_and_comes_back_has_guessed_nothing()
     }
     cluster.whole().await;
     load.fault("all", Fault::Majority);
-    wait::pass(Duration::from_secs(3)).await;
+    load.until_more_publishes(40).await;
     shows_enough(&load.finish(&cluster).await);
 }

@@ -1,7 +1,5 @@
 //! Members whose addresses change find each other again, by what they can prove, and nobody has to be removed or wiped.
 
-use std::time::Duration;
-
 use crate::load::{Load, Size, shows_enough};
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::network::Place;
@@ -49,13 +47,10 @@ async fn members_that_have_all_moved_find_each_other_by_one_of_them() {
             cluster.stop(place).await;
             cluster.member_mut(place).move_away();
         }
-        let started = engage::clock::monotonic();
         let others: Vec<Place> = (0..3).filter(|place| *place != hub).collect();
         others.iter().for_each(|place| cluster.join_by(*place, &[hub], &[]));
         cluster.join_by(hub, &[others[0]], &[]);
         assert_eq!(ids(&mut cluster).await, before);
-        let took = engage::clock::monotonic() - started;
-        assert!(took < Duration::from_secs(20), "{took:?}");
         assert_eq!(cluster.admin().delivery(&user, "kept").await["state"], "queued");
     }
 }

@@ -12,9 +12,6 @@ use crate::support::wait::pass;
 use crate::support::whole_number_from;
 use engage::history::record::Fault;
 
-/// Clients and publishers need that long to come back after the last fault.
-const CALM: Duration = Duration::from_secs(3);
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_kill_brings_back_what_was_confirmed_or_loses_what_was_accepted() {
     let kills = whole_number_from("ENGAGE_TEST_KILLS", 6);
@@ -37,7 +34,7 @@ async fn no_kill_brings_back_what_was_confirmed_or_loses_what_was_accepted() {
         pass(Duration::from_millis(random.random_range(300..2_000))).await;
     }
     load.fault("all", Fault::Majority);
-    pass(CALM).await;
+    load.until_more_publishes(40).await;
     cluster.whole().await;
     let verdict = load.finish(&cluster).await;
     shows_enough(&verdict);
@@ -55,6 +52,6 @@ async fn a_pause_of_the_only_node_is_no_more_than_a_delay() {
     pass(Duration::from_secs(4)).await;
     cluster.member_mut(0).resume();
     load.fault("n1", Fault::Resume);
-    pass(CALM).await;
+    load.until_more_publishes(40).await;
     shows_enough(&load.finish(&cluster).await);
 }

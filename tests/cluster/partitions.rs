@@ -45,9 +45,9 @@ async fn awaited(device: &mut Device, kind: &str) -> (Instant, Value, Vec<Value>
 
 /// A user whose shard is led by one of these, and its device on a node.
 async fn user_owned_by(cluster: &Cluster, owners: &[Place]) -> String {
+    let probes = Probe::for_each_shard(cluster).await;
     let view = cluster.spread().await;
     let names: Vec<String> = owners.iter().map(|place| cluster.name(*place)).collect();
-    let probes = Probe::for_each_shard(cluster).await;
     let is_owned = |probe: &&Probe| names.iter().any(|name| view.leader(probe.shard) == Some(name.as_str()));
     probes.iter().find(is_owned).expect("each node leads something").user.clone()
 }
@@ -67,9 +67,10 @@ async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_
     let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
     laptop.expect("caught_up").await;
 
-    isolate(&cluster, 0, Way::Cut);
     let cut_at = clock::monotonic();
-    let (taken, moved) = tokio::join!(awaited(&mut phone, "withdraw"), awaited(&mut laptop, "offer"));
+    isolate(&cluster, 0, Way::Cut);
+    // Biased: if both messages are already there when this task runs, their order is unknown.
+    let (taken, moved) = tokio::join!(biased; awaited(&mut phone, "withdraw"), awaited(&mut laptop, "offer"));
     assert_eq!((&taken.1["id"], &taken.1["reason"]), (&offer["id"], &json!("moved")), "{}", taken.1);
     assert_eq!(moved.1["id"], offer["id"]);
     println!("partition: withdrawn {:?} after the cut, offered to the other {:?} after it", taken.0 - cut_at, moved.0 - cut_at);
@@ -94,13 +95,19 @@ async fn an_isolated_old_leader_offers_nothing() {
     let (old, of) = (cluster.member(0).admin(), user.clone());
     let refused = tokio::spawn(async move { old.publish(&of, &json!({"id": "at the old", "payload": 1})).await });
     let new = cluster.member(1).admin();
-    let publish =
-        || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|answer| answer.status == 201) };
-    wait::until("the others elect a new owner", publish).await;
-    let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
-    let (_, offer, _) = awaited(&mut laptop, "offer").await;
-    assert_eq!(offer["id"], "at the new", "what the phone holds is its own until the lease is over");
-    let (_, withdraw, before) = awaited(&mut phone, "withdraw").await;
+    // Returns when the laptop was offered the phone's delivery.
+    let on_the_majority_side = async {
+        let publish =
+            || async { Some(new.publish(&user, &json!({"id": "at the new", "payload": 1})).await).filter(|answer| answer.status != 503) };
+        let published = wait::until("the others elect a new owner", publish).await;
+        assert!(matches!(published.status, 200 | 201), "{published:?}");
+        let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
+        let offers = [awaited(&mut laptop, "offer").await, awaited(&mut laptop, "offer").await];
+        assert!(offers.iter().any(|(_, offer, _)| offer["id"] == "at the new"), "{offers:?}");
+        offers.iter().find(|(_, offer, _)| offer["id"] == held["id"]).expect("the held delivery moves").0
+    };
+    let ((withdrawn_at, withdraw, before), moved_at) = tokio::join!(biased; awaited(&mut phone, "withdraw"), on_the_majority_side);
+    assert!(withdrawn_at <= moved_at, "the laptop was offered the delivery while the phone still held it");
     assert_eq!(withdraw["id"], held["id"]);
     assert!(before.iter().all(|message| message["type"] != "offer"), "the old leader offered: {before:?}");
     let silent = tokio::time::timeout(LEASE, phone.next_without_deadline()).await;
@@ -130,9 +137,9 @@ async fn cuts_both_ways_and_one_way_under_load_break_no_promise() {
     for (from, to) in [(0, 1), (1, 0), (0, 2), (2, 0)] {
         cluster.network().set(from, to, Way::Slow(Duration::from_millis(20)));
     }
-    pass(Duration::from_secs(3)).await;
+    load.until_more_publishes(40).await;
     cluster.network().break_links(0, 1);
-    pass(Duration::from_secs(2)).await;
+    load.until_more_publishes(30).await;
     cluster.network().heal();
     cluster.whole().await;
     shows_enough(&load.finish(&cluster).await);

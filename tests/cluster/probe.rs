@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use engage::clock;
 use serde_json::{Value, json};
@@ -28,19 +28,10 @@ const PAUSE: Duration = Duration::from_millis(5);
 pub struct Probe {
     pub user: String,
     pub shard: usize,
-    /// Where its device is connected.
-    pub place: Place,
     api: Api,
     device: Option<Device>,
     offer: Value,
     step: u32,
-}
-
-/// An ack and its confirm.
-#[derive(Clone, Copy, Debug)]
-pub struct Taken {
-    pub sent: Instant,
-    pub took: Duration,
 }
 
 impl Probe {
@@ -56,7 +47,7 @@ impl Probe {
             let offer = publish(&api, &user).await;
             let shard = api.get(&format!("/v1/users/{user}")).await.ok(200)["shard"].as_u64().expect("a shard");
             let shard = usize::try_from(shard).expect("there are few");
-            probes[shard].get_or_insert(Probe { user, shard, place: 0, api: api.clone(), device: None, offer, step: 0 });
+            probes[shard].get_or_insert(Probe { user, shard, api: api.clone(), device: None, offer, step: 0 });
         }
         probes.into_iter().map(|probe| probe.expect("a user on each shard")).collect()
     }
@@ -67,7 +58,6 @@ impl Probe {
             device.close().await;
         }
         let member = cluster.member(place);
-        self.place = place;
         self.api = member.admin();
         let mut device = Hello::new(&self.user, "probe").say_to(&member.address()).await;
         let offers = device.offers_until_caught_up().await;
@@ -77,41 +67,34 @@ impl Probe {
         self.device = Some(device);
     }
 
-    /// Acks the next step, and waits for its confirm, and for nothing else.
-    pub async fn ack(&mut self) -> Taken {
+    /// Acks the next step and returns how long its confirm took. Any other message fails the test.
+    pub async fn ack(&mut self) -> Duration {
         let device = self.device.as_mut().expect("it was connected");
         self.step += 1;
         let sent = clock::monotonic();
         let confirm = device.ack(&self.offer, self.step).await;
-        let taken = Taken { sent, took: clock::monotonic() - sent };
+        let took = clock::monotonic() - sent;
         assert_eq!(confirm["step"], self.step, "{confirm}");
         if self.step == STEPS {
             publish(&self.api, &self.user).await;
             self.offer = device.expect("offer").await;
             self.step = 0;
         }
-        taken
+        took
     }
 
-    /// Acks step after step until told to stop.
-    pub async fn go_on(mut self, enough: Arc<AtomicBool>) -> (Probe, Vec<Taken>) {
-        let mut all = Vec::new();
+    /// Keeps acking until `enough` is set. Returns the probe and its slowest ack.
+    pub async fn go_on(mut self, enough: Arc<AtomicBool>) -> (Probe, Duration) {
+        let mut slowest = Duration::ZERO;
         while !enough.load(Ordering::Relaxed) {
-            all.push(self.ack().await);
+            slowest = slowest.max(self.ack().await);
             pass(PAUSE).await;
         }
-        (self, all)
+        (self, slowest)
     }
 }
 
 /// Publishes an engagement of many steps; its key, as an offer names it.
 async fn publish(api: &Api, user: &str) -> Value {
     api.queue(user, &json!({"id": fresh("steps"), "payload": 1, "steps": STEPS})).await
-}
-
-/// The quantile of some times, in ms.
-pub fn quantile_ms(times: &mut [Duration], part: f64) -> f64 {
-    times.sort_unstable();
-    let place = ((times.len() as f64 * part) as usize).min(times.len() - 1);
-    times[place].as_secs_f64() * 1_000.0
 }

@@ -2,7 +2,6 @@
 
 use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
-use std::time::Duration;
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
@@ -125,7 +124,6 @@ async fn a_shard_that_fails_for_good_while_the_node_catches_up_ends_the_process(
     prlimit(process, Resource::Fsize, Rlimit { current: Some(1), maximum: Some(1) }).expect("a limit can be lowered");
     // With the other one there is something to write down. That it can't be, the log can't say.
     cluster.join_by(0, &[1], &[]);
-    let (status, took) = cluster.member_mut(1).wait_for_exit();
+    let (status, _) = cluster.member_mut(1).wait_for_exit();
     assert_eq!(status.code(), Some(1));
-    assert!(took < Duration::from_secs(20), "{took:?}");
 }

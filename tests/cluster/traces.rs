@@ -79,7 +79,7 @@ fn other_than(places: &[Place]) -> Place {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delivery_is_one_trace_from_publish_to_confirm_also_behind_a_failover() {
     let (collected, url) = collector().await;
-    let mut cluster = Cluster::start(Plan::of(3).with("traces.otlp_url", &url)).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts().with("traces.otlp_url", &url)).await;
     let view = cluster.spread().await;
     let probe = Probe::for_each_shard(&cluster).await.swap_remove(0);
     let (user, id) = (probe.user, fresh("nps"));

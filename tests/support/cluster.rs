@@ -1,12 +1,12 @@
-//! A cluster of real nodes on loopback. One at a time: they share two cores, so clusters of other tests wait for their turn. It ends with its value; when a test
-//! fails, the end of every node's log is shown.
+//! A cluster of real nodes on loopback. The nodes stop when the value is dropped. If the test failed, the end of each
+//! node's log is printed.
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, LazyLock, RwLock};
 use std::time::Duration;
 
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::api::Api;
 use super::member::{Member, Run};
@@ -20,13 +20,17 @@ use super::wait;
 /// What every node of a cluster proves to the others.
 const SECRET: &str = "the-secret-of-the-nodes-of-the-tests-0123456789";
 
-/// Within so long a change of the cluster must be through, on a busy machine.
-pub const CHANGE_DEADLINE: Duration = Duration::from_secs(40);
+/// How long a test waits for a membership or leadership change before it reports a hang.
+pub const CHANGE_DEADLINE: Duration = Duration::from_secs(90);
 
 /// So much of each log is shown when a test fails.
 const LOG_LINES: usize = 40;
 
-static TURN: Mutex<()> = Mutex::const_new(());
+/// Clusters mostly wait, so several run concurrently. Too many would starve each other into elections.
+const CLUSTERS_PER_CORE: usize = 2;
+
+static SLOTS: LazyLock<Semaphore> =
+    LazyLock::new(|| Semaphore::new(CLUSTERS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from)));
 
 /// Where replicas are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,9 +58,22 @@ impl Plan {
             .with("cluster.secret", SECRET)
             .with("cluster.shards", "6")
             .with("cluster.lease", "3s")
+            .with("cluster.heartbeat", "200ms")
+            .with("cluster.election_timeout_min", "600ms")
+            .with("cluster.election_timeout_max", "900ms")
             .with("limits.messages_per_second", "1000")
             .with("limits.drain_spread", "500ms");
         Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, seats: Vec::new() }
+    }
+
+    /// Sets the election timeout above [`DEADLINE`](super::DEADLINE). A slow machine then causes no election, and a
+    /// test that depends on an election timeout fails.
+    pub fn without_election_timeouts(self) -> Plan {
+        self.with("cluster.heartbeat", "500ms")
+            .with("cluster.election_timeout_min", "45s")
+            .with("cluster.election_timeout_max", "50s")
+            .with("cluster.lease", "120s")
+            .with("http.request_timeout", "60s")
     }
 
     /// Their replicas are in memory.
@@ -119,20 +136,20 @@ pub struct Cluster {
     plan: Plan,
     roster: Roster,
     network: Option<Network>,
-    _turn: MutexGuard<'static, ()>,
+    _slot: SemaphorePermit<'static>,
 }
 
 impl Cluster {
-    /// Waits for its turn, starts all of its nodes, and waits until it is whole.
+    /// Waits for a free slot, starts all nodes, and waits until the cluster is healthy.
     pub async fn start(plan: Plan) -> Cluster {
-        let turn = TURN.lock().await;
+        let slot = SLOTS.acquire().await.expect("the semaphore is never closed");
         let network = plan.has_network.then(Network::new);
         let mut cluster = Cluster {
             members: Vec::new(),
             belonging: BTreeSet::new(),
             roster: Roster::default(),
             network,
-            _turn: turn,
+            _slot: slot,
             plan: plan.clone(),
         };
         let founder = cluster.add();
@@ -300,7 +317,7 @@ impl Cluster {
     /// What a running member says of the cluster.
     pub async fn view(&self) -> View {
         let place = self.running().into_iter().find(|place| self.belonging.contains(place)).expect("a running member");
-        self.view_of(place).await.unwrap_or_else(|| panic!("{} doesn't answer", self.name(place)))
+        wait::until(&format!("{} returns the cluster status", self.name(place)), || self.view_of(place)).await
     }
 
     /// Waits until the cluster consists of those that belong to it and no others: all of them ready, every shard led and held by as many voters as it is to
@@ -315,7 +332,7 @@ impl Cluster {
                 Err(missing) => missing,
             };
             assert!(engage::clock::monotonic() - start < CHANGE_DEADLINE, "the cluster is not whole after {CHANGE_DEADLINE:?}: {missing}");
-            wait::pass(Duration::from_millis(50)).await;
+            wait::pass(Duration::from_millis(100)).await;
         }
     }
 

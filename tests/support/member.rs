@@ -8,7 +8,8 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use super::api::Api;
-use super::node::{ADMIN_KEY, Address, PUBLISH_KEY, Settings, free_port, is_ready};
+use super::node::{ADMIN_KEY, Address, PUBLISH_KEY, Settings, is_ready};
+use super::ports::reserve_port;
 use super::process::{Process, Start, log_path, tail};
 use super::seat::Seat;
 
@@ -58,7 +59,7 @@ impl Member {
     /// From its next start on, the others reach it elsewhere, and nowhere where it was.
     pub fn move_away(&mut self) {
         assert!(self.process.is_none(), "{} runs", self.name);
-        self.listen.set_port(free_port());
+        self.listen.set_port(reserve_port());
         self.advertised = self.listen;
         self.settings = self.settings.clone().with("cluster.listen", &self.listen.to_string());
     }

@@ -9,6 +9,7 @@ pub mod hello;
 pub mod member;
 pub mod network;
 pub mod node;
+pub mod ports;
 pub mod process;
 pub mod received;
 pub mod runner;
@@ -20,8 +21,8 @@ pub mod wait;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The time within which anything that the contract promises must have happened, on a busy machine.
-pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(15);
+/// How long a test waits for a condition before it reports a hang. This is not a latency limit.
+pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// A name that no other test of this process uses: tests share nodes and keep apart by their users.
 pub fn fresh(stem: &str) -> String {

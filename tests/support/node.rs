@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::ExitStatus;
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use rustix::process::Signal;
 
+use super::ports::reserve_port;
 use super::process::{Process, Start, log_path, tail};
 use super::token::SECRET;
 use super::wait::{self, until_blocking};
@@ -81,11 +81,11 @@ impl Node {
 
     fn start_with(settings: Settings, open_files: Option<u32>) -> Node {
         let home = tempfile::Builder::new().prefix("engage-test-").tempdir().expect("a temporary directory").keep();
-        let http_port = free_port();
+        let http_port = reserve_port();
         let settings = settings
             .with("node.data_dir", home.join("data").to_str().expect("a path of UTF-8"))
             .with("http.listen", &format!("127.0.0.1:{http_port}"))
-            .with("cluster.listen", &format!("127.0.0.1:{}", free_port()));
+            .with("cluster.listen", &format!("127.0.0.1:{}", reserve_port()));
         let mut node = Node { home, settings, http_port, open_files, run: None };
         node.start_again();
         node
@@ -194,18 +194,4 @@ pub fn is_ready(address: &str) -> bool {
     let mut answer = String::new();
     socket.set_read_timeout(Some(Duration::from_secs(2))).expect("a timeout can be set");
     socket.write_all(request.as_bytes()).is_ok() && socket.read_to_string(&mut answer).is_ok() && answer.starts_with("HTTP/1.1 200")
-}
-
-/// A free port, from below the range that the system gives to outgoing connections: a node that starts again finds its port free.
-pub fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    for _ in 0..20_000 {
-        let step = NEXT.fetch_add(1, Ordering::Relaxed);
-        let start = u16::try_from(std::process::id() % 20_000).expect("it is below 20,000");
-        let port = 10_000 + (start + step) % 20_000;
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
-            return port;
-        }
-    }
-    panic!("no free port");
 }

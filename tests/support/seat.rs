@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use super::node::free_port;
+use super::ports::reserve_port;
 
 /// Where nodes listen that have an address of their own.
 const HTTP_PORT: u16 = 7400;
@@ -54,7 +54,7 @@ impl Seat {
 
     /// Where a node listens here: for publishers and clients, and for the other nodes.
     pub fn addresses(&self) -> (SocketAddr, SocketAddr) {
-        let ports = if self.ip.is_loopback() { (free_port(), free_port()) } else { (HTTP_PORT, CLUSTER_PORT) };
+        let ports = if self.ip.is_loopback() { (reserve_port(), reserve_port()) } else { (HTTP_PORT, CLUSTER_PORT) };
         (SocketAddr::new(self.ip, ports.0), SocketAddr::new(self.ip, ports.1))
     }
 }

@@ -39,7 +39,7 @@ async fn named(cluster: &Cluster, place: Place) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_publish_is_counted_once_whoever_owns_its_shard_then() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.spread().await;
     for place in 0..3 {
         let text = cluster.member(place).admin().get("/metrics").await.text;
@@ -68,7 +68,7 @@ async fn each_publish_is_counted_once_whoever_owns_its_shard_then() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_name_the_other_members_and_no_node_that_was_removed() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).without_election_timeouts()).await;
     cluster.spread().await;
     // A node names itself where it tells how far its own replicas are behind.
     for name in ["n2", "n3"] {

@@ -9,12 +9,9 @@ use serde_json::Value;
 
 use super::{Shared, key_of};
 use crate::support::api::{Api, encode, engagement};
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{CHANGE_DEADLINE, Cluster};
 use crate::support::wait::{pass, until, until_or_tell};
 use engage::history::record::{Key, What, is_settled};
-
-/// Within so long everything settles, once everybody is attentive.
-const SETTLE_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Lines of the feed at once.
 const PAGE: usize = 1_000;
@@ -49,7 +46,7 @@ pub(super) async fn all_settle(shared: &Shared, cluster: &Cluster) -> Vec<String
             }
             shown.push(format!("{key}: {state:?}"));
         }
-        if clock::monotonic() - start > SETTLE_DEADLINE {
+        if clock::monotonic() - start > CHANGE_DEADLINE {
             return shown;
         }
         pass(Duration::from_millis(50)).await;
@@ -92,9 +89,6 @@ fn text<'a>(line: &'a Value, field: &str) -> &'a str {
     line[field].as_str().unwrap_or_else(|| panic!("no {field} in {line}"))
 }
 
-/// Within so long all replicas have applied the same, once nothing new comes.
-const AGREE_DEADLINE: Duration = Duration::from_secs(20);
-
 /// Notes what all replicas hold, until those of each shard have applied the same; whether they hold the same then, and did at any index on the way, the checker says.
 pub(super) async fn replicas_agree(shared: &Shared, cluster: &Cluster) {
     let look = || async {
@@ -115,5 +109,5 @@ pub(super) async fn replicas_agree(shared: &Shared, cluster: &Cluster) {
         let is_even = !applied.is_empty() && applied.values().all(|indexes| indexes.len() == 1);
         is_even.then_some(())
     };
-    until_or_tell(AGREE_DEADLINE, look, || "all replicas of each shard have applied the same".to_owned()).await;
+    until_or_tell(CHANGE_DEADLINE, look, || "all replicas of each shard have applied the same".to_owned()).await;
 }

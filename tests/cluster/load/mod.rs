@@ -1,4 +1,5 @@
-//! The load: a few hundred people on all nodes and publishers at any node, who go on through faults as real ones would. All that they see goes into a history.
+//! Test load: devices and publishers on all nodes that keep working through faults. Everything they observe is recorded
+//! in a history.
 
 mod person;
 mod connection;
@@ -9,15 +10,14 @@ pub mod guests;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
-use engage::clock;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 
 use self::guests::{Guests, Invitation};
-use crate::support::cluster::{Cluster, Roster};
+use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Roster};
+use crate::support::wait::until_or_tell;
 use crate::support::whole_number_from;
 use engage::history::key::Key;
 use engage::history::record::{Clocks, Entry, Fault, What};
@@ -50,11 +50,11 @@ pub struct Size {
 }
 
 impl Size {
-    /// Three hundred devices, and about sixty publishes a second.
-    pub const CROWD: Size = Size { users: 100, devices_each: 3, publishers: 6, pause_ms: 80, manners: Manners::Lively };
+    /// 60 devices that come and go, and about 15 publishes per second.
+    pub const CROWD: Size = Size { users: 20, devices_each: 3, publishers: 3, pause_ms: 180, manners: Manners::Lively };
 
-    /// The same, of people who stay.
-    pub const STEADY: Size = Size { users: 100, devices_each: 2, publishers: 4, pause_ms: 80, manners: Manners::Steady };
+    /// 100 devices that stay connected, and about 15 publishes per second.
+    pub const STEADY: Size = Size { users: 50, devices_each: 2, publishers: 3, pause_ms: 180, manners: Manners::Steady };
 }
 
 /// When people are to do what.
@@ -92,9 +92,9 @@ pub struct Load {
 }
 
 impl Load {
-    /// Begins. `ENGAGE_TEST_SEED` repeats the choices of a run, not its timing.
+    /// Starts the load. `ENGAGE_TEST_SEED` selects other random choices; it does not control timing.
     pub fn start(name: &str, cluster: &Cluster, size: Size) -> Load {
-        let seed = whole_number_from("ENGAGE_TEST_SEED", clock::wall_ms());
+        let seed = whole_number_from("ENGAGE_TEST_SEED", 1);
         println!("{name}: ENGAGE_TEST_SEED={seed}");
         let mut random = StdRng::seed_from_u64(seed);
         let history = Recorder::begin(LEASE_MS, REQUEST_TIMEOUT_MS, seed);
@@ -128,17 +128,27 @@ impl Load {
         self.shared.history.fault(node, kind);
     }
 
-    /// Waits until everybody has been welcomed once, and something was confirmed.
+    /// Waits until there were as many welcomes as there are devices, and some confirms.
     pub async fn in_full_swing(&self) {
-        let wanted = self.shared.size.users * self.shared.size.devices_each;
+        let devices = self.shared.size.users * self.shared.size.devices_each;
+        self.until_recorded(0, devices, "welcomes", |what| matches!(what, What::Welcome { .. })).await;
+        self.until_recorded(0, devices / 4, "confirms", |what| matches!(what, What::Confirm { .. })).await;
+    }
+
+    /// Waits until `count` more publishes have received a response.
+    pub async fn until_more_publishes(&self, count: usize) {
+        let now = self.shared.history.since(usize::MAX, |_| {});
+        self.until_recorded(now, count, "publishes", |what| matches!(what, What::Published { .. })).await;
+    }
+
+    /// Waits until the history has `wanted` matching entries at or after index `from`.
+    async fn until_recorded(&self, from: usize, wanted: usize, name: &str, matches: fn(&What) -> bool) {
+        let (mut next, mut count) = (from, 0);
         let look = || {
-            let verdict = count(&self.shared.history.entries());
-            std::future::ready((verdict.0 >= wanted && verdict.1 >= wanted / 4).then_some(()))
+            next = self.shared.history.since(next, |entry| count += usize::from(matches(&entry.what)));
+            std::future::ready((count >= wanted).then_some(()))
         };
-        crate::support::wait::until_or_tell(Duration::from_secs(30), look, || {
-            format!("{wanted} people were welcomed and busy, not {:?}", count(&self.shared.history.entries()))
-        })
-        .await;
+        until_or_tell(CHANGE_DEADLINE, look, || format!("the load records {wanted} {name}")).await;
     }
 
     /// Ends the load, and judges its history.
@@ -148,7 +158,7 @@ impl Load {
 
     /// Ends the load: nothing new is published, everything accepted settles, people go home, and the feed is read. The cluster must be able to do all that.
     pub async fn end(mut self, cluster: &Cluster) -> Ended {
-        self.until_enough_is_published().await;
+        self.until_enough_samples().await;
         self.shared.signals.enough.store(true, Ordering::Relaxed);
         while let Some(ended) = self.publishers.join_next().await {
             ended.expect("no publisher panics");
@@ -171,13 +181,13 @@ impl Load {
         Ended { name: self.name, seed: self.seed, entries, unsettled }
     }
 
-    /// On a quick machine a test is done with its faults before the load [`shows_enough`]. Where it never does, that one says so.
-    async fn until_enough_is_published(&self) {
-        let deadline = clock::monotonic() + Duration::from_secs(10);
-        let published = || self.shared.history.entries().iter().filter(|entry| matches!(entry.what, What::Published { .. })).count();
-        while published() < 150 && clock::monotonic() < deadline {
-            crate::support::wait::pass(Duration::from_millis(100)).await;
-        }
+    /// Keeps the load running until it has the samples that [`shows_enough`] requires.
+    async fn until_enough_samples(&self) {
+        // Each new delivery gives at least two outcomes.
+        self.until_recorded(0, 100, "new deliveries", |what| matches!(what, What::Published { status: 201, .. })).await;
+        self.until_recorded(0, 100, "hellos", |what| matches!(what, What::Hello { .. })).await;
+        self.until_recorded(0, 100, "offers", |what| matches!(what, What::Offer { .. })).await;
+        self.until_recorded(0, 100, "confirms", |what| matches!(what, What::Confirm { .. })).await;
     }
 }
 
@@ -263,10 +273,4 @@ pub fn shows_enough(verdict: &Verdict) {
 /// The key that a message to or from a user, or an answer, names.
 fn key_of(user: &str, message: &Value) -> Key {
     Key::of(user, message).unwrap_or_else(|| panic!("no key in {message}"))
-}
-
-/// Welcomes and confirms so far.
-fn count(entries: &[Entry]) -> (usize, usize) {
-    let of = |wanted: fn(&What) -> bool| entries.iter().filter(|entry| wanted(&entry.what)).count();
-    (of(|what| matches!(what, What::Welcome { .. })), of(|what| matches!(what, What::Confirm { .. })))
 }

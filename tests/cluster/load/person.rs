@@ -73,7 +73,7 @@ impl Person {
     /// Lives until it is over.
     pub(super) async fn live(mut self) {
         // Not everybody comes in the same millisecond.
-        pass(Duration::from_millis(self.random.random_range(0..1_500))).await;
+        pass(Duration::from_millis(self.random.random_range(0..3_000))).await;
         while !is_set(&self.shared.signals.over) {
             let mut back_off = Duration::from_millis(self.random.random_range(BACK_OFF_MS));
             if let Some((name, device)) = self.connect().await {

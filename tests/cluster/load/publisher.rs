@@ -1,6 +1,6 @@
-//! A publisher that behaves as its user would: a call without an answer, or answered 503, is made again at another node until `request_timeout` has passed since the
-//! first try; then it has failed.
+//! A publisher that retries as a real one would. A call that times out or gets a 503 is retried at the next node.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use engage::clock;
@@ -41,13 +41,13 @@ pub(super) struct Publisher {
     shared: Shared,
     random: StdRng,
     /// One caller for each node, made as it is needed.
-    callers: Vec<(String, Api)>,
+    callers: BTreeMap<String, Api>,
     made: Vec<Made>,
 }
 
 impl Publisher {
     pub(super) fn new(number: usize, shared: Shared, seed: u64) -> Publisher {
-        Publisher { number, count: 0, shared, random: StdRng::seed_from_u64(seed), callers: Vec::new(), made: Vec::new() }
+        Publisher { number, count: 0, shared, random: StdRng::seed_from_u64(seed), callers: BTreeMap::new(), made: Vec::new() }
     }
 
     /// Publishes until it is enough.
@@ -122,38 +122,31 @@ impl Publisher {
         }
     }
 
-    /// Makes a call at one node after another until it is answered for good, or has failed.
+    /// Tries the nodes in turn until one gives a final response. The call fails once `request_timeout` has passed and
+    /// every node has failed it since, so a node that is down or cut off cannot use up the time of the healthy ones.
     async fn call(&mut self, call: u64, request: impl Fn(&Api) -> RequestBuilder) -> Option<Answer> {
-        let start = clock::monotonic();
-        let mut avoid = String::new();
+        let deadline = clock::monotonic() + Duration::from_millis(REQUEST_TIMEOUT_MS);
+        let mut failed_late = BTreeSet::new();
+        let mut turn = self.random.random_range(0..1_000);
         loop {
-            let (node, api) = self.somewhere(&avoid);
-            let why = match api.try_send(request(&api).timeout(TRY_TIMEOUT)).await {
+            let nodes = self.shared.roster.all();
+            let (node, address) = &nodes[turn % nodes.len()];
+            let api = self.callers.entry(node.clone()).or_insert_with(|| Api::at(address, Some(PUBLISH_KEY)));
+            let why = match api.try_send(request(api).timeout(TRY_TIMEOUT)).await {
                 Ok(answer) if matches!(answer.status, 408 | 429 | 503 | 507) => format!("{node}: {} {}", answer.status, answer.text),
                 Ok(answer) => return Some(answer),
                 Err(error) => format!("{node}: {error}"),
             };
-            let (note, has_failed) = (why.clone(), clock::monotonic() - start > Duration::from_millis(REQUEST_TIMEOUT_MS));
-            self.shared.history.note(if has_failed { What::GaveUp { call, why } } else { What::Unanswered { call, why: note } });
-            if has_failed {
+            if clock::monotonic() > deadline {
+                failed_late.insert(node.clone());
+            }
+            if nodes.iter().all(|(name, _)| failed_late.contains(name)) {
+                self.shared.history.note(What::GaveUp { call, why });
                 return None;
             }
-            avoid = node;
+            self.shared.history.note(What::Unanswered { call, why });
+            turn += 1;
             pass(BETWEEN_TRIES).await;
         }
-    }
-
-    /// Any node but this one, where there is another.
-    fn somewhere(&mut self, avoid: &str) -> (String, Api) {
-        let nodes = self.shared.roster.all();
-        let others: Vec<_> = nodes.iter().filter(|(name, _)| name != avoid).collect();
-        let from = if others.is_empty() { nodes.iter().collect() } else { others };
-        let (name, address) = from[self.random.random_range(0..from.len())];
-        if let Some((_, api)) = self.callers.iter().find(|(known, _)| known == name) {
-            return (name.clone(), api.clone());
-        }
-        let api = Api::at(address, Some(PUBLISH_KEY));
-        self.callers.push((name.clone(), api.clone()));
-        (name.clone(), api)
     }
 }

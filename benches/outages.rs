@@ -1,0 +1,83 @@
+//! How long clients wait while a node of three stops or dies: `cargo bench --bench outages`.
+//!
+//! Prints each time beside its limit and exits with 1 if a limit is exceeded. Run it on an idle machine.
+
+#[path = "../tests/support/mod.rs"]
+#[allow(dead_code, reason = "this benchmark uses part of the test harness")]
+mod support;
+
+#[path = "../tests/cluster/load/mod.rs"]
+#[allow(dead_code, reason = "this benchmark uses part of the test load")]
+mod load;
+
+#[path = "../tests/cluster/probe.rs"]
+#[allow(dead_code, reason = "this benchmark uses part of the probe")]
+mod probe;
+
+#[path = "../tests/cluster/outages.rs"]
+mod outages;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use engage::clock;
+use serde_json::json;
+
+use support::cluster::{Cluster, Plan};
+
+/// Each node is stopped, and killed, this many times.
+const ROUNDS: usize = 3;
+
+#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
+async fn main() -> ExitCode {
+    let mut cluster = Cluster::start(plan()).await;
+    let (mut stops, mut kills) = (Vec::new(), Vec::new());
+    for node in (0..3).cycle().take(3 * ROUNDS) {
+        stops.extend(outages::stop_leader(&mut cluster, node).await);
+        cluster.restart(node).await;
+        cluster.whole().await;
+        kills.extend(outages::kill_leader(&mut cluster, node).await);
+        cluster.restart(node).await;
+        cluster.whole().await;
+    }
+    let rejection = reject_without_quorum(cluster).await;
+    let rolling = outages::rolling_restart(&mut Cluster::start(plan()).await).await;
+    let killed = outages::kill_under_load(&mut Cluster::start(plan()).await).await;
+
+    let results = [
+        ("leader stops: slowest ack per shard, median", quantile_ms(&mut stops, 50), 100),
+        ("leader stops: slowest ack per shard, max", quantile_ms(&mut stops, 100), 600),
+        ("leader is killed: first confirm, p95", quantile_ms(&mut kills, 95), 1_500),
+        ("leader is killed: first confirm, max", quantile_ms(&mut kills, 100), 3_000),
+        ("node is killed under load: slowest ack", killed.longest_ack_ms.into(), 3_000),
+        ("rolling restart under load: slowest publish", rolling.longest_publish_ms.into(), 1_000),
+        ("no quorum: publish is rejected", rejection.as_millis(), 7_000),
+    ];
+    for (name, took_ms, limit_ms) in results {
+        let verdict = if took_ms <= limit_ms { "ok" } else { "EXCEEDED" };
+        println!("{name:<46} {took_ms:>5} ms (limit {limit_ms:>4} ms) {verdict}");
+    }
+    if results.iter().all(|(_, took_ms, limit_ms)| took_ms <= limit_ms) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Three nodes with the default Raft timeouts, which the tests lengthen.
+fn plan() -> Plan {
+    Plan::of(3)
+        .with("cluster.heartbeat", "100ms")
+        .with("cluster.election_timeout_min", "300ms")
+        .with("cluster.election_timeout_max", "500ms")
+}
+
+/// Kills two of three nodes, and returns how long the third takes to reject a publish.
+async fn reject_without_quorum(mut cluster: Cluster) -> Duration {
+    cluster.member_mut(1).kill();
+    cluster.member_mut(2).kill();
+    let start = clock::monotonic();
+    cluster.admin().publish("user", &json!({"id": "late", "payload": 1})).await.problem(503, "unavailable");
+    clock::monotonic() - start
+}
+
+fn quantile_ms(times: &mut [Duration], percent: usize) -> u128 {
+    times.sort_unstable();
+    times[(times.len() * percent / 100).min(times.len() - 1)].as_millis()
+}

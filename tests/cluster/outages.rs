@@ -1,0 +1,89 @@
+//! Outage scenarios that return how long clients waited. The tests check that nothing fails and why leadership moved;
+//! `benches/outages.rs` reports the times.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use engage::clock;
+use engage::history::Verdict;
+use engage::history::record::Fault;
+use futures_util::future::join_all;
+
+use crate::load::{Load, Size};
+use crate::probe::Probe;
+use crate::support::cluster::Cluster;
+use crate::support::network::Place;
+
+/// Stops one of three nodes while a client of each shard that it leads keeps acking through another node.
+/// Returns the slowest ack of each of those shards.
+pub async fn stop_leader(cluster: &mut Cluster, node: Place) -> Vec<Duration> {
+    let probes = probes_led_by(cluster, node).await;
+    let enough = Arc::new(AtomicBool::new(false));
+    let tasks: Vec<_> = probes.into_iter().map(|probe| tokio::spawn(probe.go_on(Arc::clone(&enough)))).collect();
+    cluster.stop(node).await;
+    enough.store(true, Ordering::Relaxed);
+    let mut slowest = Vec::new();
+    for task in tasks {
+        let (mut probe, slowest_ack) = task.await.expect("every ack is confirmed");
+        slowest.push(slowest_ack.max(probe.ack().await));
+    }
+    slowest
+}
+
+/// Kills one of three nodes. Returns the time from the kill to the first confirm, for each shard that it led.
+pub async fn kill_leader(cluster: &mut Cluster, node: Place) -> Vec<Duration> {
+    let mut probes = probes_led_by(cluster, node).await;
+    let killed_at = clock::monotonic();
+    cluster.member_mut(node).kill();
+    let first_confirms = probes.iter_mut().map(|probe| async move {
+        probe.ack().await;
+        clock::monotonic() - killed_at
+    });
+    join_all(first_confirms).await
+}
+
+/// Restarts each of three nodes in turn under load, and checks the history.
+pub async fn rolling_restart(cluster: &mut Cluster) -> Verdict {
+    let load = Load::start("rolling", cluster, Size::STEADY);
+    load.in_full_swing().await;
+    for node in 0..3 {
+        let name = cluster.name(node);
+        load.fault(&name, Fault::Stop);
+        cluster.stop(node).await;
+        cluster.restart(node).await;
+        load.fault(&name, Fault::Start);
+        cluster.whole().await;
+    }
+    cluster.spread().await;
+    load.finish(cluster).await
+}
+
+/// Kills one of three nodes under load, restarts it, and checks the history.
+pub async fn kill_under_load(cluster: &mut Cluster) -> Verdict {
+    cluster.spread().await;
+    let load = Load::start("healthy", cluster, Size::STEADY);
+    load.in_full_swing().await;
+    let name = cluster.name(2);
+    load.fault(&name, Fault::Kill);
+    cluster.member_mut(2).kill();
+    // The node stays down for longer than the lease and the request timeout: each publisher pauses between calls.
+    load.until_more_publishes(130).await;
+    cluster.restart(2).await;
+    load.fault(&name, Fault::Start);
+    cluster.whole().await;
+    load.finish(cluster).await
+}
+
+/// Returns a probe for each shard that `node` leads, connected to one of the other two nodes.
+async fn probes_led_by(cluster: &Cluster, node: Place) -> Vec<Probe> {
+    let mut probes = Probe::for_each_shard(cluster).await;
+    let led = cluster.spread().await.led_by(&cluster.name(node));
+    probes.retain(|probe| led.contains(&probe.shard));
+    assert!(!probes.is_empty(), "{} leads no shard", cluster.name(node));
+    for probe in &mut probes {
+        probe.connect(cluster, (node + 1 + probe.shard % 2) % 3).await;
+        probe.ack().await;
+    }
+    probes
+}
