@@ -95,6 +95,11 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
 
     fn assemble(&mut self, header: Header, body_at: usize) -> Result<Option<Incoming>, FrameError> {
         let piece = &self.buffer[body_at..body_at + header.len_bytes];
+        // Control frames name the Raft lane but bypass its queue, so they can arrive between two fragments of a message.
+        let is_control = matches!(header.kind, Kind::Ping | Kind::Pong | Kind::Goodbye | Kind::Mark | Kind::Passed);
+        if is_control && header == Header::bare(header.kind, header.id) {
+            return Ok(Some(incoming(header, Bytes::new())));
+        }
         let slot = &mut self.partials[index_of(header.lane)];
         let arrived_bytes = slot.as_ref().map_or(0, |partial| partial.body.len());
         if arrived_bytes + piece.len() > self.message_max_bytes {
@@ -195,6 +200,20 @@ mod tests {
         let (_, error, held_bytes) = all_of(&wire, 16 * 1024 * 1024).await;
         assert!(matches!(error, InboxError::Frame(FrameError::TooLong)), "{error}");
         assert_eq!(held_bytes, 0);
+    }
+
+    #[tokio::test]
+    async fn control_frames_may_interrupt_a_raft_message() {
+        for kind in [Kind::Ping, Kind::Pong, Kind::Goodbye, Kind::Mark, Kind::Passed] {
+            let first = Header { kind: Kind::Ask, lane: Lane::Raft, service: 1, id: 1, len_bytes: 1, rest: Rest::Follows };
+            let mut wire = Vec::new();
+            first.write(b"a", &mut wire);
+            Header::bare(kind, 7).write(b"", &mut wire);
+            Header { rest: Rest::None, ..first }.write(b"b", &mut wire);
+            let (bodies, error, _) = all_of(&wire, 1_000).await;
+            assert_eq!(bodies, ["", "ab"], "{kind:?}");
+            assert!(matches!(error, InboxError::Closed), "{kind:?}: {error}");
+        }
     }
 
     #[tokio::test]
