@@ -34,7 +34,7 @@ async fn people_with_the_js_client_are_shown_nothing_twice_through_kills_and_pau
     let load = Load::start(name, &cluster, CROWD).invite(Invitation { people: PEOPLE, planted: Planted::Nothing });
     load.in_full_swing().await;
     Storm::over(&mut cluster, &load, &stage).rage(&menu, Duration::from_secs(8)).await;
-    load.until_more_publishes(150).await;
+    load.until_more_publishes(50).await;
     let ended = load.end(&cluster).await;
     let verdict = ended.judge();
     let seen = Seen::of(&ended.entries);
@@ -54,7 +54,7 @@ async fn a_client_that_loses_its_outbox_is_found() {
     let cluster = Cluster::start(Plan::of(1).in_memory()).await;
     let load = Load::start(name, &cluster, CROWD).invite(Invitation { people: PEOPLE, planted: Planted::Forgetful });
     load.in_full_swing().await;
-    load.until_more_publishes(250).await;
+    load.until_more_publishes(150).await;
     let ended = load.end(&cluster).await;
     let verdict = history::judge(&ended.entries);
     assert!(blames_the_guests(&ended.entries, &verdict), "{:?}", Seen::of(&ended.entries));

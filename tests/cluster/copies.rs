@@ -1,8 +1,17 @@
 //! One identity, one process: a copy of a member's disk, and a disk that went back in time, are not heard, and nobody else is touched.
 
+use std::path::Path;
+
 use crate::load::{Load, Size, shows_enough};
 use crate::support::cluster::{Cluster, Plan};
 use engage::history::record::Fault;
+
+/// Copies a node's disk. The node is paused during the copy, and the history records that.
+fn snapshot_disk(cluster: &mut Cluster, load: &Load, node: usize, into: &Path) {
+    load.fault(&cluster.name(node), Fault::Pause);
+    cluster.member_mut(node).snapshot_disk(into);
+    load.fault(&cluster.name(node), Fault::Resume);
+}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_that_is_started_beside_a_living_member_is_refused_and_nobody_else_notices() {
@@ -13,7 +22,7 @@ async fn a_copy_that_is_started_beside_a_living_member_is_refused_and_nobody_els
     for (place, peer) in [(0, 1), (2, 0)] {
         let folder = tempfile::tempdir().expect("a temporary directory");
         let snapshot = folder.path().join("data");
-        cluster.member_mut(place).snapshot_disk(&snapshot);
+        snapshot_disk(&mut cluster, &load, place, &snapshot);
         let mut copy = cluster.twin_of(place);
         copy.put_disk(&snapshot);
         copy.start(&["join", &cluster.member(peer).cluster_address()]);
@@ -36,7 +45,7 @@ async fn a_disk_that_went_back_in_time_does_not_count_and_its_node_comes_back_as
         let name = cluster.name(place);
         let folder = tempfile::tempdir().expect("a temporary directory");
         let snapshot = folder.path().join("data");
-        cluster.member_mut(place).snapshot_disk(&snapshot);
+        snapshot_disk(&mut cluster, &load, place, &snapshot);
         load.until_more_publishes(50).await;
         load.fault(&name, Fault::Kill);
         cluster.member_mut(place).kill();

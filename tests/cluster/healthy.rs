@@ -16,7 +16,7 @@ async fn when_a_node_dies_clients_on_the_others_keep_their_connections_and_see_n
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shards_that_the_dead_node_did_not_lead_go_on_without_an_error() {
-    let mut cluster = Cluster::start(Plan::of(3)).await;
+    let mut cluster = Cluster::start(Plan::of(3).with("cluster.lease", "30s")).await;
     let mut probes = Probe::for_each_shard(&cluster).await;
     let led = cluster.spread().await.led_by("n3");
     probes.retain(|probe| !led.contains(&probe.shard));

@@ -14,7 +14,15 @@ use crate::support::network::{Place, Way};
 use crate::support::wait::{self, pass};
 use engage::history::record::Fault;
 
+/// The lease that [`Plan`] sets.
 const LEASE: Duration = Duration::from_secs(3);
+
+/// For tests that expect exact messages. With [`LEASE`], a short stall of a healthy node also withdraws an offer.
+const LONG_LEASE: Duration = Duration::from_secs(8);
+
+fn plan_with_long_lease() -> Plan {
+    Plan::of(3).with_network().with("cluster.lease", &format!("{}s", LONG_LEASE.as_secs()))
+}
 
 /// A way of cutting three nodes apart.
 struct Cut {
@@ -60,7 +68,7 @@ fn isolate(cluster: &Cluster, place: Place, way: Way) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_is_offered_it() {
-    let cluster = Cluster::start(Plan::of(3).with_network()).await;
+    let cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[1, 2]).await;
     let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
     let offer = phone.offers_until_caught_up().await.remove(0);
@@ -75,7 +83,7 @@ async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_
     assert_eq!(moved.1["id"], offer["id"]);
     println!("partition: withdrawn {:?} after the cut, offered to the other {:?} after it", taken.0 - cut_at, moved.0 - cut_at);
     assert!(taken.0 <= moved.0, "the other device was offered it {:?} before the first was told", taken.0 - moved.0);
-    assert!(moved.0 - cut_at >= LEASE - Duration::from_millis(100), "the lease was not waited for: {:?}", moved.0 - cut_at);
+    assert!(moved.0 - cut_at >= LONG_LEASE - Duration::from_millis(100), "the lease was not waited for: {:?}", moved.0 - cut_at);
 
     cluster.network().heal();
     assert_eq!(laptop.ack(&moved.1, 100).await["yours"], true);
@@ -86,7 +94,7 @@ async fn an_edge_that_is_cut_off_from_the_owner_withdraws_before_another_device_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_isolated_old_leader_offers_nothing() {
-    let mut cluster = Cluster::start(Plan::of(3).with_network()).await;
+    let mut cluster = Cluster::start(plan_with_long_lease()).await;
     let user = user_owned_by(&cluster, &[0]).await;
     let mut phone = Hello::new(&user, "phone").say_to(&cluster.member(0).address()).await;
     let held = phone.offers_until_caught_up().await.remove(0);
@@ -104,7 +112,7 @@ async fn an_isolated_old_leader_offers_nothing() {
         let mut laptop = Hello::new(&user, "laptop").say_to(&cluster.member(1).address()).await;
         let offers = [awaited(&mut laptop, "offer").await, awaited(&mut laptop, "offer").await];
         assert!(offers.iter().any(|(_, offer, _)| offer["id"] == "at the new"), "{offers:?}");
-        offers.iter().find(|(_, offer, _)| offer["id"] == held["id"]).expect("the held delivery moves").0
+        offers.iter().find(|(_, offer, _)| offer["id"] == held["id"]).unwrap_or_else(|| panic!("the held delivery must move: {offers:?}")).0
     };
     let ((withdrawn_at, withdraw, before), moved_at) = tokio::join!(biased; awaited(&mut phone, "withdraw"), on_the_majority_side);
     assert!(withdrawn_at <= moved_at, "the laptop was offered the delivery while the phone still held it");

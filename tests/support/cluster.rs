@@ -27,10 +27,7 @@ pub const CHANGE_DEADLINE: Duration = Duration::from_secs(90);
 const LOG_LINES: usize = 40;
 
 /// Clusters mostly wait, so several run concurrently. Too many would starve each other into elections.
-const CLUSTERS_PER_CORE: usize = 2;
-
-static SLOTS: LazyLock<Semaphore> =
-    LazyLock::new(|| Semaphore::new(CLUSTERS_PER_CORE * std::thread::available_parallelism().map_or(1, usize::from)));
+static SLOTS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(1 + std::thread::available_parallelism().map_or(1, usize::from)));
 
 /// Where replicas are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

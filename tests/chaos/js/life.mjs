@@ -12,6 +12,7 @@ export class Life {
   isMute = false;
   /** The person is done with it. */
   isOver = false;
+  wasHidden = false;
   #isDead = false;
   #person;
   #history;
@@ -34,6 +35,8 @@ export class Life {
   async close() {
     this.isOver = true;
     await this.engage.close();
+    // close() may resolve while a stream still waits for its last posts.
+    this.kill();
     this.#isDead = true;
   }
 
@@ -105,6 +108,7 @@ export class Life {
 
   #out(message) {
     const session = this.#session;
+    if (message.visible === false) this.wasHidden = true;
     if (message.type === "hello") return this.#hello(message);
     if (session === null) return;
     if (message.type === "ack") this.#note("ack", { session, key: this.#key(message), step: message.step, data: message.data ?? null, reference: message.ref });

@@ -62,6 +62,11 @@ class Person {
       this.#lookUp(life);
       await pass(TICK_MS);
     }
+    // A withdraw may be in flight to a page that was hidden. The checker can only verify G5 if the page reads it.
+    if (life.wasHidden) {
+      life.engage.setVisible(true);
+      await pass(plan.run.request_timeout_ms);
+    }
     await this.#leave(life);
   }
 

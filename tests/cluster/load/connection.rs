@@ -15,7 +15,11 @@ use engage::history::record::{Key, Leave, Session, What, Window, is_settled};
 const TICK: Duration = Duration::from_millis(500);
 
 /// How long a lively person stays, in ms.
-const STAY_MS: std::ops::Range<u64> = 2_000..20_000;
+const STAY_MS: std::ops::Range<u64> = 1_000..12_000;
+
+/// How long a client that was hidden stays visible before it leaves. A withdraw may still be in flight to it, and the
+/// checker can only verify G5 if the client reads that withdraw.
+const AFTER_HIDING: Duration = Duration::from_millis(super::REQUEST_TIMEOUT_MS);
 
 /// So long does a client listen on, when it can say nothing more.
 const OVERHEAR: Duration = Duration::from_secs(1);
@@ -39,6 +43,10 @@ pub(super) struct Connection<'a> {
     device: Device,
     session: Session,
     is_visible: bool,
+    /// When a lively client starts to leave.
+    stays_until: Instant,
+    /// A client that was hidden stays at least until then. See [`AFTER_HIDING`].
+    visible_until: Instant,
     /// How long it was asked to stay away.
     away: Duration,
     /// When something came last, and when it last asked whether anybody is there.
@@ -49,12 +57,22 @@ pub(super) struct Connection<'a> {
 impl<'a> Connection<'a> {
     pub(super) fn new(person: &'a mut Person, device: Device, session: Session) -> Connection<'a> {
         let now = clock::monotonic();
-        Connection { person, device, session, is_visible: true, away: Duration::ZERO, heard: now, asked: now }
+        let stays_until = now + Duration::from_millis(person.random.random_range(STAY_MS));
+        Connection {
+            person,
+            device,
+            session,
+            is_visible: true,
+            stays_until,
+            visible_until: now,
+            away: Duration::ZERO,
+            heard: now,
+            asked: now,
+        }
     }
 
     /// Takes what comes until somebody ends it; how long to stay away.
     pub(super) async fn live(mut self) -> Duration {
-        let until = clock::monotonic() + Duration::from_millis(self.person.random.random_range(STAY_MS));
         loop {
             let event = tokio::time::timeout(TICK, self.device.next_without_deadline()).await;
             let next = match event {
@@ -70,7 +88,8 @@ impl<'a> Connection<'a> {
                 let code = self.overhear().await;
                 return self.ended(code);
             }
-            let has_enough = self.person.is_lively() && clock::monotonic() > until;
+            let now = clock::monotonic();
+            let has_enough = self.person.is_lively() && now > self.stays_until && self.is_visible && now > self.visible_until;
             if has_enough || is_set(&self.person.shared.signals.over) {
                 self.leave().await;
                 return Duration::ZERO;
@@ -188,8 +207,10 @@ impl<'a> Connection<'a> {
     /// Now and then it is put away or taken up; what was refused is sent again, and what was left lying is done when everybody is to be attentive.
     async fn look_up(&mut self) -> Next {
         let is_lively = self.person.is_lively();
-        let wants_visible = if is_lively && self.person.chooses(0.08) { !self.is_visible } else { self.is_visible || !is_lively };
+        let may_hide = is_lively && clock::monotonic() < self.stays_until;
+        let wants_visible = if may_hide && self.person.chooses(0.08) { !self.is_visible } else { self.is_visible || !may_hide };
         if wants_visible != self.is_visible {
+            self.visible_until = clock::monotonic() + AFTER_HIDING;
             self.is_visible = wants_visible;
             self.note(What::Visible { session: self.session, visible: wants_visible });
             if self.send(&json!({"type": "visible", "visible": wants_visible})).await == Next::Over {

@@ -185,7 +185,9 @@ impl Load {
     async fn until_enough_samples(&self) {
         // Each new delivery gives at least two outcomes.
         self.until_recorded(0, 100, "new deliveries", |what| matches!(what, What::Published { status: 201, .. })).await;
-        self.until_recorded(0, 100, "hellos", |what| matches!(what, What::Hello { .. })).await;
+        if self.guests.is_none() {
+            self.until_recorded(0, 100, "hellos", |what| matches!(what, What::Hello { .. })).await;
+        }
         self.until_recorded(0, 100, "offers", |what| matches!(what, What::Offer { .. })).await;
         self.until_recorded(0, 100, "confirms", |what| matches!(what, What::Confirm { .. })).await;
     }

@@ -118,7 +118,7 @@ fn failovers_are_measured() {
 #[test]
 fn absent_users_are_measured() {
     // One shard and few, large payloads keep the number of commands low.
-    let job = ["absent", "--memory", "--shards", "1", "--users", "500", "--settled", "2", "--waiting", "10", "--payload", "6000"];
+    let job = ["absent", "--memory", "--shards", "1", "--users", "1000", "--settled", "1", "--waiting", "20", "--payload", "1000"];
     let absent = run_job(&job, SPANS[0]);
     // With less waiting they would take less than what the memory of a process rises and falls by itself. What the settled ones gave back may serve those that wait: together they show.
     let per_user = figure(&absent, "settled_kib_per_user") + figure(&absent, "waiting_kib_per_user");
