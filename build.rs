@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// What the program is made of. Cargo asks for the commit again when one of these changes, as it compiles again then. A commit alone costs no build.
-const SOURCES: [&str; 4] = ["src", "build.rs", "Cargo.toml", "Cargo.lock"];
+const SOURCES: [&str; 5] = ["src", "web", "build.rs", "Cargo.toml", "Cargo.lock"];
 
 /// Behind a commit whose sources were changed since.
 const CHANGED: &str = "+changes";

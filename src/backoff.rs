@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::dice::dice;
+use crate::rng::dice;
 
 /// Counts failed attempts.
 #[derive(Clone, Copy, Debug)]

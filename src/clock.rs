@@ -15,7 +15,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 pub use agreement::{Band, Reading};
 
-use crate::ledger::time::{LedgerTime, Millis};
+use crate::ledger::model::time::{LedgerTime, Millis};
 
 impl From<Duration> for Millis {
     fn from(span: Duration) -> Millis {

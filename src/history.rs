@@ -33,6 +33,9 @@
 //! A result that isn't known is unknown: a publish without an answer, or answered 503, may or may not have happened, and so may an ack. No rule takes either for granted. Entries that make no sense
 //! (`history`) are told as violations too: what is no history shows nothing. `planted.rs` proves that each rule can say no, `odd.rs` that none does without need.
 
+pub mod rules;
+#[cfg(test)]
+mod tests;
 pub mod key;
 pub mod fault;
 pub mod record;
@@ -44,35 +47,6 @@ pub mod order;
 pub mod disturbance;
 pub mod connection;
 pub mod facts;
-pub mod never_again;
-pub mod nothing_lost;
-pub mod conservation;
-pub mod answered;
-pub mod first_wins;
-pub mod resume;
-pub mod one_holder;
-pub mod server_time;
-pub mod buffer;
-pub mod undisturbed;
-pub mod acks_first;
-pub mod withdrawn;
-pub mod phantom;
-pub mod live;
-pub mod offer_count;
-pub mod campaigns;
-pub mod merged;
-pub mod hooked;
-pub mod replicas;
-#[cfg(test)]
-mod samples;
-#[cfg(test)]
-mod planted;
-#[cfg(test)]
-mod odd;
-#[cfg(test)]
-mod documented_tests;
-#[cfg(test)]
-mod large;
 
 use std::collections::BTreeMap;
 
@@ -148,3 +122,10 @@ pub fn judge(entries: &[Entry]) -> Verdict {
     let (longest_publish_ms, longest_ack_ms) = (answered::longest_publish_ms(&facts), undisturbed::longest_ack_ms(&facts));
     Verdict { violations, counts, balance, moves, longest_publish_ms, longest_ack_ms }
 }
+
+// Module paths of version 0.1.0.
+#[doc(hidden)]
+pub use self::rules::{
+    acks_first, answered, buffer, campaigns, conservation, first_wins, hooked, live, merged, never_again, nothing_lost, offer_count,
+    one_holder, phantom, replicas, resume, server_time, undisturbed, withdrawn,
+};

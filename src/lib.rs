@@ -16,7 +16,7 @@ pub mod ledger;
 #[doc(hidden)]
 pub mod clock;
 #[doc(hidden)]
-pub mod dice;
+pub mod rng;
 #[doc(hidden)]
 pub mod backoff;
 #[doc(hidden)]
@@ -68,3 +68,7 @@ mod fuzz_corpus;
 #[cfg(test)]
 #[path = "../tests/support/seeded.rs"]
 mod seeded;
+
+// Module paths of version 0.1.0.
+#[doc(hidden)]
+pub use self::rng as dice;

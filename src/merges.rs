@@ -6,10 +6,10 @@ use std::time::Duration;
 use tracing::{info, warn};
 
 use crate::ledger::Command;
-use crate::ledger::ids::{ShardId, UserId};
 use crate::ledger::merge::{MERGES_MAX, MergeStep};
-use crate::ledger::reply::{MergeReply, Reply};
-use crate::ledger::view::MergeView;
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::reply::{MergeReply, Reply};
+use crate::ledger::model::view::MergeView;
 use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 

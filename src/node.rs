@@ -35,16 +35,16 @@ use tracing::{error, info, warn};
 
 use crate::clock;
 use crate::cluster::links::{GuestError, LinkTlsError};
-use crate::cluster::membership_wire::JoinError;
-use crate::cluster::meta_command::MetaRefusal;
+use crate::cluster::membership::wire::JoinError;
+use crate::cluster::meta::command::MetaRefusal;
 use crate::config::{Config, secrets};
+use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
-use crate::http::tls::TlsError;
 pub use crate::ports::joining::Progress;
 use crate::ports::network::Unheard;
 use crate::protocol::token::KeyError;
-use crate::shard::set_aside::SetAsideError;
-pub use crate::shard::slow_disk::slow_down as slow_down_disk;
+use crate::shard::data_dir::set_aside::SetAsideError;
+pub use crate::shard::log::slow_disk::slow_down as slow_down_disk;
 use crate::shard::{ShardError, Shards};
 use crate::telemetry::MetricsError;
 use crate::traces;
@@ -164,7 +164,7 @@ impl NodeError {
 /// # Errors
 /// [`NodeError::SetAside`].
 pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, NodeError> {
-    Ok(crate::shard::set_aside::set_aside(data_dir)?)
+    Ok(crate::shard::data_dir::set_aside::set_aside(data_dir)?)
 }
 
 /// Leaves what root has written of a node's data to whom the directory belongs, once that node has ended: a service that runs as somebody else is to go on with it. Does nothing

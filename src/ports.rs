@@ -12,20 +12,20 @@ pub mod network;
 pub mod replicas;
 pub mod session;
 #[cfg(test)]
-pub mod ledger_for_tests;
+pub mod testing;
 
 use async_trait::async_trait;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-use crate::ledger::campaigns::{CampaignView, Which};
-use crate::ledger::effect::Effect;
-use crate::ledger::engagement::Engagement;
-use crate::ledger::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::outcome::{CursorExpired, Outcome};
-use crate::ledger::past::PastView;
-use crate::ledger::reply::PublishReply;
-use crate::ledger::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
+use crate::ledger::outcomes::past::PastView;
 use crate::ledger::{Applied, Command};
 use peers::NodeId;
 

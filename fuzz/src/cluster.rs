@@ -4,34 +4,22 @@
 pub mod format;
 #[path = "../../src/cluster/known_disks.rs"]
 pub mod known_disks;
-#[path = "../../src/cluster/meta.rs"]
+#[path = "../../src/cluster/meta/mod.rs"]
 pub mod meta;
-#[path = "../../src/cluster/meta_command.rs"]
-pub mod meta_command;
-#[path = "../../src/cluster/meta_apply.rs"]
-mod meta_apply;
-#[path = "../../src/cluster/meta_group.rs"]
-pub mod meta_group;
-#[path = "../../src/cluster/balancer_ops.rs"]
-pub mod balancer_ops;
-#[path = "../../src/cluster/directory_lease.rs"]
-pub mod directory_lease;
-#[path = "../../src/cluster/directory_names.rs"]
-mod directory_names;
-#[path = "../../src/cluster/pursuit.rs"]
-mod pursuit;
-#[path = "../../src/cluster/way.rs"]
-mod way;
-#[path = "../../src/cluster/directory.rs"]
+#[path = "../../src/cluster/directory/mod.rs"]
 pub mod directory;
-#[path = "../../src/cluster/directory_view.rs"]
-mod directory_view;
-#[path = "../../src/cluster/pulse.rs"]
-pub mod pulse;
-#[path = "../../src/cluster/forward_wire.rs"]
-pub mod forward_wire;
-#[path = "../../src/cluster/membership_wire.rs"]
-pub mod membership_wire;
+#[path = "../../src/cluster/balancer"]
+pub mod balancer {
+    pub mod ops;
+}
+#[path = "../../src/cluster/forward"]
+pub mod forward {
+    pub mod wire;
+}
+#[path = "../../src/cluster/membership"]
+pub mod membership {
+    pub mod wire;
+}
 #[path = "../../tests/fuzz/checks/cluster.rs"]
 pub mod checks;
 

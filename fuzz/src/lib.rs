@@ -5,8 +5,8 @@
 #[macro_use]
 #[path = "../../src/mutant.rs"]
 pub mod mutant;
-#[path = "../../src/dice.rs"]
-pub mod dice;
+#[path = "../../src/rng.rs"]
+pub mod rng;
 #[path = "../../src/blocking.rs"]
 pub mod blocking;
 #[path = "../../src/ledger/mod.rs"]

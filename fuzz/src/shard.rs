@@ -6,34 +6,38 @@ pub mod types;
 pub mod runtime;
 #[path = "../../src/shard/error.rs"]
 pub mod error;
-#[path = "../../src/shard/record.rs"]
-pub mod record;
-#[path = "../../src/shard/sizes.rs"]
-pub mod sizes;
-#[path = "../../src/shard/tail.rs"]
-pub mod tail;
-#[path = "../../src/shard/store.rs"]
-pub mod store;
-#[path = "../../src/shard/recovery.rs"]
-pub mod recovery;
-#[path = "../../src/shard/content.rs"]
-pub mod content;
-#[path = "../../src/shard/replicated.rs"]
-pub mod replicated;
-#[path = "../../src/shard/ledger_cell.rs"]
-pub mod ledger_cell;
-#[path = "../../src/shard/snapshot.rs"]
-pub mod snapshot;
-#[path = "../../src/shard/backup_file.rs"]
-pub mod backup_file;
-#[path = "../../src/shard/wire.rs"]
-pub mod wire;
+#[path = "../../src/shard/log"]
+pub mod log {
+    pub mod record;
+    pub mod sizes;
+    pub mod tail;
+    pub mod store;
+    pub mod recovery;
+}
+#[path = "../../src/shard/snapshot"]
+pub mod snapshot {
+    pub mod format;
+}
+#[path = "../../src/shard/backup"]
+pub mod backup {
+    pub mod file;
+}
+#[path = "../../src/shard/replication"]
+pub mod replication {
+    pub mod wire;
+}
+#[path = "../../src/shard/state"]
+pub mod state {
+    pub mod content;
+    pub mod replicated;
+    pub mod ledger_cell;
+
+    pub mod machine {
+        /// The fuzz targets start no Raft group.
+        pub struct Machine;
+    }
+}
 #[path = "../../tests/fuzz/checks/shard.rs"]
 pub mod checks;
 
-pub mod machine {
-    /// No group is started here.
-    pub struct Machine;
-}
-
-pub use replicated::{Replicated, SavedStateError};
+pub use state::replicated::{Replicated, SavedStateError};

@@ -17,11 +17,11 @@ use super::report::Report;
 use super::resources;
 use super::run::{Show, Stage};
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, By};
-use crate::ledger::engagement::{Engagement, Payload};
-use crate::ledger::ids::{DeviceId, EngagementId, UserId, WindowId};
-use crate::ledger::outcome::NoticeOutcome;
-use crate::ledger::reply::{AckReply, PublishReply, Reply};
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::engagement::{Engagement, Payload};
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
+use crate::ledger::outcomes::outcome::NoticeOutcome;
 
 /// Snapshots come soon, and with them the log goes; outcomes as by default.
 const CONFIGURATION: &str = "snapshot_interval = \"5s\"\n[limits]\noutcomes_per_shard = 50000\nledger_bytes_per_shard = \"64GiB\"\n";

@@ -20,10 +20,10 @@ use super::resources::cpu_seconds;
 use super::run::{Show, Stage};
 use crate::clock;
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, By};
-use crate::ledger::engagement::{Engagement, Payload, SettleOn};
-use crate::ledger::ids::{EngagementId, ShardId, UserId, WindowId};
-use crate::ledger::reply::{AckReply, PublishReply, Reply};
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::engagement::{Engagement, Payload, SettleOn};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
 use crate::ports::Read;
 
 /// Outcomes as by default. Snapshots come sooner: the memory is measured when every shard has had one.

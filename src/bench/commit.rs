@@ -17,10 +17,10 @@ use super::run::{Show, Stage, user_name};
 use super::waits::Waits;
 use crate::clock;
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, By};
-use crate::ledger::engagement::{Engagement, Payload, SettleOn};
-use crate::ledger::ids::{DeviceId, EngagementId, UserId};
-use crate::ledger::reply::{AckReply, PublishReply, Reply};
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::engagement::{Engagement, Payload, SettleOn};
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId};
+use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
 use crate::ports::Propose;
 use crate::shard::Shards;
 
@@ -44,7 +44,7 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
 /// One user's survey, on the node that owns the user.
 struct Seat {
     user: UserId,
-    window: crate::ledger::ids::WindowId,
+    window: crate::ledger::model::ids::WindowId,
     owner: Arc<Shards>,
     step: AtomicU64,
 }

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::body;
 use super::crew::{Course, Shared};
-use super::letterbox::{Letterbox, Taken};
+use super::inbox::{Letterbox, Taken};
 use super::publisher::Publisher;
 use super::tally::Tally;
 use super::waits::Waits;

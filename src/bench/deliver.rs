@@ -22,7 +22,7 @@ use super::syncs::AllSyncs;
 use super::tally::Tally;
 use crate::clock;
 use crate::fleet::SLOW_NODE;
-use crate::ledger::ids::UserId;
+use crate::ledger::model::ids::UserId;
 use crate::shard::hash::shard_of;
 use crate::telemetry::names;
 

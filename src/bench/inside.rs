@@ -13,7 +13,7 @@ use super::answers::folder_bytes;
 use super::options::Own;
 use crate::clock;
 use crate::config::Config;
-use crate::ledger::ids::{ShardId, UserId};
+use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::{Applied, Command, Reply};
 use crate::node::Node;
 use crate::ports::{Propose, Read, ShardStatus};

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::ledger::campaign::Campaign;
-use crate::ledger::engagement::Payload;
-use crate::ledger::ids::{ShardId, UserId, WindowId};
-use crate::ledger::outcome::{CursorExpired, Outcome, Reason, What};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{ShardId, UserId, WindowId};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, Reason, What};
 use crate::ports::{Read, ReadError};
 
 /// Outcomes that are read at a time: as many as are packed together.

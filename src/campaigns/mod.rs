@@ -13,12 +13,12 @@ use tracing::{info, warn};
 pub use answers::{Answer, Answers};
 
 use crate::clock;
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
-use crate::ledger::campaigns::{CampaignView, Which};
-use crate::ledger::ids::{EngagementId, ShardId, UserId};
-use crate::ledger::reply::{ListReply, Reply};
-use crate::ledger::time::{LedgerTime, Millis};
-use crate::ledger::totals::Totals;
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::{ListReply, Reply};
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
@@ -45,7 +45,7 @@ pub enum CampaignError {
     Fixed(Fixed),
     #[error(
         "there are {} campaigns that have not ended, as many as may be; hint: take back one that nobody needs",
-        crate::ledger::campaigns::RUNNING_MAX
+        crate::ledger::campaign::registry::RUNNING_MAX
     )]
     Full,
     /// A new one would end before it begins.

@@ -6,8 +6,8 @@ use std::sync::Mutex;
 use anyhow::{anyhow, bail};
 use clap::Args;
 
-use super::leash::Leash;
 use super::output;
+use super::parent_watch::Leash;
 use super::progress::Shown;
 use super::serve::{self, Started};
 use super::slow_disk::SlowDisk;

@@ -8,7 +8,7 @@ mod arguments;
 mod output;
 mod pasted;
 mod target;
-mod leash;
+mod parent_watch;
 mod slow_disk;
 mod greeting;
 mod serve;

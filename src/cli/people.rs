@@ -192,7 +192,7 @@ mod tests {
 
     #[test]
     fn the_console_knows_the_same_headings() {
-        let script = include_str!("../http/console/assets/pasted-users.js");
+        let script = include_str!("../../web/console/pasted-users.js");
         let names = script.split("const NAMES = [").nth(1).and_then(|rest| rest.split(']').next()).expect("it has a list of them");
         assert_eq!(names.split('"').skip(1).step_by(2).collect::<Vec<_>>(), HEADINGS);
     }

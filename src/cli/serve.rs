@@ -7,8 +7,8 @@ use anyhow::bail;
 use clap::Args;
 
 use super::greeting::{Greeting, NEW_CLUSTER, not_optimised, program};
-use super::leash::Leash;
 use super::output;
+use super::parent_watch::Leash;
 use super::slow_disk::SlowDisk;
 use crate::config::secrets::Origin;
 use crate::config::{self, Config, Storage};

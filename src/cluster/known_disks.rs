@@ -13,7 +13,7 @@ use tracing::debug;
 
 use super::directory::Directory;
 use super::format;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::network::Network;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Serve, Service};
 

@@ -11,35 +11,29 @@ pub mod known_disks;
 pub mod links;
 mod format;
 pub mod meta;
-pub mod meta_command;
-mod meta_apply;
-pub mod meta_group;
-pub mod placement;
-mod placement_leaders;
-pub mod balancer_ops;
-pub mod balancer_step;
 pub mod balancer;
-pub mod directory_lease;
-mod directory_names;
 pub mod directory;
-mod pursuit;
-mod directory_view;
-pub mod pulse;
-mod forward_wire;
-pub mod forward_serve;
 pub mod forward;
-pub mod membership_wire;
-mod membership_decide;
-mod series;
 pub mod membership;
-pub mod membership_wipe;
-pub mod addresses;
 pub mod wall_clocks;
-mod way;
 pub mod status;
-pub mod figures;
+pub mod metrics;
 #[cfg(test)]
-mod fakes_for_tests;
+mod testing;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/cluster.rs"]
 mod fuzz_checks;
+
+// Module paths of version 0.1.0.
+#[doc(hidden)]
+pub use self::balancer::{ops as balancer_ops, placement, step as balancer_step};
+#[doc(hidden)]
+pub use self::directory::{heartbeat as pulse, lease as directory_lease};
+#[doc(hidden)]
+pub use self::forward::serve as forward_serve;
+#[doc(hidden)]
+pub use self::membership::{addresses, wipe as membership_wipe, wire as membership_wire};
+#[doc(hidden)]
+pub use self::meta::{command as meta_command, group as meta_group};
+#[doc(hidden)]
+pub use self::metrics as figures;

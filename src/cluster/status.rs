@@ -6,11 +6,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::directory::Directory;
+use super::directory::heartbeat::Owned;
 use super::membership::Membership;
 use super::meta::{Member, MetaState, Standing};
-use super::pulse::Owned;
 use super::wall_clocks::WallClocks;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::ports::peers::NodeId;
 use crate::ports::{Read, ShardStatus};
@@ -135,5 +135,4 @@ impl Members for ClusterStatus {
 }
 
 #[cfg(test)]
-#[path = "status_tests.rs"]
 mod tests;

@@ -122,5 +122,4 @@ impl Serve for WallClocks {
 }
 
 #[cfg(test)]
-#[path = "wall_clocks_tests.rs"]
 mod tests;

@@ -2,7 +2,7 @@
 
 use super::error::Problem;
 use super::{Auth, Config, Outcomes, Secret, Span, Storage};
-use crate::ledger::engagement::DATA_MAX_BYTES;
+use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::protocol::origin::Origin;
 
 /// Everything that does not fit.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::network::Network;
 use super::secret::{ApiKey, Secret};
 use super::units::{Size, Span};
-use crate::ledger::limits::Overflow;
+use crate::ledger::model::limits::Overflow;
 use crate::telemetry::LogFormat;
 
 /// `[node]`

@@ -63,7 +63,7 @@ fn the_shipped_file_holds_every_key_and_a_word_on_it() {
 
 #[test]
 fn the_ledger_has_the_same_defaults() {
-    let (config, ledger) = (Config::default(), crate::ledger::limits::Settings::default());
+    let (config, ledger) = (Config::default(), crate::ledger::model::limits::Settings::default());
     assert_eq!(config.window.length.ms(), ledger.window_length.0);
     assert_eq!(config.window.carry.ms(), ledger.window_carry.0);
     assert_eq!(config.cluster.lease.ms(), ledger.lease.0);

@@ -14,7 +14,7 @@ const SVG: &str = "image/svg+xml";
 
 macro_rules! asset {
     ($path:literal, $content_type:ident, $file:literal) => {
-        Asset { path: $path, content_type: $content_type, body: include_bytes!(concat!("page/", $file)) }
+        Asset { path: $path, content_type: $content_type, body: include_bytes!(concat!("../../web/demo/", $file)) }
     };
 }
 
@@ -33,8 +33,8 @@ pub(super) const ASSETS: &[Asset] = &[
     asset!("/device.js", SCRIPT, "device.js"),
     asset!("/devices.js", SCRIPT, "devices.js"),
     asset!("/dom.js", SCRIPT, "dom.js"),
-    asset!("/engage.js", SCRIPT, "engage.js"),
-    asset!("/engage-ui.js", SCRIPT, "../../http/kit/engage-ui.js"),
+    asset!("/engage.js", SCRIPT, "../generated/engage.js"),
+    asset!("/engage-ui.js", SCRIPT, "../generated/engage-ui.js"),
     asset!("/form.js", SCRIPT, "form.js"),
     asset!("/icon.svg", SVG, "icon.svg"),
     asset!("/kept.js", SCRIPT, "kept.js"),
@@ -58,7 +58,7 @@ mod tests {
     /// A file that is not in the table is not served: a page that imports it stays blank.
     #[test]
     fn every_file_of_the_page_is_served() {
-        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/demo/page");
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("web/demo");
         let served: Vec<&str> = ASSETS.iter().map(|asset| if asset.path == "/" { "index.html" } else { &asset.path[1..] }).collect();
         for file in std::fs::read_dir(folder).expect("the page is there") {
             let name = file.expect("it can be read").file_name().into_string().expect("a plain name");

@@ -1,8 +1,8 @@
 //! Who may come in: a hello, judged by its token. Pure; the caller acts on it.
 
-use crate::ledger::command::{Attach, Greeting};
-use crate::ledger::ids::{ConnectionId, UserId};
-use crate::ledger::time::Millis;
+use crate::ledger::model::command::{Attach, Greeting};
+use crate::ledger::model::ids::{ConnectionId, UserId};
+use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::hello::{Hello, HelloAck};
 use crate::protocol::refusal::Refusal;

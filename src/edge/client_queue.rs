@@ -11,8 +11,8 @@ use std::task::{Context, Poll};
 use super::outbox::{Ending, Outbox, OutboxError, Queued};
 use super::socket_handle::SocketHandle;
 use crate::clock;
-use crate::ledger::ids::ConnectionId;
-use crate::ledger::time::Millis;
+use crate::ledger::model::ids::ConnectionId;
+use crate::ledger::model::time::Millis;
 use crate::owner::limits::Limits;
 use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
@@ -333,5 +333,4 @@ impl Queue {
 }
 
 #[cfg(test)]
-#[path = "client_queue_tests.rs"]
 mod tests;

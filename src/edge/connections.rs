@@ -13,12 +13,12 @@ use super::outbox::{Ending, Outbox};
 use super::socket_handle::SocketHandle;
 use super::wire::Violation;
 use crate::clock;
-use crate::dice::dice;
-use crate::ledger::ids::{ConnectionId, EdgeId};
+use crate::ledger::model::ids::{ConnectionId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 use crate::protocol::server_message::Bye;
+use crate::rng::dice;
 use crate::telemetry::names;
 
 /// How often the sweep looks; no timeout is kept more exactly than that.

@@ -5,6 +5,9 @@
 //! others get at a session, and all of them are the [`sessions`]. [`connections`] watches all queues from outside, because a connection whose client doesn't read
 //! stands still, timers included.
 
+#[cfg(test)]
+pub(crate) mod testing;
+
 use std::sync::Arc;
 
 use crate::owner::limits::Limits;
@@ -28,12 +31,6 @@ pub mod connection;
 pub mod stream;
 pub mod service;
 pub mod token_keys;
-#[cfg(test)]
-#[path = "fakes_for_tests.rs"]
-pub mod fakes;
-#[cfg(test)]
-#[path = "house_for_tests.rs"]
-pub mod house;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/edge.rs"]
 mod fuzz_checks;

@@ -4,7 +4,7 @@ use dashmap::DashMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use crate::ledger::ids::UserId;
+use crate::ledger::model::ids::UserId;
 use crate::protocol::frame::FRAME_MESSAGES_MAX;
 
 /// What becomes of one more.

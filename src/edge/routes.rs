@@ -9,8 +9,8 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 use crate::clock;
-use crate::ledger::ids::ShardId;
-use crate::ledger::version::Version;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::version::Version;
 use crate::owner::edge_sender::EdgeSender;
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tracing::warn;
 
 use super::sessions::Sessions;
-use crate::ledger::time::Millis;
+use crate::ledger::model::time::Millis;
 use crate::owner::edge_sender::{EdgeSender, LinkSender};
 use crate::owner::registry::Registry;
 use crate::owner::session_message::SessionMessage;

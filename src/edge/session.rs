@@ -14,10 +14,10 @@ use metrics::counter;
 use std::time::{Duration, Instant};
 
 use super::admission::{Admitted, HelloAcks};
-use crate::ledger::command::{Ack, Attach, Departure, Key, Visibility};
-use crate::ledger::ids::{ConnectionId, DeviceId, UserId};
-use crate::ledger::tags::Tags;
-use crate::ledger::time::{LedgerTime, Millis};
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::command::{Ack, Attach, Departure, Key, Visibility};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ports::owners::Owner;
 use crate::ports::session::{Attempt, Said, ToOwner};
 use crate::protocol::code::Code;
@@ -286,5 +286,4 @@ fn too_much_waits() -> Refusal {
 }
 
 #[cfg(test)]
-#[path = "session_tests.rs"]
 mod tests;

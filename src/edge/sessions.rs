@@ -12,8 +12,8 @@ use super::outbox::Outbox;
 use super::routes::Routes;
 use super::session_handle::SessionHandle;
 use crate::clock;
-use crate::ledger::command::Departure;
-use crate::ledger::ids::{ConnectionId, DeviceId, ShardId, UserId};
+use crate::ledger::model::command::Departure;
+use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId, UserId};
 use crate::ports::calls::CallError;
 use crate::ports::owners::Owner;
 use crate::ports::session::{ToEdge, ToOwner};
@@ -175,5 +175,4 @@ impl Drop for OpenSession {
 }
 
 #[cfg(test)]
-#[path = "sessions_tests.rs"]
 mod tests;

@@ -1,7 +1,7 @@
 //! Which outcomes somebody wants.
 
-use crate::ledger::ids::{EngagementId, UserId};
-use crate::ledger::outcome::{Outcome, What};
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::outcomes::outcome::{Outcome, What};
 
 /// What an outcome must be; an empty list asks for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

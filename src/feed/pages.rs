@@ -8,9 +8,9 @@ use std::time::Duration;
 use futures_util::future::{join_all, try_join_all};
 
 use super::filter::Filter;
-use crate::ledger::ids::{ReaderName, ShardId};
-use crate::ledger::outcome::{CursorExpired, Outcome};
-use crate::ledger::view::FeedState;
+use crate::ledger::model::ids::{ReaderName, ShardId};
+use crate::ledger::model::view::FeedState;
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
 

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 
 use super::pages::states;
-use crate::ledger::ids::{ReaderName, ShardId};
-use crate::ledger::reply::Reply;
-use crate::ledger::{Command, readers::Reader, view::FeedState};
+use crate::ledger::Command;
+use crate::ledger::model::ids::{ReaderName, ShardId};
+use crate::ledger::model::reply::Reply;
+use crate::ledger::model::view::FeedState;
+use crate::ledger::outcomes::readers::Reader;
 use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
@@ -20,7 +22,10 @@ const AT_RISK_PERCENT: u64 = 80;
 pub enum NoteError {
     #[error(transparent)]
     Call(#[from] CallError),
-    #[error("there are {} readers and webhooks, as many as may be; hint: end one that nobody needs", crate::ledger::readers::READERS_MAX)]
+    #[error(
+        "there are {} readers and webhooks, as many as may be; hint: end one that nobody needs",
+        crate::ledger::outcomes::readers::READERS_MAX
+    )]
     Full,
 }
 
@@ -84,7 +89,7 @@ fn standing(states: &[FeedState], name: &ReaderName) -> ReaderStatus {
     let (mut positions, mut behind, mut said_at, mut held_percent) = (Vec::new(), 0, 0, 0);
     for (state, reader) in places {
         let Reader { after, said_at: at } =
-            reader.unwrap_or(Reader { after: state.before_oldest, said_at: crate::ledger::time::LedgerTime(0) });
+            reader.unwrap_or(Reader { after: state.before_oldest, said_at: crate::ledger::model::time::LedgerTime(0) });
         let unread = state.kept_after(after);
         behind += unread;
         said_at = said_at.max(at.0);

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use rand::RngExt as _;
 
 use super::FleetError;
-use crate::dice::dice;
+use crate::rng::dice;
 
 /// Where nodes are that were not told otherwise.
 const ANYWHERE: std::ops::Range<u16> = 10_000..30_000;

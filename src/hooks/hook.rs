@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::Secret;
 use crate::feed::filter::Filter;
-use crate::ledger::ids::EngagementId;
-use crate::ledger::outcome::What;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::outcomes::outcome::What;
 
 /// A webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,8 +12,8 @@ use zeroize::Zeroizing;
 
 use super::hook::SealedKey;
 use crate::config::Secret;
-use crate::dice::dice;
-use crate::ledger::ids::NoteName;
+use crate::ledger::model::ids::NoteName;
+use crate::rng::dice;
 
 /// What signs.
 pub(super) type Key = Zeroizing<Vec<u8>>;

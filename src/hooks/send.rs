@@ -13,14 +13,14 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::post::Received;
 use super::{Failure, Hook, Hooks, LOOK_EVERY, UNSIGNED, reader_of};
 use crate::clock;
-use crate::dice::dice;
 use crate::feed::filter::Filter;
 use crate::feed::pages::{Feed, FeedError, GATHER};
 use crate::feed::readers;
-use crate::ledger::ids::NoteName;
-use crate::ledger::notes::NoteReply;
-use crate::ledger::outcome::Outcome;
+use crate::ledger::model::ids::NoteName;
+use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
+use crate::rng::dice;
 use crate::telemetry::names;
 
 const FIRST_WAIT: Duration = Duration::from_secs(5);

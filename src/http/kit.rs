@@ -15,8 +15,8 @@ const HEADERS: &[(&str, &str)] = &[
     ("cache-control", "public, max-age=300, stale-while-revalidate=86400"),
 ];
 
-static SCRIPT: Asset = Asset::new("engage-ui.js", include_str!("kit/engage-ui.js"));
-static SCHEMA: Asset = Asset::new("engagement.json", include_str!("kit/engagement.schema.json"));
+static SCRIPT: Asset = Asset::new("engage-ui.js", include_str!("../../web/generated/engage-ui.js"));
+static SCHEMA: Asset = Asset::new("engagement.json", include_str!("../../web/engagement.schema.json"));
 
 /// Adds both.
 pub fn routes(app: &mut web::ServiceConfig) {

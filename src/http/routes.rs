@@ -8,14 +8,13 @@ use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
 
 use crate::protocol::code::Code;
 
-use super::input::Run;
-use super::limits::Permit;
+use super::admin::{backup, cluster, metrics, replicas};
+use super::api::{bulk, campaign_answers, campaigns, merge, outcomes, publish, readers, user_search, users, webhooks};
+use super::middleware::limits::Permit;
 use super::problem::{self, Problem};
+use super::request::input::Run;
+use super::spec::{asyncapi, openapi};
 use super::state::Api;
-use super::{
-    asyncapi, backup, campaign_answers, campaigns, cluster, figures, many, merge, openapi, outcomes, publish, readers, replicas,
-    user_search, users, webhooks,
-};
 use crate::config::Role;
 
 /// Who may call a route.
@@ -86,7 +85,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/users", method: Method::GET, access: READERS, handler: || web::get().to(user_search::find) },
     ApiRoute { path: "/v1/users/{user}", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(users::user) },
     ApiRoute { path: "/v1/users/{user}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(users::forget) },
-    ApiRoute { path: "/v1/engagements", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(many::publish_many) },
+    ApiRoute { path: "/v1/engagements", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(bulk::publish_many) },
     ApiRoute { path: "/v1/users/{user}/sign-out", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(users::sign_out) },
     ApiRoute { path: "/v1/users/{user}/merge", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(merge::merge) },
     ApiRoute { path: "/v1/campaigns", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::list) },
@@ -119,7 +118,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/webhooks/{name}/rotate", method: Method::POST, access: ADMINS, handler: || web::post().to(webhooks::rotate) },
     ApiRoute { path: "/v1/cluster", method: Method::GET, access: ADMINS, handler: || web::get().to(cluster::cluster) },
     ApiRoute { path: "/v1/cluster/backup", method: Method::GET, access: ADMINS, handler: || web::get().to(backup::shard) },
-    ApiRoute { path: "/v1/cluster/figures", method: Method::GET, access: ADMINS, handler: || web::get().to(figures::figures) },
+    ApiRoute { path: "/v1/cluster/figures", method: Method::GET, access: ADMINS, handler: || web::get().to(metrics::figures) },
     ApiRoute { path: "/v1/cluster/replicas", method: Method::GET, access: ADMINS, handler: || web::get().to(replicas::replicas) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::ledger::ids::UserId;
-use crate::ledger::time::Millis;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::Millis;
 use crate::ledger::{Applied, Command};
 pub use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
@@ -15,8 +15,8 @@ use crate::ports::{Read, ReadError};
 use crate::protocol::api::publish::Notice;
 use crate::protocol::code::Code;
 
-use super::auth::ApiKeys;
-use super::limits::{Bounds, Limits};
+use super::middleware::auth::ApiKeys;
+use super::middleware::limits::{Bounds, Limits};
 use super::problem::Problem;
 
 /// Most ids that a person has gone by one after the other.

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use super::campaigns::Which;
-use super::content::Lately;
-use super::context::Context;
-use super::delivery::Delivery;
-use super::due::Expiry;
-use super::ids::UserId;
+use super::campaign::registry::Which;
 use super::ledger::{Ledger, Share};
 use super::merge::{Moved, Stage};
-use super::outcome_log::OutcomeLog;
-use super::reply::State;
-use super::settled::Settled;
-use super::store::KnownUser;
-use super::user::User;
-use super::version::Version;
+use super::model::ids::UserId;
+use super::model::reply::State;
+use super::model::version::Version;
+use super::outcomes::log::OutcomeLog;
+use super::storage::content::Lately;
+use super::storage::store::KnownUser;
+use super::user::context::Context;
+use super::user::delivery::Delivery;
+use super::user::due::Expiry;
+use super::user::settled::Settled;
+use super::user::state::User;
 
 /// Which invariant is broken, and where.
 #[derive(Clone, Debug, PartialEq, Eq)]

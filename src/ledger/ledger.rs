@@ -6,27 +6,27 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::campaigns::{CampaignView, Campaigns, Moment, Which};
-use super::command::{Command, Key};
-use super::content::Lately;
-use super::context::{About, Context};
-use super::due::Expiry;
-use super::effect::Effect;
-use super::engagement::Engagement;
-use super::ids::{EngagementId, UserId, WindowId};
-use super::limits::Settings;
+use super::campaign::registry::{CampaignView, Campaigns, Moment, Which};
 use super::merge::{MERGES_MAX, MergeStep, Stage};
-use super::notes::Notes;
-use super::outcome::{NoticeOutcome, What};
-use super::outcome_log::{OutcomeLog, Spillable};
-use super::readers::Reader;
-use super::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
-use super::snapshot::View;
-use super::store::{KnownUser, Store};
-use super::time::{LedgerTime, Millis};
-use super::user::{USER_BYTES, User};
-use super::version::Version;
-use super::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
+use super::model::command::{Command, Key};
+use super::model::effect::Effect;
+use super::model::engagement::Engagement;
+use super::model::ids::{EngagementId, UserId, WindowId};
+use super::model::limits::Settings;
+use super::model::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
+use super::model::time::{LedgerTime, Millis};
+use super::model::version::Version;
+use super::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
+use super::outcomes::log::{OutcomeLog, Spillable};
+use super::outcomes::outcome::{NoticeOutcome, What};
+use super::outcomes::readers::Reader;
+use super::storage::content::Lately;
+use super::storage::notes::Notes;
+use super::storage::snapshot::View;
+use super::storage::store::{KnownUser, Store};
+use super::user::context::{About, Context};
+use super::user::due::Expiry;
+use super::user::state::{USER_BYTES, User};
 
 /// Most users that one `Advance` attends to.
 pub const ADVANCE_USERS_MAX: usize = 256;

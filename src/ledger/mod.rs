@@ -16,62 +16,29 @@
 //! What always holds stands in [`invariants`], as code. Beside the contract's words the room has two of its own: a **spread** is an engagement of scope device, of
 //! which every device gets a delivery; a **place** is the room that an attached device has for offers.
 
-mod grown;
-pub mod version;
-pub mod ids;
-pub mod time;
-pub mod engagement;
-pub mod limits;
-pub mod window;
-pub mod outcome;
-mod dictionary;
-mod piece;
-pub mod readers;
-pub mod notes;
-pub mod tags;
+pub mod model;
+pub mod user;
+pub mod outcomes;
+pub mod storage;
 pub mod campaign;
-pub mod totals;
-pub mod campaigns;
-pub mod outcome_log;
-pub mod command;
-pub mod effect;
-pub mod reply;
-pub mod view;
-mod text;
-mod context;
-mod content;
-mod device;
-mod delivery;
-mod settled;
-mod packed;
-mod names;
-mod remembered;
-mod replay;
-mod spread;
-pub mod person;
-mod user;
-mod attach;
-mod screen;
-mod detach;
-mod ack;
-mod offer;
-mod copies;
 pub mod merge;
-mod merge_spread;
-mod other_keys;
-mod groups;
-mod revise;
-mod due;
-mod user_view;
-mod sleepers;
-mod store;
 #[expect(clippy::module_inception, reason = "the ledger is the main type of the room")]
 pub mod ledger;
-pub mod snapshot;
 pub mod search;
-pub mod past;
 pub mod invariants;
 
-pub use command::Command;
 pub use ledger::Ledger;
-pub use reply::{Applied, Reply};
+pub use model::command::Command;
+pub use model::reply::{Applied, Reply};
+
+// Module paths of version 0.1.0.
+#[doc(hidden)]
+pub use self::campaign::{registry as campaigns, tags, totals};
+#[doc(hidden)]
+pub use self::model::{command, effect, engagement, ids, limits, reply, time, version, view, window};
+#[doc(hidden)]
+pub use self::outcomes::{log as outcome_log, outcome, past, readers};
+#[doc(hidden)]
+pub use self::storage::{notes, snapshot};
+#[doc(hidden)]
+pub use self::user::profile as person;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::ids::UserId;
-use super::snapshot::View;
-use super::time::Millis;
+use super::model::ids::UserId;
+use super::model::time::Millis;
+use super::storage::snapshot::View;
 
 /// Where an id stands among those that were found: such as begin with the part, which is in lower case, come first. `None`: it isn't in the id.
 #[must_use]
@@ -38,9 +38,9 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::ledger::engagement::{Engagement, Payload};
-    use crate::ledger::ids::EngagementId;
-    use crate::ledger::time::LedgerTime;
+    use crate::ledger::model::engagement::{Engagement, Payload};
+    use crate::ledger::model::ids::EngagementId;
+    use crate::ledger::model::time::LedgerTime;
     use crate::ledger::{Command, Ledger};
 
     #[test]

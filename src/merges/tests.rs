@@ -8,12 +8,12 @@ use futures_util::future::BoxFuture;
 
 use super::*;
 use crate::ledger::Applied;
-use crate::ledger::engagement::{Engagement, Payload, Targets};
-use crate::ledger::ids::EngagementId;
-use crate::ledger::limits::Settings;
-use crate::ledger::time::LedgerTime;
-use crate::ledger::version::Version;
-use crate::ports::ledger_for_tests::LoneLedger;
+use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ports::testing::LoneLedger;
 
 /// Something that happens in the midst of a merge.
 type Meanwhile = fn(Arc<Merges>) -> BoxFuture<'static, ()>;

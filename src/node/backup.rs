@@ -2,14 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-pub use crate::shard::backup_file::{BackupHeader, FileError, Writer};
-pub use crate::shard::restore::{RestoreError, Summary, check, check_for};
+pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
+pub use crate::shard::backup::restore::{RestoreError, Summary, check, check_for};
 
 use super::ownership;
 use crate::config::Config;
 use crate::hooks;
-use crate::shard::restore::{self, NewNode};
-use crate::shard::{ShardError, set_aside};
+use crate::shard::ShardError;
+use crate::shard::backup::restore::{self, NewNode};
+use crate::shard::data_dir::set_aside;
 
 /// Keeps what a node has left in a folder of its own, which it names if there was any, for a restore that is to follow: until that has succeeded, no node starts there. Blocks for
 /// a moment.

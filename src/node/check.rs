@@ -17,7 +17,7 @@ use rustls::{CertificateError, RootCertStore};
 use super::{NodeError, parts};
 use crate::clock;
 use crate::config::{Config, Problem, secrets};
-use crate::http::tls;
+use crate::http::server::tls;
 use crate::protocol::token::{TokenError, Verifier, long_keys_of};
 use crate::traces;
 

@@ -13,7 +13,7 @@ use super::roster;
 use crate::blocking;
 use crate::cluster::known_disks::{DiskState, KnownDisks};
 use crate::config::Config;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 const FILE_NAME: &str = "disks.json";

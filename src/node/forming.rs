@@ -17,10 +17,10 @@ use tracing::info;
 use super::NodeError;
 use crate::clock;
 use crate::cluster::links::{GuestConfig, Host, Place, Seen, Unformed, look_at};
-use crate::cluster::membership_wire::{founder_settings, not_now, read_founder_settings};
+use crate::cluster::membership::wire::{founder_settings, not_now, read_founder_settings};
 use crate::cluster::meta::{Difference, Settings};
-use crate::dice::dice;
 use crate::ports::joining::{Progress, Watcher};
+use crate::rng::dice;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// The same once all founders were there: what is to come is their word, and then the first answer of the one that makes the cluster.

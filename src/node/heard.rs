@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use crate::ledger::version::Version;
+use crate::ledger::model::version::Version;
 use crate::ports::network::Network;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
 

@@ -22,7 +22,7 @@ use crate::campaigns::Campaigns;
 use crate::cluster::directory::Directory;
 use crate::cluster::known_disks::KnownDisks;
 use crate::cluster::links::LinkSecret;
-use crate::cluster::meta_group::Meta;
+use crate::cluster::meta::group::Meta;
 use crate::config::{self, Config};
 use crate::edge::Edge;
 use crate::edge::connections::Connections;
@@ -30,12 +30,14 @@ use crate::edge::routes::Routes;
 use crate::edge::sessions::Sessions;
 use crate::edge::token_keys::TokenKeys;
 use crate::hooks::{Hooks, Post};
-use crate::http::client_edge::ClientEdge;
-use crate::http::cluster::Cluster;
-use crate::http::health::Health;
+use crate::http::admin::cluster::Cluster;
+use crate::http::admin::health;
+use crate::http::admin::health::Health;
+use crate::http::clients::edge;
+use crate::http::clients::edge::ClientEdge;
 use crate::http::state::Api;
-use crate::http::{client_edge, console, health, kit, routes};
-use crate::ledger::ids::EdgeId;
+use crate::http::{console, kit, routes};
+use crate::ledger::model::ids::EdgeId;
 use crate::merges::Merges;
 use crate::owner::limits::Limits;
 use crate::owner::registry::ActorThread;
@@ -164,7 +166,7 @@ impl Inner {
             app.app_data(api.clone()).app_data(cluster.clone()).app_data(health.clone()).app_data(clients.clone());
             app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone());
             app.configure(routes::routes)
-                .configure(client_edge::routes)
+                .configure(edge::routes)
                 .configure(health::routes)
                 .configure(console::routes)
                 .configure(kit::routes);

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use crate::ledger::effect::Effect;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::ids::ShardId;
 use crate::owner::registry::Registry;
 use crate::ports::CarryOut;
 

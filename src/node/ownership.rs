@@ -13,7 +13,7 @@ use rustix::process::geteuid;
 
 use super::key_address;
 use crate::config::secrets;
-use crate::shard::set_aside;
+use crate::shard::data_dir::set_aside;
 
 const ROOT: u32 = 0;
 

@@ -20,7 +20,7 @@ use super::parts::LinkKeys;
 use super::roster::LinkRoster;
 use crate::cluster::directory::Directory;
 use crate::cluster::links::{Answering, GuestConfig, GuestError, Host, Seen, Starting, ask_as_guest, hosts_at, look_at};
-use crate::cluster::membership_wire::{JoinError, read_answer};
+use crate::cluster::membership::wire::{JoinError, read_answer};
 use crate::cluster::meta::Settings;
 use crate::config::Config;
 use crate::ports::joining::Watcher;

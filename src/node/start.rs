@@ -19,12 +19,13 @@ use super::{Node, NodeError, alone, check, files, parts, watch};
 use crate::clock;
 use crate::cluster::links::{Answering, LinkTls, Links};
 use crate::config::{Config, Storage, secrets};
+use crate::http::server::socket;
+use crate::http::server::tls::Certificate;
 use crate::http::server::{self, Server, ServerError, Site};
-use crate::http::socket;
-use crate::http::tls::Certificate;
 use crate::ports::joining::Watcher;
 use crate::ports::network::{Network as _, Unheard};
-use crate::shard::{Home, set_aside};
+use crate::shard::Home;
+use crate::shard::data_dir::set_aside;
 use crate::traces;
 
 /// What a node has before it knows who it is.

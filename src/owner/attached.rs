@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use super::edge_sender::{EdgeSender, NotDelivered};
 use super::work::AttachRequest;
-use crate::ledger::command::{By, Visibility};
-use crate::ledger::engagement::Targets;
-use crate::ledger::ids::{ConnectionId, DeviceId, ShardId};
+use crate::ledger::model::command::{By, Visibility};
+use crate::ledger::model::engagement::Targets;
+use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId};
 use crate::ports::peers::NodeId;
 use crate::ports::session::{Attempt, Item, ToEdge};
 

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use std::sync::Arc;
 
 use super::session_message::SessionMessage;
-use crate::ledger::effect::Action;
-use crate::ledger::version::Version;
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::version::Version;
 use crate::ports::peers::{Lane, NodeId, Peers, Service};
 use crate::ports::session::{Item, ToEdge};
 

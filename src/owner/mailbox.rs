@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use super::user::User;
 use super::work::ToUser;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
 /// The mailbox of one actor, shared by everybody who talks to it.

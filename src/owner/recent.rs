@@ -3,10 +3,10 @@
 
 use std::collections::VecDeque;
 
-use crate::ledger::effect::Offer;
-use crate::ledger::engagement::Scope;
-use crate::ledger::ids::{DeviceId, EngagementId, WindowId};
-use crate::ledger::reply::Confirm;
+use crate::ledger::model::effect::Offer;
+use crate::ledger::model::engagement::Scope;
+use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
+use crate::ledger::model::reply::Confirm;
 
 /// Keys, and notices.
 const REMEMBERED_MAX: usize = 64;

@@ -21,9 +21,9 @@ use super::mailbox::{Mailbox, NotSent};
 use super::user::User;
 use super::work::{AttachRequest, Call, Notice, ToUser};
 use crate::clock;
-use crate::ledger::effect::Effect;
-use crate::ledger::engagement::{Payload, Targets};
-use crate::ledger::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::engagement::{Payload, Targets};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
@@ -421,5 +421,4 @@ impl OwnedShards {
 }
 
 #[cfg(test)]
-#[path = "registry_tests.rs"]
 mod tests;

@@ -51,10 +51,10 @@ impl SessionMessage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edge::fakes::{ack, attach, connection, offer, session, user};
-    use crate::ledger::engagement::{Payload, Scope};
-    use crate::ledger::ids::ShardId;
-    use crate::ledger::time::LedgerTime;
+    use crate::edge::testing::fakes::{ack, attach, connection, offer, session, user};
+    use crate::ledger::model::engagement::{Payload, Scope};
+    use crate::ledger::model::ids::ShardId;
+    use crate::ledger::model::time::LedgerTime;
     use crate::ports::session::{Attempt, Item, Said};
 
     #[test]

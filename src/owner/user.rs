@@ -21,9 +21,9 @@ use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
 use super::work::Step;
 use super::work::{Asker, Errand, ToUser, Work};
-use crate::ledger::command::Departure;
-use crate::ledger::ids::{ConnectionId, DeviceId, UserId};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::command::Departure;
+use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 use crate::ports::ProposeError;
 use crate::traces::Commit;
@@ -221,5 +221,4 @@ impl User {
 }
 
 #[cfg(test)]
-#[path = "user_tests.rs"]
 mod tests;

@@ -6,10 +6,10 @@ use tokio::sync::oneshot;
 
 use super::edge_sender::EdgeSender;
 use super::mailbox::Mailbox;
-use crate::ledger::command::{Attach, Departure, Visibility};
-use crate::ledger::effect::{Action, Effect};
-use crate::ledger::engagement::{Payload, Targets};
-use crate::ledger::ids::{ConnectionId, DeviceId, EngagementId};
+use crate::ledger::model::command::{Attach, Departure, Visibility};
+use crate::ledger::model::effect::{Action, Effect};
+use crate::ledger::model::engagement::{Payload, Targets};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
 use crate::ledger::{Applied, Command};
 use crate::ports::ProposeError;
 use crate::ports::calls::CallError;

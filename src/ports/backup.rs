@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// Why a shard can't be copied by this node now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

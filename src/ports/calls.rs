@@ -4,8 +4,8 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::ProposeError;
-use crate::ledger::engagement::{Payload, Targets};
-use crate::ledger::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::engagement::{Payload, Targets};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::{Applied, Command};
 
 /// Why a call to a user failed. All may be tried again, but for a notice, which is sent once.

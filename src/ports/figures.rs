@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::peers::NodeId;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// What one node measures. What is counted is counted since its process began.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

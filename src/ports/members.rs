@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::peers::NodeId;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// The nodes and shards of the cluster, as this node sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

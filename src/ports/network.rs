@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use tokio::sync::watch;
 
 use super::peers::{NodeId, Peers, Serve, Service};
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 
 /// A link that came up.
 #[derive(Clone, Debug, PartialEq, Eq)]

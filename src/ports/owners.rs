@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::peers::NodeId;
-use crate::ledger::ids::{EdgeId, ShardId, UserId};
-use crate::ledger::time::Millis;
+use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
+use crate::ledger::model::time::Millis;
 
 /// Who owns a shard. Two that are equal are the same reign over the same unbroken link: what was said in it was said in order, and nothing of it is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

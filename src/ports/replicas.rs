@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// What one replica holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,15 +6,15 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, Attach, By, Departure, Key, Visibility};
-use crate::ledger::effect::Action;
-use crate::ledger::engagement::Payload;
-use crate::ledger::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
-use crate::ledger::reply::AckReply;
-use crate::ledger::tags::Tags;
-use crate::ledger::time::{LedgerTime, Millis};
-use crate::ledger::version::Version;
-use crate::ledger::window::Window;
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::command::{Ack, Attach, By, Departure, Key, Visibility};
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::AckReply;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::model::window::Window;
 
 /// Which attach of a connection is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -88,9 +88,9 @@ impl Batch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::engagement::Payload;
-    use crate::ledger::ids::EngagementId;
-    use crate::ledger::time::LedgerTime;
+    use crate::ledger::model::engagement::Payload;
+    use crate::ledger::model::ids::EngagementId;
+    use crate::ledger::model::time::LedgerTime;
     use bytes::Bytes;
 
     #[test]

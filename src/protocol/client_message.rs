@@ -10,9 +10,9 @@ use super::code::Code;
 use super::hello::{self, Hello, HelloAck};
 use super::json;
 use super::refusal::Refusal;
-use crate::ledger::command::{Ack, Key, Visibility};
-use crate::ledger::engagement::{DATA_MAX_BYTES, Payload};
-use crate::ledger::ids::{EngagementId, WindowId};
+use crate::ledger::model::command::{Ack, Key, Visibility};
+use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
+use crate::ledger::model::ids::{EngagementId, WindowId};
 
 /// What a client says (CONTRACT §8).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -234,5 +234,4 @@ pub(super) fn text(raw: &RawValue) -> Option<Cow<'_, str>> {
 }
 
 #[cfg(test)]
-#[path = "client_message_tests.rs"]
 mod tests;

@@ -1,7 +1,7 @@
 //! Durations as people write them: `"1500ms" "90s" "15m" "24h" "7d"` (CONTRACT §7). One parser for the API, the configuration and the command line.
 //! One number, one unit, nothing else: no sign, no fraction, no space, no sum.
 
-use crate::ledger::time::Millis;
+use crate::ledger::model::time::Millis;
 
 const MS: u64 = 1;
 const SECOND: u64 = 1_000;

@@ -5,8 +5,8 @@ use serde_json::value::RawValue;
 use super::client_message::{MessageFields, Token, bad, fields, text};
 use super::code::Code;
 use super::refusal::Refusal;
-use crate::ledger::command::{Ack, Key, Visibility};
-use crate::ledger::ids::DeviceId;
+use crate::ledger::model::command::{Ack, Key, Visibility};
+use crate::ledger::model::ids::DeviceId;
 
 /// Most acks, and most open deliveries, that a hello may carry.
 pub const HELLO_KEYS_MAX: usize = 256;

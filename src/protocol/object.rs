@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use crate::ledger::engagement::Payload;
-use crate::ledger::ids::{EngagementId, WindowId};
-use crate::ledger::window::Window;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{EngagementId, WindowId};
+use crate::ledger::model::window::Window;
 
 /// An object under way.
 pub(super) struct Object<'a> {

@@ -7,7 +7,7 @@ use super::client_message::{Token, bad, text};
 use super::code::Code;
 use super::frame::{self, Messages};
 use super::refusal::Refusal;
-use crate::ledger::ids::DeviceId;
+use crate::ledger::model::ids::DeviceId;
 
 /// What a device posts.
 #[derive(Clone, Debug, PartialEq, Eq)]

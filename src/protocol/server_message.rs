@@ -3,12 +3,12 @@
 use super::code::Code;
 use super::object::Object;
 use super::refusal::Refusal;
-use crate::ledger::effect::{Offer, WithdrawReason};
-use crate::ledger::engagement::{Payload, Scope, SettleOn};
-use crate::ledger::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
-use crate::ledger::reply::{AckReply, Confirm, State};
-use crate::ledger::time::LedgerTime;
-use crate::ledger::window::Window;
+use crate::ledger::model::effect::{Offer, WithdrawReason};
+use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, Confirm, State};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::window::Window;
 
 /// A message to a client.
 #[derive(Clone, Copy, Debug)]
@@ -271,5 +271,4 @@ fn withdraw_reason(reason: WithdrawReason) -> &'static str {
 }
 
 #[cfg(test)]
-#[path = "server_message_tests.rs"]
 mod tests;

@@ -9,8 +9,8 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::{Range, RangeInclusive};
 
-use crate::ledger::ids::{DeviceId, UserId};
-use crate::ledger::tags::{Tags, TagsError};
+use crate::ledger::campaign::tags::{Tags, TagsError};
+use crate::ledger::model::ids::{DeviceId, UserId};
 
 /// What a good token says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -434,5 +434,4 @@ fn key_of_set(jwk: &Jwk) -> Option<(String, Key)> {
 }
 
 #[cfg(test)]
-#[path = "token_tests.rs"]
 mod tests;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use super::replicated::{Replicated, SavedStateError};
 use super::shards::Seams;
+use super::state::replicated::{Replicated, SavedStateError};
 use crate::ports::CarryOut;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::error::ShardError;
-use crate::ledger::limits::Settings;
+use crate::ledger::model::limits::Settings;
 
 /// How the shards of a node run.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::types::named;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// What keeps a node's shards from running. None of it goes away by trying again without doing something about it.
 #[derive(Debug, thiserror::Error)]

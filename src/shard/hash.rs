@@ -2,7 +2,7 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::ledger::ids::{ShardId, UserId};
+use crate::ledger::model::ids::{ShardId, UserId};
 
 /// The shard of a user among `shard_count` shards.
 ///

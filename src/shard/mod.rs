@@ -12,82 +12,51 @@
 //! Rules: nothing blocks the Raft runtime; all writes of all groups go through the one committer, in order; nothing is answered before it is synced; what is
 //! read from disk is checked, and what is damaged is never guessed at.
 
+pub mod log;
+pub mod snapshot;
+pub mod replication;
+pub mod group;
+pub mod state;
+pub mod backup;
+pub mod data_dir;
 pub mod config;
 pub mod error;
 pub mod hash;
-pub mod identity;
-pub mod home;
-pub mod replicated;
-pub mod members;
 pub mod shards;
-pub mod meta_group;
 pub mod alone;
-pub mod backup_file;
-pub mod restore;
-pub mod set_aside;
 
 mod types;
 mod runtime;
-mod files;
-mod record;
-mod sizes;
-mod tail;
-mod store;
-mod succession;
-mod recovery;
-mod witness;
-mod disk;
-pub mod slow_disk;
-mod ram_disk;
-mod committer;
-mod log;
-mod content;
-mod ledger_cell;
-mod snapshot;
-mod snapshot_data;
-mod snapshot_store;
-mod machine;
-mod seldom;
-mod wire;
-mod sending;
-mod reserve;
-mod postpone;
-mod network;
-mod snapshot_sender;
-mod snapshot_receiver;
-mod service;
-mod queue;
-mod in_flight;
-mod proposer;
-mod raft_group;
-mod group;
-mod groups;
-mod maintenance;
-mod read;
-mod changes;
-mod transfer;
-mod ownership;
-mod hand_over;
-mod rejoin_guard;
-mod wipe;
-mod backup;
-mod state_hash;
-mod spill;
+mod throttle;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/shard.rs"]
 mod fuzz_checks;
 
-pub use changes::ChangeError;
 pub use config::ShardsConfig;
+pub use data_dir::home::Home;
+pub use data_dir::identity::Identity;
 pub use error::ShardError;
-pub use group::Owned;
-pub use home::Home;
-pub use identity::Identity;
-pub use members::{Follower, Members};
-pub use meta_group::MetaGroup;
-pub use ram_disk::RamDisk;
-pub use replicated::{Replicated, SavedStateError};
+pub use group::meta_group::MetaGroup;
+pub use group::shard_group::Owned;
+pub use log::ram_disk::RamDisk;
+pub use replication::changes::ChangeError;
+pub use replication::members::{Follower, Members};
+pub use replication::wipe::Leave;
 pub use shards::{Seams, Shards};
-pub use wipe::Leave;
+pub use state::replicated::{Replicated, SavedStateError};
+
+// Module paths of version 0.1.0.
+#[doc(hidden)]
+pub use self::backup::{file as backup_file, restore};
+#[doc(hidden)]
+pub use self::data_dir::{home, identity, set_aside};
+#[doc(hidden)]
+pub use self::group::meta_group;
+#[doc(hidden)]
+pub use self::log::slow_disk;
+#[doc(hidden)]
+pub use self::replication::members;
+#[doc(hidden)]
+pub use self::state::replicated;

@@ -13,7 +13,7 @@ use openraft::async_runtime::{AsyncRuntime, Instant as _};
 use openraft_rt_tokio::TokioRuntime;
 
 use crate::clock;
-use crate::dice::{Dice, dice};
+use crate::rng::{Dice, dice};
 
 /// What is as near as that is no tick, and does not wait for one.
 const NOW: Duration = Duration::from_micros(10);

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::ledger::campaign::{Audience, Change, Wanted};
-use crate::ledger::ids::ShardId;
 use crate::ledger::merge::MergeStep;
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 
 openraft::declare_raft_types!(
@@ -31,7 +31,7 @@ pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 pub type CommittedLeader = openraft::alias::CommittedLeaderIdOf<TypeConfig>;
 pub type WriteResult = openraft::raft::ClientWriteResult<TypeConfig>;
 pub type WriteReceiver = openraft::alias::OneshotReceiverOf<TypeConfig, WriteResult>;
-pub type Raft = openraft::Raft<TypeConfig, super::machine::Machine>;
+pub type Raft = openraft::Raft<TypeConfig, super::state::machine::Machine>;
 pub type Metrics = openraft::RaftMetrics<TypeConfig>;
 
 /// The number of the meta group, which no shard has.
@@ -168,7 +168,7 @@ fn campaign_bytes(wanted: &Wanted) -> usize {
     256 + wanted.engagement.payload.0.len() + words
 }
 
-fn ack_bytes(ack: &crate::ledger::command::Ack) -> usize {
+fn ack_bytes(ack: &crate::ledger::model::command::Ack) -> usize {
     24 + ack.id.as_str().len() + ack.data.as_ref().map_or(0, |data| data.0.len())
 }
 

@@ -10,9 +10,9 @@ use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 use super::exporter::{Traces, traces};
 use super::identity::DeliveryTrace;
 use crate::clock;
-use crate::ledger::effect::Offer;
-use crate::ledger::ids::{EngagementId, UserId, WindowId};
-use crate::ledger::reply::{AckReply, Confirm, PublishReply, Reply};
+use crate::ledger::model::effect::Offer;
+use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
+use crate::ledger::model::reply::{AckReply, Confirm, PublishReply, Reply};
 use crate::ledger::{Applied, Command};
 
 /// A span that has ended.

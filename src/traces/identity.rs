@@ -4,8 +4,8 @@ use opentelemetry::trace::{SpanContext, SpanId, TraceFlags, TraceId, TraceState}
 use rand::RngExt as _;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::dice::dice;
-use crate::ledger::ids::{EngagementId, UserId, WindowId};
+use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
+use crate::rng::dice;
 
 /// The trace of one delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ fn sampled(trace: TraceId, span: SpanId) -> SpanContext {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ledger::time::LedgerTime;
+    use crate::ledger::model::time::LedgerTime;
 
     fn of(user: &str, id: &str, at: u64) -> DeliveryTrace {
         let window = WindowId::next(WindowId::default(), LedgerTime(at));

@@ -12,8 +12,8 @@ use super::delivery::{Ended, attributes, traced};
 use super::exporter::traces;
 use super::identity;
 use crate::clock;
-use crate::ledger::ids::{EngagementId, UserId};
-use crate::ledger::reply::PublishReply;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::reply::PublishReply;
 
 /// Most deliveries that a span names: what OpenTelemetry takes by default.
 const LINKS_MAX: usize = 128;

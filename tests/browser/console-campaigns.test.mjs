@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
-import { Refused } from "../../src/http/console/assets/api.js";
-import { bodyOf, usersOf, valuesOf } from "../../src/http/console/assets/campaign-values.js";
-import { isAnswersDue, othersOf, readAnswers, stagesOf, versionOf, whyNot } from "../../src/http/console/assets/campaigns.js";
-import { readJson } from "../../src/http/console/assets/json-text.js";
-import { PART, listUsers, listedWords } from "../../src/http/console/assets/listing.js";
-import { chosen, pasted } from "../../src/http/console/assets/pasted-users.js";
+import { Refused } from "../../web/console/api.js";
+import { bodyOf, usersOf, valuesOf } from "../../web/console/campaign-values.js";
+import { isAnswersDue, othersOf, readAnswers, stagesOf, versionOf, whyNot } from "../../web/console/campaigns.js";
+import { readJson } from "../../web/console/json-text.js";
+import { PART, listUsers, listedWords } from "../../web/console/listing.js";
+import { chosen, pasted } from "../../web/console/pasted-users.js";
 import { complaints, openBrowser, shot } from "./lib/browser.mjs";
 import { Member } from "./lib/crowd.mjs";
 import { startNode } from "./lib/node.mjs";
@@ -18,7 +18,7 @@ import { until } from "./lib/wait.mjs";
 const SIZES = { wide: { width: 1440, height: 900 }, narrow: { width: 360, height: 780 } };
 /** What somebody wrote who hoped that it would be markup. */
 const WORDS = '<img src=x onerror="alert(1)"> & "quick"';
-const ASSETS = new URL("../../src/http/console/assets/", import.meta.url);
+const ASSETS = new URL("../../web/console/", import.meta.url);
 
 let browser, node, page, unseen, madeUp;
 const members = new Map();

@@ -2,24 +2,24 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { event } from "../../src/http/console/assets/api.js";
-import { place } from "../../src/http/console/assets/app.js";
-import { Refused, Unreachable } from "../../src/http/console/assets/api.js";
-import { closest, path, roundUp, spanOf, thinned } from "../../src/http/console/assets/chart.js";
-import { bytes, count, list, percent, plural, rate, span, took } from "../../src/http/console/assets/format.js";
-import { difference, quantile, sum } from "../../src/http/console/assets/histogram.js";
-import { History, POINTS_MAX } from "../../src/http/console/assets/history.js";
-import { remove } from "../../src/http/console/assets/dialogs.js";
-import { put } from "../../src/http/console/assets/hook-questions.js";
-import { refusal } from "../../src/http/console/assets/login.js";
-import { drainProgress } from "../../src/http/console/assets/parts.js";
-import { Poller, pauseAfter } from "../../src/http/console/assets/poller.js";
-import { sorted } from "../../src/http/console/assets/table.js";
-import { Follower, ROWS_MAX, added, empty } from "../../src/http/console/assets/tail.js";
-import { EMPTY, track } from "../../src/http/console/assets/track.js";
-import { filterOf } from "../../src/http/console/assets/view-shards.js";
-import { users } from "../../src/http/console/assets/view-users.js";
-import { webhooks } from "../../src/http/console/assets/view-webhooks.js";
+import { event } from "../../web/console/api.js";
+import { place } from "../../web/console/app.js";
+import { Refused, Unreachable } from "../../web/console/api.js";
+import { closest, path, roundUp, spanOf, thinned } from "../../web/console/chart.js";
+import { bytes, count, list, percent, plural, rate, span, took } from "../../web/console/format.js";
+import { difference, quantile, sum } from "../../web/console/histogram.js";
+import { History, POINTS_MAX } from "../../web/console/history.js";
+import { remove } from "../../web/console/dialogs.js";
+import { put } from "../../web/console/hook-questions.js";
+import { refusal } from "../../web/console/login.js";
+import { drainProgress } from "../../web/console/parts.js";
+import { Poller, pauseAfter } from "../../web/console/poller.js";
+import { sorted } from "../../web/console/table.js";
+import { Follower, ROWS_MAX, added, empty } from "../../web/console/tail.js";
+import { EMPTY, track } from "../../web/console/track.js";
+import { filterOf } from "../../web/console/view-shards.js";
+import { users } from "../../web/console/view-users.js";
+import { webhooks } from "../../web/console/view-webhooks.js";
 import { NOW, cluster, figures, histogram, node, shard } from "./lib/console-samples.mjs";
 
 test("numbers and times are short words", () => {

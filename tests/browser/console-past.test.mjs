@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { OTHER_FORM, Refused, Unreachable } from "../../src/http/console/assets/api.js";
-import { place } from "../../src/http/console/assets/app.js";
-import { cursorAt, named, positions, start } from "../../src/http/console/assets/cursor.js";
-import { whyNot } from "../../src/http/console/assets/hooks.js";
-import { answers } from "../../src/http/console/assets/outcome-table.js";
-import { PAGE, addressOf, fileName, page, queryOf, troubleOf } from "../../src/http/console/assets/past.js";
-import { resultOf } from "../../src/http/console/assets/view-webhooks.js";
+import { OTHER_FORM, Refused, Unreachable } from "../../web/console/api.js";
+import { place } from "../../web/console/app.js";
+import { cursorAt, named, positions, start } from "../../web/console/cursor.js";
+import { whyNot } from "../../web/console/hooks.js";
+import { answers } from "../../web/console/outcome-table.js";
+import { PAGE, addressOf, fileName, page, queryOf, troubleOf } from "../../web/console/past.js";
+import { resultOf } from "../../web/console/view-webhooks.js";
 import { Feed } from "./lib/feed.mjs";
 
 const outcome = (at, change = {}) => ({ at, outcome: "completed", user: "ann", id: "nps", ...change });

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { History } from "../../src/http/console/assets/history.js";
-import { EMPTY, track } from "../../src/http/console/assets/track.js";
-import { verdict } from "../../src/http/console/assets/verdict.js";
+import { History } from "../../web/console/history.js";
+import { EMPTY, track } from "../../web/console/track.js";
+import { verdict } from "../../web/console/verdict.js";
 import { NOW, cluster, figures, histogram, node, shard } from "./lib/console-samples.mjs";
 
 /**

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { Ajv2020 as Ajv } from "ajv/dist/2020.js";
-import { Judge } from "../../src/demo/page/kept.js";
-import { KINDS } from "../../src/demo/page/kinds.js";
+import { Judge } from "../../web/demo/kept.js";
+import { KINDS } from "../../web/demo/kinds.js";
 import { openBrowser, shot } from "./lib/browser.mjs";
 import { DemoPage, startDemo } from "./lib/demo.mjs";
 import { barriers } from "./lib/ui-axe.mjs";
@@ -65,7 +65,7 @@ test("the judge takes the confirms of a welcome for what they are", () => {
 });
 
 test("what the demo publishes is as the schema of the ready-made views has it, with a step for each question and stop", async () => {
-  const fits = new Ajv({ strict: false }).compile(JSON.parse(await readFile(new URL("../../src/http/kit/engagement.schema.json", import.meta.url), "utf8")));
+  const fits = new Ajv({ strict: false }).compile(JSON.parse(await readFile(new URL("../../web/engagement.schema.json", import.meta.url), "utf8")));
   for (const [kind, { make }] of Object.entries(KINDS)) {
     const { payload, steps = 1, settle_on: settleOn, mode } = make();
     // A notice is the app's own to draw.

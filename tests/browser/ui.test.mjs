@@ -754,7 +754,7 @@ test("a preview stands where it is put, takes no focus, and tells what is answer
 });
 
 test("what the manual shows fits the schema, and is drawn", async () => {
-  const schema = JSON.parse(await readFile(new URL("../../src/http/kit/engagement.schema.json", import.meta.url), "utf8"));
+  const schema = JSON.parse(await readFile(new URL("../../web/engagement.schema.json", import.meta.url), "utf8"));
   const fits = new Ajv({ strict: false }).compile(schema);
   const page = await open({ html: '<main><h1>Reports</h1><button id="export">Export</button></main>', show: {} });
   await page.evaluate(() => history.pushState({}, "", "/reports/sales"));

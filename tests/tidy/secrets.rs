@@ -5,7 +5,7 @@ use crate::source::{Source, files, line_of, nothing_in};
 /// Names of fields that hold a secret.
 const SECRET_FIELDS: &[&str] = &["token", "secret", "jwt_secret", "api_key", "password", "credentials", "bearer"];
 /// Shapes for the document, of which no value is ever made.
-const SHAPES: &str = "src/http/openapi/schemas.rs";
+const SHAPES: &str = "src/http/spec/openapi/schemas.rs";
 /// Types that show what they hold.
 const BARE_TYPES: &[&str] = &["String", "Option<String>", "&'a str", "Vec<u8>", "Bytes", "Option<&'a str>"];
 /// What holds a secret's text, or a proof, in an expression.
@@ -14,7 +14,7 @@ const SECRET_TEXTS: &[&str] = &["expose()", "presented", "credentials", "proof",
 const HASTY: &[&str] = &["==", "!=", ".eq(", ".ne(", ".cmp(", ".starts_with(", ".contains("];
 /// Where secrets are compared, and by what.
 const CONSTANT_TIME: &[(&str, &str)] =
-    &[("src/config/secret.rs", ".ct_eq("), ("src/http/auth.rs", ".ct_eq("), ("src/cluster/links/proof.rs", ".verify_slice(")];
+    &[("src/config/secret.rs", ".ct_eq("), ("src/http/middleware/auth.rs", ".ct_eq("), ("src/cluster/links/proof.rs", ".verify_slice(")];
 
 #[test]
 fn no_field_holds_a_secret_that_its_debug_would_show() {

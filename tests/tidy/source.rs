@@ -28,8 +28,8 @@ impl Source {
     /// The file is for tests only.
     pub fn is_test(&self) -> bool {
         let name = self.path.rsplit('/').next().unwrap_or_default();
-        let is_named_so = name == "fakes.rs" || name.trim_end_matches(".rs").ends_with("tests");
-        !self.path.starts_with("src/") || is_named_so || self.path.contains("/tests/")
+        let is_named_so = ["fakes.rs", "tests.rs", "testing.rs"].contains(&name);
+        !self.path.starts_with("src/") || is_named_so || self.path.contains("/tests/") || self.path.contains("/testing/")
     }
 
     /// The code without what is compiled for tests only.
@@ -37,7 +37,7 @@ impl Source {
         if self.is_test() { String::new() } else { without_tests(&self.code) }
     }
 
-    /// The room that it belongs to: `src/ledger/user.rs` to `ledger`, `src/clock.rs` to `clock`.
+    /// The room that it belongs to: `src/ledger/user/state.rs` to `ledger`, `src/clock.rs` to `clock`.
     pub fn room(&self) -> &str {
         let inside = self.path.strip_prefix("src/").unwrap_or(&self.path);
         inside.split('/').next().unwrap_or_default().trim_end_matches(".rs")

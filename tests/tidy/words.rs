@@ -43,7 +43,7 @@ fn the_ledger_reads_no_clock_and_does_no_io() {
     for source in files("src/ledger", ".rs") {
         let code = source.production_code();
         // Whatever serde writes has a method, numbers with a fraction too.
-        let is_allowed = |word: &str| source.path == "src/ledger/grown.rs" && word.starts_with('f');
+        let is_allowed = |word: &str| source.path == "src/ledger/storage/extensible.rs" && word.starts_with('f');
         for word in NOT_IN_LEDGER.iter().filter(|word| !is_allowed(word)) {
             places(&source, &code, word, &mut found);
         }

@@ -1,5 +1,5 @@
 /**
- * Builds the package into dist/, and the bundle that the binary carries into src/demo/page/engage.js; with `--dist` only the first.
+ * Builds the package into dist/, and the bundle that the binary carries into web/generated/engage.js; with `--dist` only the first.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,7 +12,7 @@ import { minify } from "terser";
 import { internalNames } from "./mangle.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const BUNDLE = `${root}../../src/demo/page/engage.js`;
+const BUNDLE = `${root}../../web/generated/engage.js`;
 /** Builds the ready-made views. */
 const UI = `${root}scripts/ui.mjs`;
 const HEADER = "// made by npm run build in clients/js; do not edit\n";

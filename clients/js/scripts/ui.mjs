@@ -1,6 +1,6 @@
 /**
  * Builds the ready-made views: dist/ui.js and dist/ui.cjs for bundlers, which share the client of the main entry, and dist/engage-ui.js, which has it inside and needs nothing else. The
- * last is what the binary carries as src/http/kit/engage-ui.js. Needs the main entry, dist/index.js, to be built.
+ * last is what the binary carries as web/generated/engage-ui.js. Needs the main entry, dist/index.js, to be built.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -10,7 +10,7 @@ import { build, transform } from "esbuild";
 import { minify } from "terser";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const BUNDLE = `${root}../../src/http/kit/engage-ui.js`;
+const BUNDLE = `${root}../../web/generated/engage-ui.js`;
 const HEADER = "// made by npm run build in clients/js; do not edit\n";
 
 /** The client as it was built, its names shortened: they are not shortened again with those of the payloads. */

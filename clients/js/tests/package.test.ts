@@ -222,9 +222,9 @@ test("it can be installed from the git repository, and is all there", () => {
 });
 
 test("the bundle that the binary carries is this one", () => {
-  const [header, ...rest] = read("../../src/demo/page/engage.js").split("\n");
+  const [header, ...rest] = read("../../web/generated/engage.js").split("\n");
   assert.equal(header, "// made by npm run build in clients/js; do not edit");
-  assert.ok(rest.join("\n") === read("dist/index.js"), "src/demo/page/engage.js is another; hint: npm run build, and commit it");
+  assert.ok(rest.join("\n") === read("dist/index.js"), "web/generated/engage.js is another; hint: npm run build, and commit it");
 });
 
 test("docs/api.md is what the types say", () => {

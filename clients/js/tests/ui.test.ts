@@ -115,7 +115,7 @@ test("the views, with the client inside, have less than 25 KB gzipped, and are c
   const built = readFileSync(`${root}/dist/engage-ui.js`, "utf8");
   const bytes = gzipSync(built, { level: 9 }).length;
   assert.ok(bytes < 25 * 1024, `${bytes} bytes`);
-  assert.equal(readFileSync(`${root}/../../src/http/kit/engage-ui.js`, "utf8") === built, true, "npm run build, and commit src/http/kit/engage-ui.js");
+  assert.equal(readFileSync(`${root}/../../web/generated/engage-ui.js`, "utf8") === built, true, "npm run build, and commit web/generated/engage-ui.js");
 });
 
 test("importing the views on a server touches nothing", () => {

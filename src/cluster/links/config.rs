@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 
 use super::super::known_disks::KnownDisks;
 use super::tls::LinkTls;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 /// The cluster's secret, or several while one gives way to another: whoever proves one of them is let in. Overwritten when the last copy goes; no log, error or `Debug` shows it.

@@ -18,7 +18,7 @@ use super::refusal::LinkRefusal;
 use super::socket::{Duplex, comes_home, connect, is_here, secure_dialed, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_QUESTION;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::{NodeId, Service};
 
 /// Who asks.

@@ -14,9 +14,9 @@ use super::hello::{
 };
 use super::proof::{PROOF_BYTES, Proof, Side, holds, prove, shared};
 use super::refusal::LinkRefusal;
-use crate::dice::dice;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
+use crate::rng::dice;
 
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::refusal::LinkRefusal;
-use crate::ledger::ids::EdgeId;
-use crate::ledger::version::Version;
+use crate::ledger::model::ids::EdgeId;
+use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
 
 /// The protocol that this build speaks. A new one goes up by one, and keeps the old ones going for a release.

@@ -284,3 +284,6 @@ impl Queue {
         Some(Piece { header, bytes })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -180,7 +180,7 @@ impl Members {
 mod tests {
     use super::super::hello::Postscript;
     use super::*;
-    use crate::ledger::ids::EdgeId;
+    use crate::ledger::model::ids::EdgeId;
 
     fn judge(members: &mut Members, role: Role, from: u64, uuid: &str) -> Result<(), LinkRefusal> {
         let from = Identity { cluster_id: "c", node: NodeId(from), uuid, run: EdgeId(1), name: "n", postscript: Postscript::default() };

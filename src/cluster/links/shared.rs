@@ -19,7 +19,7 @@ use super::refusal::{LinkRefusal, Refusals};
 use super::serving::Services;
 use super::socket::Duplex;
 use crate::clock;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::network::{LinkUp, LinkWatch, Unheard};
 use crate::ports::peers::NodeId;
 

@@ -16,7 +16,7 @@ use super::refusal::LinkRefusal;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
 use super::unformed::answer_each;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 /// A member whose links do not listen yet.

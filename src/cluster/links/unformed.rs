@@ -17,7 +17,7 @@ use super::hello::{Identity, Postscript, Role};
 use super::refusal::LinkRefusal;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 /// Who asks this is told what settings the node wants. An earlier version takes it for somebody who wants to be taken in.

@@ -1,9 +1,9 @@
 //! What a connection was told, as far as a new owner must know it: what it holds and how far, the window, and whether all that waited was offered.
 
-use crate::ledger::command::{Attach, Greeting, Key};
-use crate::ledger::effect::Offer;
-use crate::ledger::ids::WindowId;
-use crate::ledger::reply::Confirm;
+use crate::ledger::model::command::{Attach, Greeting, Key};
+use crate::ledger::model::effect::Offer;
+use crate::ledger::model::ids::WindowId;
+use crate::ledger::model::reply::Confirm;
 use crate::ports::session::Hold;
 
 /// See the head of the file.

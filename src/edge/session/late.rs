@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{Session, Stage};
 use crate::ledger::Command;
-use crate::ledger::command::By;
+use crate::ledger::model::command::By;
 use crate::owner::limits::Limits;
 
 impl Session {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Instant;
 
-use crate::ledger::command::{Attach, Greeting, Key};
+use crate::ledger::model::command::{Attach, Greeting, Key};
 use crate::ports::session::Said;
 
 /// Most bytes of data that wait; with it, an attach fits into one message to an owner.

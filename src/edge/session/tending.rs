@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{Session, Stage};
 use crate::edge::outbox::Ending;
 use crate::edge::outbox::Output;
-use crate::ledger::effect::WithdrawReason;
+use crate::ledger::model::effect::WithdrawReason;
 use crate::owner::limits::Limits;
 use crate::ports::owners::Owner;
 use crate::ports::session::ToOwner;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use super::super::judge;
 use super::super::order::Order;
 use super::super::record::{Leave, Overflow, What};
-use super::super::samples::Sample;
 use super::*;
+use crate::history::tests::samples::Sample;
 
 fn folder() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()

@@ -3,10 +3,10 @@
 use super::asset::Asset;
 
 /// What `/console` itself answers.
-pub static PAGE: Asset = Asset::new("index.html", include_str!("assets/index.html"));
+pub static PAGE: Asset = Asset::new("index.html", include_str!("../../../web/console/index.html"));
 
 macro_rules! files {
-    ($($name:literal),* $(,)?) => { &[$(Asset::new($name, include_str!(concat!("assets/", $name)))),*] };
+    ($($name:literal),* $(,)?) => { &[$(Asset::new($name, include_str!(concat!("../../../web/console/", $name)))),*] };
 }
 
 /// What lies under it.

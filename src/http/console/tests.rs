@@ -9,7 +9,7 @@ use actix_web::{App, dev::ServiceResponse};
 use serde_json::Value;
 
 use super::*;
-use crate::http::openapi;
+use crate::http::spec::openapi;
 
 async fn send(request: TestRequest) -> ServiceResponse {
     let app = App::new().configure(routes).default_service(web::to(problem::no_route));
@@ -79,7 +79,7 @@ async fn there_is_nothing_beside_the_parts() {
 
 #[test]
 fn every_file_of_the_folder_is_in_the_binary() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/src/http/console/assets");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/web/console");
     let names = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
     // That one tells Node how the unit tests are to read the others.
     let there: BTreeSet<String> = names.filter(|name| name != "package.json").collect();
@@ -90,7 +90,7 @@ fn every_file_of_the_folder_is_in_the_binary() {
 /// What the policy forbids would fail in silence; so would a file from elsewhere.
 #[test]
 fn the_page_has_nothing_inline_and_nothing_from_elsewhere() {
-    let page = include_str!("assets/index.html");
+    let page = include_str!("../../../web/console/index.html");
     for forbidden in ["<style", " style=", " onclick=", " onload=", "http://", "https://", "//cdn"] {
         assert!(!page.contains(forbidden), "{forbidden}");
     }
@@ -113,7 +113,7 @@ async fn the_console_knows_every_outcome_that_the_document_has() {
     let document: Value = serde_json::from_slice(&document).unwrap();
     let outcomes = document["components"]["schemas"]["Outcome"]["enum"].as_array().unwrap();
     let described: BTreeSet<&str> = outcomes.iter().filter_map(Value::as_str).collect();
-    let (_, list) = include_str!("assets/outcome-table.js").split_once("export const OUTCOMES = [").unwrap();
+    let (_, list) = include_str!("../../../web/console/outcome-table.js").split_once("export const OUTCOMES = [").unwrap();
     let known = list.split(']').next().unwrap().split('"').skip(1).step_by(2);
     assert_eq!(known.collect::<BTreeSet<_>>(), described);
 }

@@ -11,10 +11,10 @@ use tokio::time::timeout;
 use super::fakes::{SHARD_COUNT, node};
 use super::{Campaigns, Millis, admin, campaigns, send};
 use crate::ledger::Command;
+use crate::ledger::campaign::registry::Which;
 use crate::ledger::campaign::{Audience, Change, Wanted};
-use crate::ledger::campaigns::Which;
-use crate::ledger::engagement::{Engagement, Payload};
-use crate::ledger::ids::{EngagementId, ShardId};
+use crate::ledger::model::engagement::{Engagement, Payload};
+use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ports::Read as _;
 
 #[tokio::test(start_paused = true)]

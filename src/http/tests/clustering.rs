@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::fakes::{FakeNode, node};
 use super::{admin, send};
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::members::{MembershipError, NodeState};
 use crate::protocol::api::cursor::Cursor;
 

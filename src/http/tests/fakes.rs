@@ -8,22 +8,22 @@ use async_trait::async_trait;
 use tokio::sync::watch;
 
 use crate::config::{ApiKey, Role, Secret};
-use crate::ledger::campaigns::{CampaignView, Which};
-use crate::ledger::engagement::{Engagement, Payload, Targets};
-use crate::ledger::ids::{DeviceId, EngagementId, ReaderName, ShardId, UserId};
-use crate::ledger::outcome::{CursorExpired, Outcome, What};
-use crate::ledger::past::PastView;
-use crate::ledger::reply::{PublishReply, Reply};
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::ids::{DeviceId, EngagementId, ReaderName, ShardId, UserId};
+use crate::ledger::model::reply::{PublishReply, Reply};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::Millis;
+use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, What};
+use crate::ledger::outcomes::past::PastView;
 use crate::ledger::search;
-use crate::ledger::time::LedgerTime;
-use crate::ledger::time::Millis;
-use crate::ledger::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::{Applied, Command, Ledger};
 use crate::ports::{Read, ReadError, ShardStatus};
 
-use crate::http::auth::ApiKeys;
-use crate::http::cluster::Cluster;
-use crate::http::limits::Bounds;
+use crate::http::admin::cluster::Cluster;
+use crate::http::middleware::auth::ApiKeys;
+use crate::http::middleware::limits::Bounds;
 use crate::http::state::{Api, ApiParts, CallError, Users};
 
 use super::members::FakeMembers;

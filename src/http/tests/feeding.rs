@@ -20,8 +20,8 @@ use super::{Answer, admin, send, start};
 use crate::feed::filter::Filter;
 use crate::feed::pages::Feed;
 use crate::feed::readers;
-use crate::http::limits::Bounds;
-use crate::ledger::ids::{ReaderName, ShardId};
+use crate::http::middleware::limits::Bounds;
+use crate::ledger::model::ids::{ReaderName, ShardId};
 use crate::protocol::api::cursor::Cursor;
 
 const LONG: Duration = Duration::from_secs(20);

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
 
 use super::fakes::SHARD_COUNT;
-use crate::ledger::ids::{EdgeId, ShardId, UserId};
+use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ports::backup::{Backup, BackupError};
 use crate::ports::figures::{Bounds, Figures, LinkFigures, MemberFigures, NodeFigures, OwnedFigures};
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};

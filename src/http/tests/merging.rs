@@ -7,10 +7,10 @@ use serde_json::json;
 use super::fakes::{FakeNode, node};
 use super::{admin, send};
 use crate::ledger::Command;
-use crate::ledger::ids::UserId;
 use crate::ledger::merge::MergeStep;
-use crate::ledger::reply::{MergeReply, Reply};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::{MergeReply, Reply};
+use crate::ledger::model::time::LedgerTime;
 
 fn user(name: &str) -> UserId {
     UserId::parse(name).unwrap()

@@ -22,9 +22,11 @@ use serde_json::Value;
 use std::sync::Arc;
 
 use self::fakes::FakeNode;
-use super::{client_edge, console, health, kit, problem, routes};
+use super::admin::health;
+use super::clients::edge;
+use super::{console, kit, problem, routes};
 use crate::campaigns::{self, Campaigns};
-use crate::ledger::time::Millis;
+use crate::ledger::model::time::Millis;
 use crate::merges::Merges;
 
 /// An answer, read whole.
@@ -77,7 +79,7 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
         .app_data(web::Data::from(Merges::new(node.users.clone(), node.read.clone())))
         .configure(routes::routes)
         .configure(health::routes)
-        .configure(client_edge::routes)
+        .configure(edge::routes)
         .configure(console::routes)
         .configure(kit::routes);
     let app = app.default_service(web::to(problem::no_route));

@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 
 use super::fakes::{FakeNode, node, node_with};
 use super::{Answer, admin, send};
-use crate::http::limits::Bounds;
+use crate::http::middleware::limits::Bounds;
 use crate::http::state::CallError;
 use crate::ledger::Command;
-use crate::ledger::engagement::Targets;
-use crate::ledger::ids::{UserId, WindowId};
-use crate::ledger::outcome::Reason;
-use crate::ledger::reply::{Bound, EndState, PublishReply, Reply, State};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::engagement::Targets;
+use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::model::reply::{Bound, EndState, PublishReply, Reply, State};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::Reason;
 
 fn window() -> WindowId {
     "w1a".parse().unwrap()

@@ -6,13 +6,13 @@ use serde_json::json;
 
 use super::fakes::{FakeNode, node};
 use super::{admin, send};
-use crate::ledger::engagement::{Payload, Scope, Targets};
-use crate::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId};
-use crate::ledger::outcome::Reason;
-use crate::ledger::reply::State;
-use crate::ledger::time::LedgerTime;
-use crate::ledger::view::{DeliveryView, DeviceView, OpenView, UserView};
-use crate::ledger::window::Window;
+use crate::ledger::model::engagement::{Payload, Scope, Targets};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::view::{DeliveryView, DeviceView, OpenView, UserView};
+use crate::ledger::model::window::Window;
+use crate::ledger::outcomes::outcome::Reason;
 
 fn user() -> UserId {
     UserId::parse("u1").unwrap()

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::fakes::{node, node_with};
 use super::{admin, send};
 use crate::config::Role;
-use crate::http::limits::Bounds;
+use crate::http::middleware::limits::Bounds;
 use crate::http::routes::{Access, ROUTES};
 
 fn path(template: &str) -> String {

@@ -4,8 +4,8 @@
 use metrics::counter;
 
 use crate::cluster::links::LinkRefusal;
-use crate::http::asyncapi::schemas;
-use crate::http::openapi;
+use crate::http::spec::asyncapi::schemas;
+use crate::http::spec::openapi;
 use crate::protocol::code::Code;
 use crate::telemetry::names;
 

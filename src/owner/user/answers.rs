@@ -4,9 +4,9 @@
 use actix::{ActorFutureExt as _, AsyncContext as _, Context, WrapFuture as _};
 
 use super::User;
-use crate::ledger::command::{By, Departure, Key, Visibility};
-use crate::ledger::ids::{ConnectionId, DeviceId};
-use crate::ledger::reply::{AckReply, AttachReply, Reply};
+use crate::ledger::model::command::{By, Departure, Key, Visibility};
+use crate::ledger::model::ids::{ConnectionId, DeviceId};
+use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
 use crate::owner::work::Step;
 use crate::owner::work::{Asker, AttachWord, Decided, Poster};

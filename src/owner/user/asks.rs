@@ -4,11 +4,11 @@ use metrics::counter;
 
 use super::User;
 use crate::clock;
-use crate::ledger::command::{Departure, Greeting, Visibility};
-use crate::ledger::ids::{ConnectionId, DeviceId, EngagementId};
-use crate::ledger::outcome::{NoticeOutcome, Reason};
-use crate::ledger::reply::{EndState, Reply, State};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::command::{Departure, Greeting, Visibility};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
+use crate::ledger::model::reply::{EndState, Reply, State};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::outcome::{NoticeOutcome, Reason};
 use crate::ledger::{Applied, Command};
 use crate::owner::attached::{AttachedConnection, not_now};
 use crate::owner::work::Step;

@@ -4,9 +4,9 @@ use metrics::counter;
 use tracing::{debug, error};
 
 use super::User;
-use crate::ledger::command::Departure;
-use crate::ledger::effect::{Action, Effect, Offer};
-use crate::ledger::ids::{ConnectionId, DeviceId};
+use crate::ledger::model::command::Departure;
+use crate::ledger::model::effect::{Action, Effect, Offer};
+use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::owner::attached::AttachedConnection;
 use crate::owner::edge_sender::NotDelivered;
 use crate::owner::work::{Part, Step};

@@ -9,9 +9,9 @@ use serde_json::value::RawValue;
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, UNSEEN_AFTER, engagement_of, not_before};
 use crate::ledger::campaign::{Audience, Reached, Wanted};
-use crate::ledger::engagement::Scope;
-use crate::ledger::ids::{EngagementId, UserId};
-use crate::ledger::time::LedgerTime;
+use crate::ledger::model::engagement::Scope;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::LedgerTime;
 use crate::protocol::kinds::Fault;
 
 /// The fields of a campaign.

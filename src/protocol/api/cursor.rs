@@ -6,7 +6,7 @@ use std::fmt;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 
 /// A place in the feed: behind one outcome of one shard.
 #[derive(Clone, Debug, PartialEq, Eq)]

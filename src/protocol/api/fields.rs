@@ -8,8 +8,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::ops::RangeInclusive;
 
-use crate::ledger::ids::IdError;
-use crate::ledger::time::Millis;
+use crate::ledger::model::ids::IdError;
+use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::duration;
 

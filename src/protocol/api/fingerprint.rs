@@ -4,7 +4,7 @@
 use serde_json::Value;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::ledger::engagement::{Engagement, Scope, SettleOn, Targets};
+use crate::ledger::model::engagement::{Engagement, Scope, SettleOn, Targets};
 
 /// Hashes the content: the payload by its meaning (the order of keys and white space don't matter), and every option after its default.
 /// The id is no part of it, and neither is `engagement.fingerprint`.

@@ -4,8 +4,8 @@
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use crate::ledger::ids::{EngagementId, UserId};
-use crate::ledger::time::Millis;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::Millis;
 use crate::protocol::kinds::Fault;
 
 use super::fields::new_id;

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::ledger::engagement::{Engagement, PAYLOAD_MAX_BYTES, Payload, STEPS_MAX, Scope, SettleOn, Targets};
-use crate::ledger::ids::{EngagementId, GroupName};
-use crate::ledger::person::SPACING_MAX;
-use crate::ledger::time::{LedgerTime, Millis};
+use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Payload, STEPS_MAX, Scope, SettleOn, Targets};
+use crate::ledger::model::ids::{EngagementId, GroupName};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::user::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
 use crate::protocol::json;
 use crate::protocol::kinds::{self, Fault};

@@ -6,9 +6,9 @@ use super::campaign;
 use super::fields::BodyError;
 use super::many::{ITEMS_MAX, Item, Many};
 use super::publish::{Publish, in_other_words};
-use crate::ledger::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
-use crate::ledger::ids::EngagementId;
-use crate::ledger::time::{LedgerTime, Millis};
+use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::protocol::code::Code;
 use crate::protocol::duration::DAY;
 

@@ -2,7 +2,7 @@
 
 use super::Drawn;
 use super::object::{Faults, Flag, Length, PlacedObject};
-use crate::ledger::engagement::SettleOn;
+use crate::ledger::model::engagement::SettleOn;
 
 pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "buttons"];
 

@@ -12,7 +12,7 @@ mod tests;
 
 use serde_json::Value;
 
-use crate::ledger::engagement::SettleOn;
+use crate::ledger::model::engagement::SettleOn;
 use object::{Faults, PlacedObject};
 
 /// Something in a payload that the views can't draw, or would not draw as it was meant.

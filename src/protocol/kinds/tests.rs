@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Drawn, answer_names, misspelt, read, reordered, replaced};
-use crate::ledger::engagement::SettleOn;
+use crate::ledger::model::engagement::SettleOn;
 
 fn drawn(payload: &Value) -> Drawn {
     read(payload).expect("the kind is known").unwrap_or_else(|faults| panic!("{payload}: {faults:?}"))

@@ -12,11 +12,11 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::support::*;
-use crate::ledger::outcome::Outcome;
-use crate::ledger::view::DeliveryView;
+use crate::ledger::model::view::DeliveryView;
+use crate::ledger::outcomes::outcome::Outcome;
 use crate::ports::Read;
 use crate::shard::ShardsConfig;
-use crate::shard::disk::Disk;
+use crate::shard::log::disk::Disk;
 
 /// A start that takes longer hangs.
 const START_MAX: Duration = Duration::from_secs(60);

@@ -4,14 +4,15 @@ use std::path::{Path, PathBuf};
 
 use super::support::*;
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, By};
-use crate::ledger::ids::{DeviceId, EdgeId, EngagementId, ShardId};
-use crate::ledger::reply::State;
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::ids::{DeviceId, EdgeId, EngagementId, ShardId};
+use crate::ledger::model::reply::State;
 use crate::ports::Read;
 use crate::ports::backup::{Backup, BackupError};
-use crate::shard::backup_file::{BackupHeader, Writer};
-use crate::shard::restore::{self, NewNode, RestoreError};
-use crate::shard::{Home, ShardError, Shards, set_aside};
+use crate::shard::backup::file::{BackupHeader, Writer};
+use crate::shard::backup::restore::{self, NewNode, RestoreError};
+use crate::shard::data_dir::set_aside;
+use crate::shard::{Home, ShardError, Shards};
 
 /// Users in every state: some wait, some are offered, shown, dismissed, withdrawn.
 async fn fill(shards: &Shards) -> Vec<String> {

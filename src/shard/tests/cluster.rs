@@ -13,15 +13,15 @@ use tokio::sync::oneshot;
 use super::net::{Net, Port};
 use super::support::*;
 use crate::clock::testing::SimulatedClocks;
-use crate::ledger::effect::Effect;
-use crate::ledger::ids::ShardId;
-use crate::ledger::version::Version;
-use crate::ledger::view::DeliveryView;
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::version::Version;
+use crate::ledger::model::view::DeliveryView;
 use crate::ledger::{Applied, Command};
 use crate::ports::peers::NodeId;
 use crate::ports::{CarryOut, Propose, ProposeError, Read};
-use crate::shard::group::Group;
-use crate::shard::ram_disk::RamDisk;
+use crate::shard::group::shard_group::Group;
+use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, Seams, Shards, ShardsConfig};
 
 /// What a node's actors were told.
@@ -86,7 +86,7 @@ impl TestNode {
     }
 
     /// All outcomes that this node's replica holds: two replicas that hold the same have decided the same.
-    pub fn outcomes(&self, shard: ShardId) -> Vec<(u64, crate::ledger::outcome::Outcome)> {
+    pub fn outcomes(&self, shard: ShardId) -> Vec<(u64, crate::ledger::outcomes::outcome::Outcome)> {
         self.group(shard).ledger.read(|ledger| ledger.outcomes().after(ledger.outcomes().before_oldest(), 10_000_000).unwrap())
     }
 
@@ -110,7 +110,7 @@ pub struct Cluster {
 
 impl Cluster {
     fn empty(folder: Option<&Path>, disks: &[RamDisk], tune: fn(&mut ShardsConfig)) -> Cluster {
-        crate::dice::simulate(1);
+        crate::rng::simulate(1);
         let _clocks = (!crate::clock::is_simulated()).then(SimulatedClocks::start);
         Cluster { net: Arc::default(), nodes: Vec::new(), folder: folder.map(Path::to_owned), disks: disks.to_vec(), tune, _clocks }
     }

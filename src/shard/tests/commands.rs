@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use super::support::*;
 use crate::ledger::Command;
-use crate::ledger::reply::{PublishReply, Reply};
+use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ports::{Propose, ProposeError, Read};
 
 #[tokio::test(flavor = "multi_thread")]

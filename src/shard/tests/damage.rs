@@ -9,17 +9,17 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 use super::support::*;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::Read;
 use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
-use crate::shard::committer::{Committer, Request};
-use crate::shard::disk::Disk;
-use crate::shard::group::{Group, Life};
-use crate::shard::log::LogDisk;
-use crate::shard::raft_group::{Common, raft_config};
-use crate::shard::store::{Loaded, LogStore, Write};
+use crate::shard::group::raft_group::{Common, raft_config};
+use crate::shard::group::shard_group::{Group, Life};
+use crate::shard::log::committer::{Committer, Request};
+use crate::shard::log::disk::Disk;
+use crate::shard::log::raft_log::LogDisk;
+use crate::shard::log::store::{Loaded, LogStore, Write};
 use crate::shard::types::Entry;
 
 async fn filled(folder: &Path) {

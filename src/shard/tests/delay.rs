@@ -10,10 +10,10 @@ use super::cluster::*;
 use super::support::*;
 use crate::clock::{self, Clocks};
 use crate::ledger::Command;
-use crate::ledger::command::{Ack, By};
-use crate::ledger::ids::{EdgeId, NoteName, ShardId, WindowId};
-use crate::ledger::reply::State;
-use crate::ledger::time::Millis;
+use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::ids::{EdgeId, NoteName, ShardId, WindowId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::Millis;
 use crate::ports::{Propose as _, ProposeError, Read as _};
 use crate::shard::ShardsConfig;
 

@@ -8,11 +8,11 @@ use openraft::raft::{VoteRequest, VoteResponse};
 use super::cluster::*;
 use super::net::Port;
 use super::support::*;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{Lane, NodeId, Peers, Service};
+use crate::shard::replication::wipe::Leave;
+use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::{CommittedLeader, LogId, TypeConfig, Vote};
-use crate::shard::wipe::Leave;
-use crate::shard::wire::{self, Kind};
 
 const SHARD: ShardId = ShardId(0);
 const EMPTIED: NodeId = NodeId(2);

@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 use super::cluster::*;
 use super::support::*;
 use crate::ledger::Applied;
-use crate::ledger::ids::{EdgeId, ShardId};
-use crate::ledger::reply::{PublishReply, Reply};
+use crate::ledger::model::ids::{EdgeId, ShardId};
+use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ports::{Propose, ProposeError, Read};
 
 const SHARD: ShardId = ShardId(0);

@@ -7,7 +7,7 @@ use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use super::cluster::*;
 use super::support::*;
 use crate::clock::{self, Clocks};
-use crate::ledger::ids::{EdgeId, ShardId};
+use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::ProposeError;
 use crate::telemetry::names;
 

@@ -9,7 +9,7 @@ use openraft::{Membership, ServerState};
 
 use super::cluster::*;
 use super::support::*;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 use crate::shard::types::{CommittedLeader, Entry, LogId, Node};
 use crate::shard::{ChangeError, Leave};

@@ -9,10 +9,10 @@ use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::oneshot;
 
-use crate::ledger::version::Version;
+use crate::ledger::model::version::Version;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
-use crate::shard::wire::{self, Kind};
 
 /// Says of a question whether it gets lost.
 type Loses = Box<dyn Fn(&[u8]) -> bool + Send>;

@@ -8,12 +8,12 @@ use openraft::RaftLogReader;
 use openraft::entry::RaftEntry;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::shard::ShardError;
-use crate::shard::committer::{Committer, CommitterThread, Request};
-use crate::shard::disk::Disk;
-use crate::shard::log::{GroupLog, LogDisk};
-use crate::shard::store::{Durability, Loaded, LogStore, Write};
+use crate::shard::log::committer::{Committer, CommitterThread, Request};
+use crate::shard::log::disk::Disk;
+use crate::shard::log::raft_log::{GroupLog, LogDisk};
+use crate::shard::log::store::{Durability, Loaded, LogStore, Write};
 use crate::shard::types::{CommittedLeader, Entry, LogId, Vote};
 
 const SHARD: ShardId = ShardId(3);

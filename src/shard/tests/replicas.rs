@@ -9,11 +9,11 @@ use bytes::Bytes;
 use super::cluster::*;
 use super::support::*;
 use crate::ledger::Command;
-use crate::ledger::engagement::{Engagement, Payload};
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::engagement::{Engagement, Payload};
+use crate::ledger::model::ids::ShardId;
 use crate::ports::ProposeError;
 use crate::ports::peers::NodeId;
-use crate::shard::wire::Kind;
+use crate::shard::replication::wire::Kind;
 use crate::shard::{ChangeError, ShardsConfig};
 
 const SHARD: ShardId = ShardId(0);

@@ -1,8 +1,8 @@
 //! What a node still knows when it starts again: everything that it answered.
 
 use super::support::*;
-use crate::ledger::ids::EdgeId;
-use crate::ledger::reply::{PublishReply, Reply};
+use crate::ledger::model::ids::EdgeId;
+use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ports::Read;
 use crate::shard::ShardError;
 

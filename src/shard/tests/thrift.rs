@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 use super::cluster::*;
 use super::support::*;
 use crate::clock;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
 const SHARD: ShardId = ShardId(0);

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::support::*;
-use crate::ledger::effect::Action;
-use crate::ledger::ids::EdgeId;
-use crate::ledger::outcome::What;
-use crate::ledger::reply::State;
-use crate::ledger::time::Millis;
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::ids::EdgeId;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::Millis;
+use crate::ledger::outcomes::outcome::What;
 use crate::ports::Read;
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,11 +7,11 @@ use std::time::Duration;
 use super::cluster::*;
 use super::support::*;
 use crate::clock;
-use crate::ledger::ids::ShardId;
+use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 use crate::ports::{Propose, ProposeError};
-use crate::shard::ram_disk::RamDisk;
-use crate::shard::wire::Kind;
+use crate::shard::log::ram_disk::RamDisk;
+use crate::shard::replication::wire::Kind;
 use crate::shard::{ChangeError, Shards};
 
 const SHARD: ShardId = ShardId(0);

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { cluster, figures } from "./console-samples.mjs";
 import { startSite } from "./site.mjs";
 
-const HTTP = new URL("../../../src/http/", import.meta.url);
+const HTTP = new URL("../../../web/", import.meta.url);
 
 /**
  * Starts it. `answers`: by path what the node answers, as JSON, or a function of the request that gives `[status, JSON]`. All else is answered 404.
@@ -18,9 +18,9 @@ export async function startConsole(answers) {
   };
   const file = (path, type) => async () => ({ type, body: await readFile(new URL(path, HTTP), "utf8") });
   const pages = {
-    "/console": file("console/assets/index.html", "text/html; charset=utf-8"),
-    "/engage-ui.js": file("kit/engage-ui.js", "text/javascript"),
+    "/console": file("console/index.html", "text/html; charset=utf-8"),
+    "/engage-ui.js": file("generated/engage-ui.js", "text/javascript"),
     ...Object.fromEntries(Object.entries(all).map(([path, answer]) => [path, json(answer)])),
   };
-  return startSite({ pages, folders: { "/console/": fileURLToPath(new URL("console/assets", HTTP)) } });
+  return startSite({ pages, folders: { "/console/": fileURLToPath(new URL("console", HTTP)) } });
 }

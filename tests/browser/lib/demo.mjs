@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { mkdirSync } from "node:fs";
-import { KINDS } from "../../../src/demo/page/kinds.js";
+import { KINDS } from "../../../web/demo/kinds.js";
 import { Process, clear, home } from "./process.mjs";
 import { until } from "./wait.mjs";
 

@@ -1,7 +1,7 @@
 // A feed of outcomes in memory, for tests of how the console reads one: each shard has a log of its own, and some of what was first in it may be gone.
 
-import { Refused } from "../../../src/http/console/assets/api.js";
-import { cursorAt, positions } from "../../../src/http/console/assets/cursor.js";
+import { Refused } from "../../../web/console/api.js";
+import { cursorAt, positions } from "../../../web/console/cursor.js";
 
 /** An API with such a feed. `logs`: for each shard its outcomes, oldest first; `gone`: how many of each are no longer kept. */
 export class Feed {

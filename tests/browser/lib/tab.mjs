@@ -7,7 +7,7 @@ import { token } from "./tokens.mjs";
 import { until } from "./wait.mjs";
 
 /** The client as the binary carries it: one file, as an app would bundle it. */
-export const BUNDLE = fileURLToPath(new URL("../../../src/demo/page/engage.js", import.meta.url));
+export const BUNDLE = fileURLToPath(new URL("../../../web/generated/engage.js", import.meta.url));
 
 const PAGE = `<!doctype html><meta charset="utf-8"><title>an app</title><script type="module" src="/app.js"></script>`;
 

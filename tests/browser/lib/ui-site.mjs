@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { complaints } from "./browser.mjs";
 import { token } from "./tokens.mjs";
 
-const KIT = fileURLToPath(new URL("../../../src/http/kit/engage-ui.js", import.meta.url));
+const KIT = fileURLToPath(new URL("../../../web/generated/engage-ui.js", import.meta.url));
 const STAND_IN = fileURLToPath(new URL("ui-client.js", import.meta.url));
 
 /** What a strict page allows; `nodes`: where it may connect to beside. */

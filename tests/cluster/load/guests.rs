@@ -16,7 +16,7 @@ use crate::support::wait::until;
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/chaos/js/person.mjs");
 /// The client as the binary carries it.
-const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/demo/page/engage.js");
+const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/web/generated/engage.js");
 /// What their devices' names begin with.
 pub const DEVICES: &str = "js-";
 

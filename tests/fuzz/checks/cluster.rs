@@ -4,14 +4,14 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::balancer_ops::{GroupMembers, LeaderQuestion, OpError};
+use super::balancer::ops::{GroupMembers, LeaderQuestion, OpError};
+use super::directory::heartbeat::Pulse;
 use super::format::{self, Unreadable};
-use super::forward_wire::{Call, Found, encode_answer};
-use super::membership_wire::{Decision, JoinAnswer, JoinRequest, Request};
+use super::forward::wire::{Call, Found, encode_answer};
+use super::membership::wire::{Decision, JoinAnswer, JoinRequest, Request};
 use super::meta::MetaState;
-use super::meta_command::{Command, Reply};
-use super::meta_group::Meta;
-use super::pulse::Pulse;
+use super::meta::command::{Command, Reply};
+use super::meta::group::Meta;
 use crate::ports::calls::CallError;
 use crate::shard::Replicated as _;
 
@@ -77,16 +77,16 @@ mod tests {
     use std::collections::BTreeMap;
     use std::time::Duration;
 
-    use super::super::balancer_ops::{Group, Step};
-    use super::super::fakes_for_tests::{introduction, meta_of, settings};
-    use super::super::forward_wire::Question as Asked;
-    use super::super::membership_wire::Welcome;
     use super::super::meta::Placed;
-    use super::super::meta_command::{MetaRefusal, Reach};
-    use super::super::pulse::{About, Echo, Owned};
     use super::*;
+    use crate::cluster::balancer::ops::{Group, Step};
+    use crate::cluster::directory::heartbeat::{About, Echo, Owned};
+    use crate::cluster::forward::wire::Question as Asked;
+    use crate::cluster::membership::wire::Welcome;
+    use crate::cluster::meta::command::{MetaRefusal, Reach};
+    use crate::cluster::testing::{introduction, meta_of, settings};
     use crate::fuzz_corpus::walk;
-    use crate::ledger::ids::{EdgeId, EngagementId, ShardId, UserId};
+    use crate::ledger::model::ids::{EdgeId, EngagementId, ShardId, UserId};
     use crate::ports::peers::NodeId;
 
     fn body(kind: u8, message: &impl Serialize) -> Vec<u8> {

@@ -69,13 +69,13 @@ pub fn session_letter(data: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edge::fakes::{ack, attach, connection, offer, session, user};
+    use crate::edge::testing::fakes::{ack, attach, connection, offer, session, user};
     use crate::edge::wire::tests::masked;
     use crate::fuzz_corpus::walk;
-    use crate::ledger::command::{Departure, Key, Visibility};
-    use crate::ledger::engagement::{Payload, Scope};
-    use crate::ledger::ids::{DeviceId, EngagementId, ShardId};
-    use crate::ledger::time::LedgerTime;
+    use crate::ledger::model::command::{Departure, Key, Visibility};
+    use crate::ledger::model::engagement::{Payload, Scope};
+    use crate::ledger::model::ids::{DeviceId, EngagementId, ShardId};
+    use crate::ledger::model::time::LedgerTime;
     use crate::ports::session::{AttachRefused, Attempt, Item, Said, ToEdge, ToOwner};
 
     #[test]

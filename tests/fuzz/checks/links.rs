@@ -19,7 +19,7 @@ use super::hello::{
 use super::inbox::{Inbox, InboxError};
 use super::proof::{PROOF_BYTES, Side, prove};
 use super::refusal::LinkRefusal;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
 /// Longest message of a link, as it is here.

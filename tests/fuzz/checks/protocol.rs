@@ -13,10 +13,10 @@ use super::hello::{HELLO_KEYS_MAX, MAX_IN_FLIGHT_MAX};
 use super::refusal::Refusal;
 use super::token::Verifier;
 use super::{duration, percent, post};
-use crate::ledger::command::Ack;
-use crate::ledger::engagement::{DATA_MAX_BYTES, Engagement, PAYLOAD_MAX_BYTES};
-use crate::ledger::ids::{EngagementId, UserId};
-use crate::ledger::time::Millis;
+use crate::ledger::model::command::Ack;
+use crate::ledger::model::engagement::{DATA_MAX_BYTES, Engagement, PAYLOAD_MAX_BYTES};
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::time::Millis;
 
 /// So long a publish lives that says nothing of it.
 const WINDOW_LENGTH: Millis = Millis(duration::DAY);
@@ -169,7 +169,7 @@ pub fn request_text(data: &[u8]) {
 mod tests {
     use super::*;
     use crate::fuzz_corpus::walk;
-    use crate::ledger::ids::ShardId;
+    use crate::ledger::model::ids::ShardId;
 
     #[test]
     fn client_messages_of_the_corpus_are_read_or_refused() {

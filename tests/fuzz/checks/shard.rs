@@ -11,20 +11,20 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-use super::backup_file::{BackupReader, Writer};
-use super::content::{Content, Whole};
+use super::backup::file::{BackupReader, Writer};
 use super::error::ShardError;
-use super::ledger_cell::LedgerCell;
-use super::record::{self, HEAD_BYTES};
-use super::recovery::{MarkKind, Records, Recovery, entry_key, is_behind};
-use super::snapshot::{self, Header, ReadError};
-use super::store::Loaded;
-use super::tail::Found;
+use super::log::record::{self, HEAD_BYTES};
+use super::log::recovery::{MarkKind, Records, Recovery, entry_key, is_behind};
+use super::log::store::Loaded;
+use super::log::tail::Found;
+use super::replication::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
+use super::snapshot::format::{self, Header, ReadError};
+use super::state::content::{Content, Whole};
+use super::state::ledger_cell::LedgerCell;
 use super::types::{Entry, SnapshotMeta, TypeConfig, Vote};
-use super::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::ledger::Ledger;
-use crate::ledger::ids::ShardId;
-use crate::ledger::snapshot::Restore;
+use crate::ledger::model::ids::ShardId;
+use crate::ledger::storage::snapshot::Restore;
 
 /// A question between replicas, or, behind a first byte of 255, an answer.
 pub fn raft_message(data: &[u8]) {
@@ -175,8 +175,8 @@ pub fn snapshot(data: &[u8]) {
     if let Some((1, chunks)) = data.split_first() {
         return ledger_chunks(chunks);
     }
-    let verified = snapshot::verify(&mut &*data, SHARD);
-    match snapshot::read(&mut &*data, SHARD, empty().rebuild()) {
+    let verified = format::verify(&mut &*data, SHARD);
+    match format::read(&mut &*data, SHARD, empty().rebuild()) {
         Ok((meta, Whole::Ledger(ledger))) => {
             assert_eq!(verified.expect("what is read passes all checksums"), meta);
             check_ledger(&ledger, &meta);
@@ -207,14 +207,14 @@ fn ledger_chunks(mut data: &[u8]) {
 fn check_ledger(ledger: &Ledger, meta: &SnapshotMeta) {
     let mut file = Vec::new();
     let header = Header { shard: SHARD, meta: meta.clone() };
-    let length = snapshot::write(&mut file, &header, ledger.view().chunks()).expect("memory takes it");
+    let length = format::write(&mut file, &header, ledger.view().chunks()).expect("memory takes it");
     assert_eq!(length, file.len() as u64);
-    let (meta_again, whole) = snapshot::read(&mut &file[..], SHARD, empty().rebuild()).expect("what was written is read");
+    let (meta_again, whole) = format::read(&mut &file[..], SHARD, empty().rebuild()).expect("what was written is read");
     let Whole::Ledger(second) = whole else { panic!("a ledger was put together") };
     assert_eq!(meta_again, *meta);
     assert!(second.view().chunks().eq(ledger.view().chunks()), "the same ledger gives the same bytes");
     assert_eq!(second.counts(), ledger.counts());
-    assert!(matches!(snapshot::verify(&mut &file[..], ShardId(4)), Err(ReadError::OtherShard(_))));
+    assert!(matches!(format::verify(&mut &file[..], ShardId(4)), Err(ReadError::OtherShard(_))));
 }
 
 /// The file of a backup.

@@ -7,13 +7,13 @@ use openraft::entry::RaftEntry;
 
 use super::*;
 use crate::fuzz_corpus::walk;
-use crate::ledger::command::{Ack, Attach, By};
-use crate::ledger::engagement::{Engagement, Payload, Scope, SettleOn};
-use crate::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId};
-use crate::ledger::reply::PublishReply;
-use crate::ledger::time::{LedgerTime, Millis};
+use crate::ledger::model::command::{Ack, Attach, By};
+use crate::ledger::model::engagement::{Engagement, Payload, Scope, SettleOn};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId};
+use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::{Command, Reply};
-use crate::shard::backup_file;
+use crate::shard::backup::file;
 use crate::shard::types::{Batch, CommittedLeader, Data, LogId, Membership, Node};
 
 fn id(index: u64) -> LogId {
@@ -141,11 +141,11 @@ fn records_of_the_corpus_make_a_log_or_are_refused() {
 fn snapshots_of_the_corpus_are_read_or_refused() {
     let ledger = ledger();
     let mut file = Vec::new();
-    snapshot::write(&mut file, &Header { shard: SHARD, meta: meta() }, ledger.view().chunks()).unwrap();
+    format::write(&mut file, &Header { shard: SHARD, meta: meta() }, ledger.view().chunks()).unwrap();
     let chunk = |bytes: &[u8]| [&u16::try_from(bytes.len()).unwrap().to_le_bytes(), bytes].concat();
     let chunks = ledger.view().chunks().flat_map(|bytes| chunk(&bytes)).collect::<Vec<_>>();
     let mut nothing = Vec::new();
-    snapshot::write(&mut nothing, &Header { shard: SHARD, meta: SnapshotMeta::default() }, Ledger::default().view().chunks()).unwrap();
+    format::write(&mut nothing, &Header { shard: SHARD, meta: SnapshotMeta::default() }, Ledger::default().view().chunks()).unwrap();
     let samples = vec![
         ("file", file.clone()),
         ("file_of_nothing", nothing),
@@ -158,16 +158,16 @@ fn snapshots_of_the_corpus_are_read_or_refused() {
 
 #[test]
 fn backups_of_the_corpus_are_read_or_refused() {
-    let header = backup_file::BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7 };
+    let header = file::BackupHeader { cluster_id: "c1".to_owned(), shards: 2, made_at_ms: 7 };
     let mut shard = Vec::new();
-    snapshot::write(&mut shard, &Header { shard: ShardId(0), meta: meta() }, ledger().view().chunks()).unwrap();
+    format::write(&mut shard, &Header { shard: ShardId(0), meta: meta() }, ledger().view().chunks()).unwrap();
     let mut writer = Writer::begin(Vec::new(), &header).unwrap();
     for _ in 0..2 {
         let (one, other) = shard.split_at(100);
         writer.piece(one).and_then(|()| writer.piece(other)).and_then(|()| writer.end_shard()).unwrap();
     }
     let file = writer.finish().unwrap();
-    let none = backup_file::BackupHeader { shards: 0, ..header };
+    let none = file::BackupHeader { shards: 0, ..header };
     let samples = vec![
         ("file", file.clone()),
         ("file_of_nothing", Writer::begin(Vec::new(), &none).unwrap().finish().unwrap()),

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::super::frame::{Header, Kind, Rest};
 use super::super::*;
 use super::support::{Forged, KEEP, LONG, Node, SOON, config, pair, reserve_port, until};
-use crate::cluster::fakes_for_tests::Logged;
+use crate::cluster::testing::Logged;
 
 #[tokio::test]
 async fn a_member_that_has_lost_its_link_is_called_by_its_name() {

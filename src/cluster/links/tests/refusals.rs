@@ -10,7 +10,7 @@ use super::super::handshake::{HandshakeError, Proven};
 use super::super::hello::{PREFIX_BYTES, Role};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
-use crate::cluster::fakes_for_tests::Logged;
+use crate::cluster::testing::Logged;
 use crate::ports::network::Unheard;
 
 /// Node 1, which knows 9.

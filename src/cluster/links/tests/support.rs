@@ -14,7 +14,7 @@ use super::super::hello::{Identity, Postscript, Role};
 use super::super::*;
 use crate::clock;
 use crate::cluster::known_disks::KnownDisks;
-use crate::ledger::ids::EdgeId;
+use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::PeerAnswer;
 
 pub const SECRET: &str = "a cluster's secret";

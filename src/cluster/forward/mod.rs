@@ -1,0 +1,395 @@
+//! The users and ledgers of the whole cluster, for callers on any node: what this node owns is done here, all else by the owner, one hop away. While a shard has no owner,
+//! a call waits for one as long as it may take.
+
+pub mod serve;
+pub(super) mod wire;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use tokio::sync::watch;
+
+use self::wire::{Call, DELIVERIES_MAX, Found, OUTCOMES_MAX, OutcomesOrOldest, Question};
+use super::format;
+use crate::backoff::Backoff;
+use crate::clock;
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::{PublishReply, Reply};
+use crate::ledger::model::version::Version;
+use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
+use crate::ledger::outcomes::past::PastView;
+use crate::ledger::{Applied, Command};
+use crate::ports::calls::{CallError, Users};
+use crate::ports::owners::{Owner, Owners};
+use crate::ports::peers::{Lane, PeerError, Peers, Service};
+use crate::ports::{Read, ReadError, ShardStatus};
+
+/// Before an owner that was not able to is asked again.
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+const LONGEST_PAUSE: Duration = Duration::from_millis(250);
+/// Most ids that a person has gone by one after the other.
+const IDS_MAX: usize = 16;
+/// How often outcomes of shards that have no replica here may be new.
+const OUTCOMES_TICK: Duration = Duration::from_millis(250);
+
+/// What a router is made of.
+pub struct RouterParts {
+    pub owners: Arc<dyn Owners>,
+    pub peers: Arc<dyn Peers>,
+    /// The users that this node owns.
+    pub users: Arc<dyn Users>,
+    /// The ledgers that this node owns.
+    pub read: Arc<dyn Read>,
+    /// How long one call may take, the wait for an owner included.
+    pub timeout: Duration,
+    /// Whether this node has a replica of every shard, so that it sees all outcomes by itself.
+    pub holds_all: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+/// Implements [`Users`] and [`Read`] for the whole cluster.
+pub struct Router {
+    parts: RouterParts,
+    outcomes_changed: watch::Sender<u64>,
+}
+
+/// After which errors a call is made again, while it has time left.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Again {
+    /// All: a second time changes nothing, since commands are idempotent by their key while that is known.
+    Always,
+    /// All but a full queue, which is answered at once: whoever asks keeps what it asked for.
+    UnlessFull,
+    /// All but those after which it may have been done.
+    UnlessUnknown,
+    /// Only where there was nobody to do it.
+    IfNotDone,
+}
+
+impl Again {
+    /// For a command whose call may take that long.
+    fn of(command: &Command, longest: Duration) -> Again {
+        match command {
+            // Its key is known for as long as it lives. Later, the second one would be another delivery.
+            Command::Publish { engagement, .. } if engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) => {
+                Again::UnlessUnknown
+            }
+            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => Again::UnlessFull,
+            // Told twice, the second one finds its own change, and takes it for another's.
+            Command::Note { .. } => Again::IfNotDone,
+            _ => Again::Always,
+        }
+    }
+
+    fn is_due_after(self, error: CallError) -> bool {
+        match error {
+            CallError::Unavailable => true,
+            CallError::Unknown => matches!(self, Again::Always | Again::UnlessFull) || mutant!(UnknownIsAskedAgain),
+            CallError::Overloaded => matches!(self, Again::Always | Again::UnlessUnknown),
+            CallError::TooNew => false,
+        }
+    }
+}
+
+impl Router {
+    /// Puts the parts together. [`Router::watch_outcomes`] must run for the outcomes of other nodes' shards to be noticed.
+    #[must_use]
+    pub fn new(parts: RouterParts) -> Router {
+        Router { parts, outcomes_changed: watch::Sender::new(0) }
+    }
+
+    /// Notices new outcomes, for as long as it is polled.
+    pub async fn watch_outcomes(self: Arc<Self>) {
+        let mut local = self.parts.read.outcomes_changed();
+        loop {
+            let is_news = tokio::select! {
+                Ok(()) = local.changed() => true,
+                () = tokio::time::sleep(OUTCOMES_TICK) => self.outcomes_changed.receiver_count() > 0 && !(self.parts.holds_all)(),
+            };
+            if is_news {
+                local.mark_unchanged();
+                self.outcomes_changed.send_modify(|count| *count = count.wrapping_add(1));
+            }
+        }
+    }
+
+    /// Hands a command to the user that it names, who may go by another id now.
+    async fn call_one(&self, command: &Command) -> Result<Applied, CallError> {
+        // The shards' own commands are theirs to propose.
+        let Some(user) = command.user() else { return Err(CallError::Unavailable) };
+        let errand = Errand {
+            shard: self.shard_of(user),
+            question: &|| Question::Command(command.clone()),
+            again: Again::of(command, self.parts.timeout),
+            open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
+        };
+        self.route(errand, || self.parts.users.call(command.clone())).await
+    }
+
+    /// Has the owner of a shard answer: this node by `here`, another one by what it sends back.
+    async fn route<T, Here>(&self, errand: Errand<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
+    where
+        Here: Future<Output = Result<T, CallError>>,
+    {
+        let Errand { shard, question, again, open } = errand;
+        let owners = self.parts.owners.as_ref();
+        let deadline = clock::monotonic() + self.parts.timeout;
+        // Made when it is needed: most calls are answered here.
+        let mut body = None;
+        let mut changed = owners.changed();
+        let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
+        loop {
+            changed.mark_unchanged();
+            let owner = owners.owner_of(shard);
+            let result = match owner {
+                None => Err(CallError::Unavailable),
+                Some(owner) if owner.node == owners.me() => {
+                    tokio::time::timeout(left(deadline), here()).await.unwrap_or(Err(CallError::Unknown))
+                }
+                Some(owner) => {
+                    let body = body.get_or_insert_with(|| format::encode(&Call::new(question(), self.parts.timeout))).clone();
+                    self.ask(shard, owner, body, deadline).await.and_then(|found| open(found).ok_or(CallError::Unknown))
+                }
+            };
+            let may_go_on = result.as_ref().err().is_some_and(|error| again.is_due_after(*error));
+            if !may_go_on || left(deadline).is_zero() {
+                return result;
+            }
+            // Without an owner there is nothing to try before one is known.
+            let wait = if owner.is_some() { backoff.next_wait() } else { left(deadline) };
+            let _ = tokio::time::timeout(wait.min(left(deadline)), changed.changed()).await;
+        }
+    }
+
+    /// Whether a shard is owned by another node of an earlier version than this: to a question that it doesn't know it would give no answer.
+    fn is_owner_before(&self, shard: ShardId, version: Version) -> bool {
+        let owners = self.parts.owners.as_ref();
+        let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
+        other.is_some_and(|node| self.parts.peers.version_of(node) < version)
+    }
+
+    /// Asks another node; gives up when that owns the shard no more.
+    async fn ask(&self, shard: ShardId, owner: Owner, body: Bytes, deadline: Instant) -> Result<Found, CallError> {
+        let answer = self.parts.peers.ask(owner.node, Lane::Session, Service::Call, body, left(deadline));
+        let answer = tokio::select! {
+            answer = answer => answer,
+            () = self.is_replaced(shard, owner) => Err(PeerError::NoAnswer),
+        };
+        let answer = answer.map_err(|error| match error {
+            PeerError::NotSent => CallError::Unavailable,
+            PeerError::NoAnswer => CallError::Unknown,
+        })?;
+        format::decode::<Result<Found, CallError>>(&answer).unwrap_or(Err(CallError::Unknown))
+    }
+
+    async fn is_replaced(&self, shard: ShardId, owner: Owner) {
+        let owners = self.parts.owners.as_ref();
+        let mut changed = owners.changed();
+        while owners.owner_of(shard).is_none_or(|now| now == owner) {
+            if changed.changed().await.is_err() {
+                return std::future::pending().await;
+            }
+        }
+    }
+
+    async fn read<T, Here>(
+        &self,
+        (shard, question): (ShardId, &(dyn Fn() -> Question + Sync)),
+        open: fn(Found) -> Option<T>,
+        here: impl Fn() -> Here,
+    ) -> Result<T, ReadError>
+    where
+        Here: Future<Output = Result<T, ReadError>>,
+    {
+        let errand = Errand { shard, question, again: Again::UnlessFull, open };
+        let read = self.route(errand, || async { here().await.map_err(|ReadError| CallError::Unavailable) });
+        read.await.map_err(|_| ReadError)
+    }
+
+    async fn some_deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
+        let question = || Question::Deliveries { user: user.clone(), after, limit };
+        let open = |found| if let Found::Deliveries(deliveries) = found { Some(deliveries) } else { None };
+        self.read((self.shard_of(user), &question), open, || self.parts.read.deliveries(user, after, limit)).await
+    }
+
+    async fn some_outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<OutcomesOrOldest, ReadError> {
+        let open = |found| if let Found::Outcomes(outcomes) = found { Some(outcomes) } else { None };
+        let here = || async move { Ok(self.parts.read.outcomes(shard, after, limit).await?.map_err(|expired| expired.oldest)) };
+        self.read((shard, &|| Question::Outcomes { shard, after, limit }), open, here).await
+    }
+}
+
+/// A question on its way.
+struct Errand<'a, T> {
+    shard: ShardId,
+    question: &'a (dyn Fn() -> Question + Sync),
+    again: Again,
+    /// What the answer holds; none if it is one to another question.
+    open: fn(Found) -> Option<T>,
+}
+
+fn left(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(clock::monotonic())
+}
+
+#[async_trait]
+impl Users for Router {
+    async fn call(&self, command: Command) -> Result<Applied, CallError> {
+        let mut command = command;
+        for _ in 0..IDS_MAX {
+            let applied = self.call_one(&command).await?;
+            let Applied { reply: Reply::Merged(led_on), .. } = applied else { return Ok(applied) };
+            command = *led_on;
+        }
+        Err(CallError::Unavailable)
+    }
+
+    async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
+        let errand = Errand {
+            shard,
+            question: &|| Question::OfShard(shard, command.clone()),
+            again: Again::of(&command, self.parts.timeout),
+            open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
+        };
+        self.route(errand, || self.parts.users.call_shard(shard, command.clone())).await
+    }
+
+    async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
+        let errand = Errand {
+            shard: self.shard_of(&user),
+            question: &|| Question::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
+            again: Again::IfNotDone,
+            open: |found| if let Found::Sent(count) = found { Some(count) } else { None },
+        };
+        self.route(errand, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
+    }
+}
+
+#[async_trait]
+impl Read for Router {
+    fn shard_of(&self, user: &UserId) -> ShardId {
+        self.parts.read.shard_of(user)
+    }
+
+    fn shard_count(&self) -> u16 {
+        self.parts.read.shard_count()
+    }
+
+    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
+        let open = |found| if let Found::User(view) = found { Some(view) } else { None };
+        self.read((self.shard_of(user), &|| Question::User(user.clone())), open, || self.parts.read.user(user)).await
+    }
+
+    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
+        let mut page: Vec<DeliveryView> = Vec::new();
+        // An answer has a bounded length, so a long page comes in parts.
+        while page.len() < limit {
+            let part = DELIVERIES_MAX.min(limit - page.len());
+            let after = page.last().map_or(after, |last| last.sequence);
+            let more = self.some_deliveries(user, after, part).await?;
+            let is_last = more.len() < part;
+            page.extend(more);
+            if is_last {
+                break;
+            }
+        }
+        Ok(page)
+    }
+
+    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
+        let question = || Question::Engagement { user: user.clone(), id: id.clone() };
+        let open = |found| if let Found::Engagement(view) = found { Some(view) } else { None };
+        self.read((self.shard_of(user), &question), open, || self.parts.read.engagement(user, id)).await
+    }
+
+    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
+        let shard = self.shard_of(user);
+        // Until the upgrade is over, what is remembered there is all.
+        if self.is_owner_before(shard, Version::FOURTH) {
+            return Ok(PastView::default());
+        }
+        let question = || Question::Past { user: user.clone(), id: id.clone() };
+        let open = |found| if let Found::Past(past) = found { Some(past) } else { None };
+        self.read((shard, &question), open, || self.parts.read.past(user, id)).await
+    }
+
+    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
+        if self.is_owner_before(self.shard_of(user), Version::SECOND) {
+            return Err(ReadError);
+        }
+        let question = || Question::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };
+        let open = |found| if let Found::WouldAnswer(reply) = found { Some(reply) } else { None };
+        self.read((self.shard_of(user), &question), open, || self.parts.read.try_publish(user, engagement)).await
+    }
+
+    async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
+        let mut page: Vec<(u64, Outcome)> = Vec::new();
+        while page.len() < limit {
+            let part = OUTCOMES_MAX.min(limit - page.len());
+            let after = page.last().map_or(after, |(sequence, _)| *sequence);
+            match self.some_outcomes(shard, after, part).await? {
+                Ok(more) => {
+                    let is_last = more.len() < part;
+                    page.extend(more);
+                    if is_last {
+                        break;
+                    }
+                }
+                // What was read before is still whole; the next call tells.
+                Err(_) if !page.is_empty() => break,
+                Err(oldest) => return Ok(Err(CursorExpired { oldest })),
+            }
+        }
+        Ok(Ok(page))
+    }
+
+    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
+        let open = |found| if let Found::OutcomesBeforeOldest(sequence) = found { Some(sequence) } else { None };
+        self.read((shard, &|| Question::OutcomesBeforeOldest(shard)), open, || self.parts.read.outcomes_before_oldest(shard)).await
+    }
+
+    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
+        let open = |found| if let Found::FeedState(state) = found { Some(state) } else { None };
+        self.read((shard, &|| Question::FeedState(shard)), open, || self.parts.read.feed_state(shard)).await
+    }
+
+    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+        let open = |found| if let Found::Campaigns(views) = found { Some(views) } else { None };
+        self.read((shard, &|| Question::Campaigns(shard, which.clone())), open, || self.parts.read.campaigns(shard, which)).await
+    }
+
+    async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError> {
+        let open = |found| if let Found::Merges(views) = found { Some(views) } else { None };
+        self.read((shard, &|| Question::Merges(shard)), open, || self.parts.read.merges(shard)).await
+    }
+
+    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
+        // It knows no merges.
+        if self.is_owner_before(self.shard_of(user), Version::SECOND) {
+            return Ok(None);
+        }
+        let open = |found| if let Found::MergedInto(into) = found { Some(into) } else { None };
+        self.read((self.shard_of(user), &|| Question::MergedInto(user.clone())), open, || self.parts.read.merged_into(user)).await
+    }
+
+    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
+        let question = || Question::UsersWith { shard, part: part.to_owned(), limit };
+        let open = |found| if let Found::Users(users) = found { Some(users) } else { None };
+        self.read((shard, &question), open, || self.parts.read.users_with(shard, part, limit)).await
+    }
+
+    fn outcomes_changed(&self) -> watch::Receiver<u64> {
+        self.outcomes_changed.subscribe()
+    }
+
+    fn status(&self) -> Vec<ShardStatus> {
+        self.parts.read.status()
+    }
+}
+
+#[cfg(test)]
+mod tests;

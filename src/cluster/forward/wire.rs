@@ -1,0 +1,146 @@
+//! What a node asks the owner of a user or a shard, and what that answers. Nothing is decided here.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::format;
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::model::engagement::{Engagement, Payload, Targets};
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::outcomes::past::PastView;
+use crate::ledger::{Applied, Command};
+use crate::ports::calls::CallError;
+
+/// Longest answer, in bytes.
+const ANSWER_MAX_BYTES: usize = 4 * 1024 * 1024;
+/// Most deliveries that are asked for at once: each has up to 4 KiB of data.
+pub(crate) const DELIVERIES_MAX: usize = 256;
+/// Most ids that one search finds.
+pub(crate) const FOUND_MAX: usize = 1_024;
+/// Most outcomes that are asked for at once.
+pub(crate) const OUTCOMES_MAX: usize = 1_024;
+
+/// A call, with the time that its caller gives it.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Call {
+    timeout_ms: u64,
+    pub question: Question,
+}
+
+impl Call {
+    pub fn new(question: Question, timeout: Duration) -> Call {
+        Call { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), question }
+    }
+
+    /// The time that it may take, up to a minute.
+    pub fn timeout(&self) -> Duration {
+        Duration::from_millis(self.timeout_ms.min(60_000))
+    }
+}
+
+/// What is asked. New questions stand last: a node that doesn't know them answers nothing, and understands all others.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Question {
+    Command(Command),
+    Notice { user: UserId, id: EngagementId, payload: Payload, targets: Targets },
+    User(UserId),
+    Deliveries { user: UserId, after: u64, limit: usize },
+    Engagement { user: UserId, id: EngagementId },
+    Outcomes { shard: ShardId, after: u64, limit: usize },
+    OutcomesBeforeOldest(ShardId),
+    TryPublish { user: UserId, engagement: Arc<Engagement> },
+    OfShard(ShardId, Command),
+    FeedState(ShardId),
+    Campaigns(ShardId, Which),
+    Merges(ShardId),
+    MergedInto(UserId),
+    UsersWith { shard: ShardId, part: String, limit: usize },
+    Past { user: UserId, id: EngagementId },
+}
+
+/// Outcomes, or the oldest cursor that can be read after.
+pub(crate) type OutcomesOrOldest = Result<Vec<(u64, Outcome)>, u64>;
+
+/// What is answered; the variants fit those of [`Question`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Found {
+    /// Without its effects: those are on their way.
+    Applied(Applied),
+    Sent(u32),
+    User(Option<UserView>),
+    Deliveries(Vec<DeliveryView>),
+    Engagement(Option<EngagementView>),
+    Outcomes(OutcomesOrOldest),
+    OutcomesBeforeOldest(u64),
+    WouldAnswer(PublishReply),
+    FeedState(FeedState),
+    Campaigns(Vec<CampaignView>),
+    Merges(Vec<MergeView>),
+    MergedInto(Option<UserId>),
+    Users(Vec<UserId>),
+    Past(PastView),
+}
+
+/// What of an answer may be long.
+fn timeline_of(answer: &mut Result<Found, CallError>) -> Option<&mut Vec<Outcome>> {
+    match answer {
+        Ok(Found::Engagement(Some(view))) => Some(&mut view.timeline),
+        Ok(Found::Past(past)) => Some(&mut past.timeline),
+        _ => None,
+    }
+}
+
+/// An answer as bytes, of bounded length: of a long timeline, the newest stays.
+pub(crate) fn encode_answer(mut answer: Result<Found, CallError>) -> Bytes {
+    loop {
+        let bytes = format::encode(&answer);
+        if bytes.len() <= ANSWER_MAX_BYTES {
+            return bytes;
+        }
+        match timeline_of(&mut answer) {
+            Some(timeline) if !timeline.is_empty() => {
+                let half = timeline.len().div_ceil(2);
+                timeline.drain(..half);
+            }
+            _ => answer = Err(CallError::Overloaded),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::model::time::LedgerTime;
+    use crate::ledger::outcomes::outcome::What;
+
+    #[test]
+    fn a_long_timeline_loses_its_old_end() {
+        let id = EngagementId::parse(&"e".repeat(128)).unwrap();
+        let user = UserId::parse(&"u".repeat(128)).unwrap();
+        let outcome = |at| Outcome {
+            at: LedgerTime(at),
+            what: What::Offered,
+            user: user.clone(),
+            device: None,
+            id: id.clone(),
+            window: None,
+            step: 0,
+            reason: None,
+            data: None,
+            is_anonymous: false,
+        };
+        let view = EngagementView { deliveries: Vec::new(), timeline: (0..40_000).map(outcome).collect() };
+        let bytes = encode_answer(Ok(Found::Engagement(Some(view))));
+        assert!(bytes.len() <= ANSWER_MAX_BYTES);
+        let answer: Result<Found, CallError> = format::decode(&bytes).unwrap();
+        let Ok(Found::Engagement(Some(view))) = answer else { panic!("{answer:?}") };
+        assert_eq!(view.timeline.last().map(|outcome| outcome.at), Some(LedgerTime(39_999)));
+        assert!(view.timeline.len() >= 10_000);
+    }
+}

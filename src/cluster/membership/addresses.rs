@@ -1,0 +1,142 @@
+//! Where members are now, told from node to node: who has a link to a member knows it, also while there is no majority to keep it. So nodes find each other again of which many
+//! have moved at once, as soon as each of them finds one: an address is only another place to look.
+//!
+//! And it has the cluster keep the address of a member that can't say it itself, since whoever leads the meta group has no link to it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tracing::{debug, info};
+
+use super::wire::Request;
+use super::{Membership, Roster};
+use crate::cluster::directory::Directory;
+use crate::cluster::directory::heartbeat::About;
+use crate::cluster::format;
+use crate::cluster::meta::command::Introduction;
+use crate::cluster::meta::{Member, Standing};
+use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
+
+/// How often it is looked whether there is something to tell.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+
+/// A member says by itself where it is. Where that does not get through for so long, a neighbour says it.
+const SPEAK_UP_EVERY: Duration = Duration::from_secs(2);
+
+type Seen = BTreeMap<NodeId, String>;
+
+/// See the head of the file.
+pub struct Addresses {
+    directory: Arc<Directory>,
+    peers: Arc<dyn Peers>,
+    roster: Arc<dyn Roster>,
+}
+
+impl Addresses {
+    /// Nothing is told before [`Addresses::tell`].
+    #[must_use]
+    pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, roster: Arc<dyn Roster>) -> Addresses {
+        Addresses { directory, peers, roster }
+    }
+
+    /// Tells each node that it has a link to where the others are, and again when that changes, for as long as it is polled.
+    pub async fn tell(self: Arc<Self>) {
+        let mut told: BTreeMap<NodeId, (u64, Seen)> = BTreeMap::new();
+        loop {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let seen = self.directory.addresses();
+            let links = self.directory.known().links.clone();
+            told.retain(|node, (link, _)| links.get(node) == Some(link));
+            let body = format::encode(&seen);
+            for (node, link) in links {
+                let is_news = told.get(&node).is_none_or(|(_, before)| *before != seen);
+                // Who can't be told now is told at the next look.
+                if is_news && self.peers.tell(node, Lane::Raft, Service::Addresses, body.clone()).is_ok() {
+                    told.insert(node, (link, seen.clone()));
+                }
+            }
+        }
+    }
+}
+
+/// Says for members where they are, if the cluster has it otherwise and does not hear them; for as long as it is polled.
+pub async fn speak_up(membership: Arc<Membership>) {
+    let directory = &membership.parts.directory;
+    let mut before = Vec::new();
+    loop {
+        tokio::time::sleep(SPEAK_UP_EVERY).await;
+        let state = directory.meta().state();
+        let Some(settings) = state.settings.clone() else { continue };
+        let moved = |(node, member): (NodeId, &Member)| {
+            let About { run, http, cluster, .. } = directory.neighbour(node)?.about;
+            let is_other = member.standing != Standing::Joining && !cluster.is_empty() && member.cluster != cluster;
+            is_other.then(|| (node, Introduction { uuid: member.uuid.clone(), name: member.name.clone(), http, cluster, run }))
+        };
+        let now: Vec<(NodeId, Introduction)> = state.members().filter_map(moved).collect();
+        for (node, introduction) in now.iter().filter(|moved| before.contains(*moved)).cloned() {
+            info!(node = node.0, name = introduction.name, address = introduction.cluster, "a member has moved, and can't say so itself");
+            // Where there is no majority now, it is said again.
+            let _ = membership.request(Request::Announce { node, introduction, settings: settings.clone() }).await;
+        }
+        before = now;
+    }
+}
+
+impl Serve for Addresses {
+    fn told(&self, from: NodeId, body: Bytes) {
+        let seen = match format::decode::<Seen>(&body) {
+            Ok(seen) => seen,
+            Err(error) => return debug!(node = from.0, %error, "what a node says of addresses is not understood"),
+        };
+        for (node, address) in seen.into_iter().filter(|(node, _)| !self.directory.is_reachable(*node)) {
+            self.roster.saw(node, &address);
+        }
+    }
+
+    fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
+        debug!(node = from.0, "where members are wants no answer");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+    use crate::clock;
+    use crate::cluster::directory::heartbeat::{About, Pulse};
+    use crate::cluster::testing::{Net, directory, meta_of};
+
+    /// Keeps where members were seen.
+    #[derive(Default)]
+    struct Sightings(Mutex<Vec<(NodeId, String)>>);
+
+    impl Roster for Sightings {
+        fn know(&self, _node: NodeId, _address: String) {}
+
+        fn saw(&self, node: NodeId, address: &str) {
+            self.0.lock().unwrap().push((node, address.to_owned()));
+        }
+
+        fn forget(&self, _node: NodeId) {}
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn who_has_a_link_to_a_member_tells_those_without_one_where_it_is() {
+        let (meta, net, sightings) = (meta_of(3), Arc::new(Net::default()), Arc::new(Sightings::default()));
+        let (hub, other) = (directory(1, &meta), directory(3, &meta));
+        net.serve(3, Service::Addresses, Arc::new(Addresses::new(Arc::clone(&other), net.peers_of(3), sightings.clone())));
+        other.link_up(NodeId(1), 1);
+        for (node, address) in [(2, "moved:1"), (3, "n3:7401")] {
+            hub.link_up(NodeId(node), 1);
+            let about = About { cluster: address.to_owned(), ..About::default() };
+            hub.take(NodeId(node), Pulse { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
+        }
+        let telling = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
+        tokio::time::sleep(LOOK_EVERY * 4).await;
+        assert_eq!(*sightings.0.lock().unwrap(), [(NodeId(2), "moved:1".to_owned())], "once, and only what it lacks");
+        telling.abort();
+    }
+}

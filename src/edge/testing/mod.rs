@@ -1,0 +1,4 @@
+//! Testing.
+
+pub mod fakes;
+pub mod harness;

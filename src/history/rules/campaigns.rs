@@ -1,0 +1,60 @@
+//! A campaign reaches each person once, and its totals are those of the feed. In a history, an id stands for one campaign, however often that was edited, and its window is `forever`.
+
+use std::collections::BTreeMap;
+
+use crate::history::Violation;
+use crate::history::facts::Facts;
+use crate::history::record::{Entry, What, is_settled};
+
+/// States that totals and the feed both tell.
+const SETTLED: [&str; 5] = ["completed", "dismissed", "expired", "withdrawn", "dropped"];
+
+#[must_use]
+pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut found = offered_twice(facts);
+    if facts.has_end {
+        found.extend(miscounted(facts));
+    }
+    found
+}
+
+fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut found = Vec::new();
+    for name in facts.names.iter().filter(|name| facts.campaigns.contains_key(name.id)) {
+        let deliveries = name.keys.iter().map(|key| &facts.keys[*key]);
+        let offers = deliveries.filter_map(|delivery| {
+            let mut seen = delivery.seen.iter().map(|place| &facts.entries[*place]);
+            Some((delivery.key, seen.find(|entry| matches!(entry.what, What::Offer { .. }))?.t))
+        });
+        for (key, t) in offers.skip(1) {
+            let text = format!("{} was offered campaign {} once more, as {key}", name.user, name.id);
+            found.push(Violation::new("campaign", t, text).of(key));
+        }
+    }
+    found
+}
+
+fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut feed: BTreeMap<(&str, &str), u64> = BTreeMap::new();
+    for delivery in facts.keys.iter().filter(|delivery| facts.campaigns.contains_key(delivery.key.id.as_str())) {
+        let state = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
+            What::Outcome { state: Some(state), .. } if is_settled(state) => Some(state),
+            _ => None,
+        });
+        if let Some(state) = state {
+            *feed.entry((&delivery.key.id, state)).or_default() += 1;
+        }
+    }
+    let mut found = Vec::new();
+    for Entry { t, what, .. } in facts.entries {
+        let What::Counted { id, totals } = what else { continue };
+        for state in SETTLED {
+            let told = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
+            if let Some(counted) = totals.get(state).filter(|counted| **counted != told) {
+                let text = format!("campaign {id} counts {counted} people as {state}, and the feed tells of {told}");
+                found.push(Violation::new("campaign", *t, text));
+            }
+        }
+    }
+    found
+}

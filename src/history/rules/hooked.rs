@@ -1,0 +1,76 @@
+//! A webhook gets every outcome of what is published after it was made: at least once, and each user's, as they come for the first time, in the order of the feed.
+
+use std::collections::HashMap;
+
+use crate::history::Violation;
+use crate::history::facts::{Call, Delivery, Facts};
+use crate::history::order::Moment;
+use crate::history::record::What;
+
+/// What came of the outcomes of one user.
+#[derive(Default)]
+struct Arrivals {
+    /// All that follow must come, too.
+    is_due: bool,
+    last: usize,
+}
+
+#[must_use]
+pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
+    let mut found = Vec::new();
+    if !facts.has_end {
+        return found;
+    }
+    for (place, entry) in facts.entries.iter().enumerate() {
+        if let What::Hooked { hook } = &entry.what {
+            found.extend(violations_of(facts, hook, facts.moment(place)));
+        }
+    }
+    found
+}
+
+fn violations_of(facts: &Facts<'_>, hook: &str, made: Moment) -> Vec<Violation> {
+    let first = first_arrivals(facts, hook);
+    let (mut users, mut found) = (HashMap::<&str, Arrivals>::new(), Vec::new());
+    for entry in facts.entries {
+        let What::Outcome { key, outcome, cursor, .. } = &entry.what else { continue };
+        let of_user = users.entry(key.user.as_str()).or_default();
+        of_user.is_due |= facts.delivery(key).is_some_and(|delivery| is_newer(facts, delivery, made));
+        let mut say = |text| found.push(Violation::new("webhook", facts.last, text).of(key));
+        match first.get(name_of(cursor)) {
+            None if of_user.is_due => say(format!("{hook} never got that {key} was {outcome}")),
+            None => {}
+            Some(arrived) if *arrived < of_user.last => say(format!("{hook} got that {key} was {outcome} after what followed it")),
+            Some(arrived) => of_user.last = *arrived,
+        }
+    }
+    found
+}
+
+/// Where each outcome came for the first time.
+fn first_arrivals<'a>(facts: &Facts<'a>, of: &str) -> HashMap<&'a str, usize> {
+    let mut first = HashMap::new();
+    for (place, entry) in facts.entries.iter().enumerate() {
+        if let What::Received { hook, cursor } = &entry.what
+            && hook == of
+        {
+            first.entry(name_of(cursor)).or_insert(place);
+        }
+    }
+    first
+}
+
+/// Whether all that made a delivery came after the hook was there. What another id of the person brought along was made before, and publishing it again makes nothing.
+fn is_newer(facts: &Facts<'_>, delivery: &Delivery<'_>, made: Moment) -> bool {
+    let calls = || facts.names[delivery.name].calls.iter().map(|call| &facts.calls[*call]);
+    let is_maker = |call: &Call<'_>| {
+        let answer = call.answered.map(|place| &facts.entries[place].what);
+        call.is_unknown || matches!(answer, None | Some(What::Published { status: 201, .. }))
+    };
+    calls().any(is_maker) && calls().all(|call| facts.order.is_before(made, facts.moment(call.place)))
+}
+
+/// What stands before the dot names an outcome.
+fn name_of(cursor: &str) -> &str {
+    cursor.split_once('.').map_or(cursor, |(name, _)| name)
+}

@@ -1,0 +1,50 @@
+//! Whoever had two ids is one user: in a history with merges, all that was noted of the one is judged as the other's, from the start. So every rule holds for the person, whatever id was in use when.
+
+use std::collections::HashMap;
+
+use crate::history::record::{Entry, Publish, What};
+
+/// The entries, with the ids that people have in the end; none where nobody had two.
+#[must_use]
+pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
+    let merges = entries.iter().filter_map(|entry| match &entry.what {
+        What::Merge { user, from } if user != from => Some((from.as_str(), user.as_str())),
+        _ => None,
+    });
+    let later: HashMap<&str, &str> = merges.collect();
+    if later.is_empty() {
+        return None;
+    }
+    let last = |user: &str| {
+        let mut now = user;
+        // No chain is longer than there are merges.
+        for _ in 0..later.len() {
+            now = later.get(now).copied().unwrap_or(now);
+        }
+        now.to_owned()
+    };
+    let renamed = |entry: &Entry| {
+        let mut entry = entry.clone();
+        users(&mut entry.what).into_iter().for_each(|user| *user = last(user));
+        entry
+    };
+    Some(entries.iter().map(renamed).collect())
+}
+
+/// The users whom an entry names.
+fn users(what: &mut What) -> Vec<&mut String> {
+    match what {
+        What::Publish(Publish { user, .. }) | What::TakeBack { user, .. } | What::TakenBack { user, .. } | What::Merge { user, .. } => {
+            vec![user]
+        }
+        What::Hello { user, open, .. } => std::iter::once(user).chain(open.iter_mut().map(|key| &mut key.user)).collect(),
+        What::Published { key, .. } => key.iter_mut().map(|key| &mut key.user).collect(),
+        What::Offer { key, .. }
+        | What::Withdraw { key, .. }
+        | What::Ack { key, .. }
+        | What::Confirm { key, .. }
+        | What::Outcome { key, .. }
+        | What::Last { key, .. } => vec![&mut key.user],
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,7 @@
+//! Admin.
+
+pub mod backup;
+pub mod cluster;
+pub mod metrics;
+pub mod health;
+pub mod replicas;

@@ -1,0 +1,17 @@
+//! Api.
+
+pub mod publish;
+pub mod bulk;
+pub(super) mod merge;
+pub mod users;
+pub mod user_search;
+pub(super) mod past;
+pub mod responses;
+pub mod delivery_responses;
+pub(super) mod campaigns;
+pub(super) mod campaign_answers;
+pub(super) mod answer_table;
+pub mod outcomes;
+pub(super) mod outcome_streams;
+pub(super) mod readers;
+pub(super) mod webhooks;

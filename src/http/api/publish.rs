@@ -1,0 +1,271 @@
+//! Publishing to one user: the request becomes a command, the ledger's reply an answer. A publish that isn't known to be committed is never answered as if it were.
+
+use actix_web::http::StatusCode;
+use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
+use metrics::{counter, histogram};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::responses::Published;
+use crate::clock;
+use crate::http::middleware::auth::Caller;
+use crate::http::middleware::warnings;
+use crate::http::problem::Problem;
+use crate::http::request::input::Run;
+use crate::http::request::{body, input};
+use crate::http::spec::openapi::schemas;
+use crate::http::state::Api;
+use crate::ledger::model::engagement::{Engagement, Targets};
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::reply::{Bound, PublishReply, Reply, State};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::{Applied, Command};
+use crate::protocol::api::fields::BodyError;
+use crate::protocol::api::publish::{Notice, Publish, WINDOW, in_other_words};
+use crate::protocol::code::Code;
+use crate::protocol::duration::{self, DAY};
+use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
+use crate::traces::RequestSpan;
+
+/// Publishes an engagement to a user.
+///
+/// The key is (user, engagement id, window): a second publish of a key changes nothing and reports the first one's state, so that it is always safe to publish again.
+#[utoipa::path(
+    post, path = "/v1/users/{user}/engagements", tag = "publish", operation_id = "publish",
+    params(
+        schemas::UserPath,
+        ("dry_run" = Option<bool>, Query, description = "`true`: the answer is the one that the publish would have now, and nothing is written or sent."),
+    ),
+    request_body(content = schemas::Publish),
+    responses(
+        (status = 201, description = "It is committed, and will be offered until it settles.", body = Published),
+        (status = 200, description = "The key is known: nothing changed, or, with a higher `revision`, the payload of what is open.", body = Published),
+        (status = 202, description = "Fire-and-forget: it was sent to so many devices.", body = Published),
+        (status = 409, description = "`different_engagement`: the key is known with other content; the first stays."),
+        (status = 507, description = "`buffer_full`: a bound is reached; the detail names its configuration key."),
+    ),
+)]
+pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let (user, run) = (input::publishes_to(&request)?, Run::read(&request)?);
+    let bounds = &api.limits.bounds;
+    let bound = body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
+    let body = body::read_json(&request, payload, bound).await?;
+    let publisher = Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
+    let mut published = publisher.publish(Publish::read(&body, api.window_length).map(|publish| (user, publish))).await?;
+    warnings::warn(&request, std::mem::take(&mut published.warnings));
+    let status = match published.status {
+        "queued" => StatusCode::CREATED,
+        "sent" => StatusCode::ACCEPTED,
+        _ => StatusCode::OK,
+    };
+    Ok(HttpResponse::build(status).json(published))
+}
+
+/// Who publishes, and whether it is meant.
+pub(crate) struct Publisher<'a> {
+    pub api: &'a Api,
+    pub caller: &'a Caller,
+    pub run: Run,
+    /// Of the request, where there is one.
+    pub span: Option<Arc<RequestSpan>>,
+}
+
+/// The span of a request, as [`super::measure`] left it there.
+pub(crate) fn span_of(request: &HttpRequest) -> Option<Arc<RequestSpan>> {
+    request.extensions().get().cloned()
+}
+
+impl Publisher<'_> {
+    /// Publishes to one user what was read for that user, and counts what came of it.
+    pub async fn publish(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Published, Problem> {
+        let started = clock::monotonic();
+        let published = match read {
+            Ok((user, mut publish)) => {
+                let warnings = publish.take_warnings().iter().map(ToString::to_string).collect();
+                match self.api.limits.publish(self.caller) {
+                    Ok(()) if self.run == Run::Dry => {
+                        let tried = self.try_out(user, publish).await.map_err(|problem| problem.with("dry_run", true))?;
+                        return Ok(Published { warnings, ..tried });
+                    }
+                    Ok(()) => self.carry_out(user, publish).await.map(|published| Published { warnings, ..published }),
+                    Err(problem) => Err(problem),
+                }
+            }
+            Err(error) => Err(error.into()),
+        };
+        if self.run == Run::Real {
+            count(&published, clock::monotonic().saturating_duration_since(started));
+        }
+        published
+    }
+
+    async fn carry_out(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
+        match publish {
+            Publish::Standard(engagement, _) => {
+                check_offerable(self.api, &engagement)?;
+                let id = engagement.id.clone();
+                let command = Command::Publish { user: user.clone(), engagement: Arc::clone(&engagement) };
+                let Applied { reply: Reply::Publish(reply), .. } = self.api.call(command).await? else {
+                    return Err(Problem::new(Code::Internal, "the ledger answered a publish with something else"));
+                };
+                let reply = self.by_its_meaning(&user, &engagement, reply).await;
+                if let Some(span) = &self.span {
+                    span.published(&user, &id, &reply);
+                }
+                worded(user, id, reply)
+            }
+            Publish::FireAndForget(notice) => Ok(sent(self.api.notice(&user, &notice).await?)),
+        }
+    }
+
+    /// Asks the ledger what it would answer. Nothing changes.
+    async fn try_out(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
+        let published = match publish {
+            Publish::Standard(engagement, _) => {
+                check_offerable(self.api, &engagement)?;
+                let reply = self.api.read.try_publish(&self.api.now_known_as(&user).await?, &engagement).await?;
+                let reply = self.by_its_meaning(&user, &engagement, reply).await;
+                let is_queued = matches!(reply, PublishReply::Queued { .. });
+                let published = worded(user, engagement.id.clone(), reply)?;
+                // A window that would open has no id yet.
+                Published { window: published.window.filter(|_| !is_queued), ..published }
+            }
+            Publish::FireAndForget(Notice { targets, .. }) => {
+                let devices = match self.attached_count(&user).await? {
+                    0 => self.attached_count(&self.api.now_known_as(&user).await?).await?,
+                    devices => devices,
+                };
+                sent(if targets == Targets::All { devices } else { devices.min(1) })
+            }
+        };
+        Ok(Published { dry_run: Some(true), ..published })
+    }
+
+    /// What differs from the first publish in the words for "at once" alone is a duplicate. Where the ledger can't be asked about the other ones, its reply stays.
+    async fn by_its_meaning(&self, user: &UserId, engagement: &Engagement, reply: PublishReply) -> PublishReply {
+        let PublishReply::Different { .. } = reply else { return reply };
+        let Some(other) = in_other_words(engagement).map(Arc::new) else { return reply };
+        let Ok(person) = self.api.now_known_as(user).await else { return reply };
+        match self.api.read.try_publish(&person, &other).await {
+            Ok(duplicate @ PublishReply::Duplicate { .. }) => duplicate,
+            _ => reply,
+        }
+    }
+
+    async fn attached_count(&self, user: &UserId) -> Result<u32, Problem> {
+        let view = self.api.read.user(user).await?;
+        let attached = view.iter().flat_map(|view| &view.devices).filter(|device| device.lease_until.is_none());
+        Ok(u32::try_from(attached.count()).unwrap_or(u32::MAX))
+    }
+}
+
+fn sent(devices: u32) -> Published {
+    Published { status: "sent", devices: Some(devices), ..Published::default() }
+}
+
+/// Counts what came of a publish.
+fn count(published: &Result<Published, Problem>, took: Duration) {
+    let status = match published {
+        Ok(published) => published.status,
+        Err(problem) => problem.code().name(),
+    };
+    counter!(PUBLISHES_TOTAL, "status" => status).increment(1);
+    if published.is_ok() {
+        histogram!(PUBLISH_SECONDS).record(took.as_secs_f64());
+    }
+}
+
+fn worded(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Published, Problem> {
+    match reply {
+        PublishReply::Queued { window, state, closes_at } => Ok(Published {
+            user: Some(user),
+            id: Some(id),
+            status: "queued",
+            window: Some(window.to_string()),
+            state: Some(state),
+            closes_at: time(closes_at),
+            ..Published::default()
+        }),
+        PublishReply::Duplicate { window, state, step, closes_at } => Ok(Published {
+            user: Some(user),
+            id: Some(id),
+            status: "duplicate",
+            window: Some(window.to_string()),
+            state: Some(state),
+            step: Some(step),
+            closes_at: time(closes_at),
+            ..Published::default()
+        }),
+        PublishReply::Updated { window, state, step, closes_at } => Ok(Published {
+            user: Some(user),
+            id: Some(id),
+            status: "updated",
+            window: Some(window.to_string()),
+            state: Some(state),
+            step: Some(step),
+            closes_at: time(closes_at),
+            ..Published::default()
+        }),
+        PublishReply::Different { window, state } => Err(different(&user, &id, &window.to_string(), state)),
+        PublishReply::Full(bound) => Err(full(&user, bound)),
+    }
+}
+
+/// When a window closes, where it ever does.
+fn time(closes_at: LedgerTime) -> Option<u64> {
+    (closes_at.0 < u64::MAX).then_some(closes_at.0)
+}
+
+fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Problem {
+    let hint = "a higher `revision` gives new content to what is open, but not other `steps`, `settle_on`, `scope` or `targets`; for these, or once it has ended, \
+                POST …/reset first";
+    let detail = format!("engagement {id:?} of user {user:?} was published with other content; the first stays; hint: {hint}");
+    let state = serde_json::to_value(state).expect("a state is a word");
+    Problem::new(Code::DifferentEngagement, detail)
+        .with("user", user.as_str())
+        .with("id", id.as_str())
+        .with("window", window)
+        .with("state", state)
+}
+
+fn full(user: &UserId, bound: Bound) -> Problem {
+    let (what, key) = match bound {
+        Bound::BufferDeliveries => (format!("user {user:?} has as many unsettled deliveries as may be"), "buffer.max_deliveries"),
+        Bound::BufferBytes => (format!("the unsettled deliveries of user {user:?} take as many bytes as may be"), "buffer.max_bytes"),
+        Bound::Records => (format!("user {user:?} has as many deliveries in open windows as are remembered"), "limits.records_per_user"),
+        Bound::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
+    };
+    Problem::new(Code::BufferFull, format!("{what}; hint: the bound is {key}")).with("bound", key)
+}
+
+/// Looks whether there is a moment at which it may be offered.
+fn check_offerable(api: &Api, engagement: &Engagement) -> Result<(), Problem> {
+    let now = LedgerTime(clock::cluster_ms());
+    // What is due is offered at once.
+    let Some(not_before) = engagement.not_before.filter(|not_before| *not_before > now) else { return Ok(()) };
+    let most = *WINDOW.end();
+    if now.plus(most) <= not_before {
+        let most = duration::format(most);
+        return Err(late(&format!(
+            "lies too far ahead: no `window` is longer than {most}, and it begins with the publish; hint: publish it later"
+        )));
+    }
+    if engagement.ttl.is_some_and(|ttl| now.plus(ttl) <= not_before) {
+        return Err(late("lies behind the end of its `ttl`; hint: a ttl begins with the publish: make it longer, or leave it out"));
+    }
+    let ends_at = now.plus(engagement.window.unwrap_or(api.window_length));
+    if ends_at > not_before {
+        return Ok(());
+    }
+    // It begins with the publish, and there is to be a day or more to show it in.
+    let window = Millis((not_before.since(now).0 / DAY + 2) * DAY).min(most);
+    Err(late(&format!(
+        "lies behind the end of its time, {}; hint: give it a longer `window`, like \"{}\": it begins with the publish",
+        ends_at.0,
+        duration::format(window)
+    )))
+}
+
+fn late(must: &str) -> Problem {
+    BodyError::bad("not_before", must).into()
+}

@@ -1,0 +1,45 @@
+//! People found by a part of their id: for an operator who knows somebody's name, and not how publishers spell it.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use futures_util::future::try_join_all;
+
+use super::responses::FoundUsers;
+use crate::http::problem::Problem;
+use crate::http::request::input::Query;
+use crate::http::state::Api;
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::search;
+use crate::protocol::code::Code;
+
+/// Ids in an answer, when no number is asked for, and at most.
+const FOUND: u64 = 20;
+const FOUND_MAX: u64 = 100;
+
+/// Finds users by a part of their id.
+///
+/// In whatever case; ids that begin with it come first. It looks at the ids of all users: for people who search, not for programs that list.
+#[utoipa::path(
+    get, path = "/v1/users", tag = "users", operation_id = "findUsers",
+    params(
+        ("contains" = String, Query, description = "The part, 1 to 128 bytes.", min_length = 1, max_length = 128),
+        ("limit" = Option<u64>, Query, description = "Most ids in the answer; 20 when left out.", minimum = 1, maximum = 100),
+    ),
+    responses((status = 200, description = "The first of them.", body = FoundUsers)),
+)]
+pub async fn find(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let query = Query::read(&request, &["contains", "limit"])?;
+    let bad = |detail: &str| Problem::new(Code::BadRequest, format!("the parameter `contains` {detail}")).field("contains");
+    let part = query.text("contains").ok_or_else(|| bad("must be there; hint: `?contains=ann`"))?;
+    if part.is_empty() || part.len() > UserId::MAX_BYTES {
+        return Err(bad("must have 1 to 128 bytes"));
+    }
+    let limit = usize::try_from(query.number("limit", 1..=FOUND_MAX)?.unwrap_or(FOUND)).expect("FOUND_MAX fits");
+    let part = &part.to_lowercase();
+    // One more than asked for says that there are more.
+    let shards = (0..api.read.shard_count()).map(|shard| api.read.users_with(ShardId(shard), part, limit + 1));
+    let mut users: Vec<UserId> = try_join_all(shards).await?.into_iter().flatten().collect();
+    users.sort_by_cached_key(|user| (search::rank(user, part), user.clone()));
+    let more = users.len() > limit;
+    users.truncate(limit);
+    Ok(HttpResponse::Ok().json(FoundUsers { users, more }))
+}

@@ -1,0 +1,211 @@
+//! `POST /v1/messages`: client messages without a connection, answered in their order. It is what a client of a stream talks by, and what a page sends as it unloads.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use futures_util::poll;
+use metrics::{counter, histogram};
+use std::future::Future;
+use std::pin::Pin;
+use std::task::Poll;
+use std::time::Instant;
+
+use super::edge::{ClientEdge, refuse};
+use crate::clock;
+use crate::edge::admission;
+use crate::edge::rate::Verdict;
+use crate::http::middleware::origin;
+use crate::http::problem::Problem;
+use crate::http::request::input::Run;
+use crate::ledger::model::command::{By, Key};
+use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::model::reply::Reply;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::{Applied, Command};
+use crate::ports::calls::CallError;
+use crate::ports::session::{NewToken, Said, ToOwner};
+use crate::protocol::batch::Batch;
+use crate::protocol::client_message::{ClientMessage, Token};
+use crate::protocol::code::Code;
+use crate::protocol::post::{self, Post};
+use crate::protocol::refusal::Refusal;
+use crate::protocol::server_message::{Answer, ServerMessage};
+use crate::telemetry::names;
+
+pub(crate) async fn messages(request: HttpRequest, payload: web::Payload, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
+    let origin = origin::check(&request, &edge.allowed_origins)?;
+    let answers = match take(&request, payload, &edge).await {
+        Ok(answers) => answers,
+        Err(problem) => return Ok(origin.allow_error(&problem)),
+    };
+    let mut answer = HttpResponse::Ok();
+    origin.allow(&mut answer);
+    Ok(answer.content_type("application/json").body(answers.into_list().into_bytes()))
+}
+
+async fn take(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Batch, Problem> {
+    Run::refuse_dry(request)?;
+    let bearer = edge.bearer(request).await?;
+    let Post { token, device, messages } = post::parse(&edge.body(payload).await?)?;
+    let claims = match (token, bearer) {
+        (Some(token), _) => edge.verify(&token.0).await.map_err(|error| refuse(admission::refusal(error)))?,
+        (None, Some(claims)) => claims,
+        (None, None) => return Err(refuse(Refusal::new(Code::Unauthorized, "there is no token; hint: put it into the body"))),
+    };
+    if claims.device.as_ref().is_some_and(|allowed| *allowed != device) {
+        return Err(refuse(Refusal::new(Code::Forbidden, "the token is for another device")));
+    }
+    // 1: made before any second that a sign-out can name, as far as is known.
+    let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1) };
+    // All are on their way before the first is waited for: the user's actor takes them in this order.
+    let mut slots = Vec::with_capacity(messages.len());
+    for message in messages {
+        slots.push(poster.post(message).await);
+    }
+    let mut answers = Batch::default();
+    for slot in slots {
+        slot.finish(&mut answers).await;
+    }
+    Ok(answers)
+}
+
+/// What becomes of one message.
+enum Slot<'a> {
+    /// No answer is due.
+    Done,
+    Refused(Refusal),
+    Pong {
+        reference: Option<i64>,
+    },
+    Asked {
+        key: Key,
+        reference: Option<i64>,
+        taken_at: Instant,
+        answered: Asked<'a>,
+    },
+}
+
+type Asked<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
+
+impl Slot<'_> {
+    async fn finish(self, answers: &mut Batch) {
+        match self {
+            Slot::Done => {}
+            Slot::Refused(refusal) => answers.push(&ServerMessage::Error(&refusal)),
+            Slot::Pong { reference } => answers.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
+            Slot::Asked { key, reference, taken_at, answered } => {
+                let answer = worded(answered.await, &key, reference);
+                let result = if let Answer::Error(refusal) = &answer { refusal.code.name() } else { "confirm" };
+                counter!(names::ACKS_TOTAL, "result" => result).increment(1);
+                histogram!(names::ACK_SECONDS).record(clock::monotonic().saturating_duration_since(taken_at).as_secs_f64());
+                answers.push(&answer.message(reference));
+            }
+        }
+    }
+}
+
+fn worded(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> Answer {
+    let not_taken =
+        |code, message: &'static str| Answer::Error(Refusal::new(code, message).with_reference(reference).with_key(&key.id, key.window));
+    match result {
+        Ok(Applied { reply: Reply::Ack(reply), .. }) => with_reference(reply.into(), reference),
+        Ok(_) => not_taken(Code::Internal, "something went wrong in the server"),
+        Err(CallError::Overloaded) => not_taken(Code::RateLimited, "too much waits for this user"),
+        Err(_) => not_taken(Code::Unavailable, "the user's shard gave no answer; hint: keep the ack and send it again"),
+    }
+}
+
+fn with_reference(answer: Answer, reference: Option<i64>) -> Answer {
+    match answer {
+        Answer::Error(refusal) => Answer::Error(refusal.with_reference(reference)),
+        confirm @ Answer::Confirm(_) => confirm,
+    }
+}
+
+/// The device that posts.
+struct Poster<'a> {
+    edge: &'a ClientEdge,
+    user: UserId,
+    device: DeviceId,
+    /// When the token was made, in seconds since the epoch.
+    issued_at: u64,
+}
+
+impl<'a> Poster<'a> {
+    async fn post(&self, message: Result<ClientMessage, Refusal>) -> Slot<'a> {
+        if self.edge.posts.take(&self.user, clock::monotonic_ms()) != Verdict::Taken {
+            counter!(names::LIMITED_TOTAL, "limit" => "messages_per_second").increment(1);
+            let named = message.map_or_else(|refusal| refusal, |message| message.refuse(Code::RateLimited, ""));
+            return Slot::Refused(Refusal {
+                code: Code::RateLimited,
+                message: "too many messages; hint: send it again in a second".into(),
+                ..named
+            });
+        }
+        let message = match message {
+            Ok(message) => message,
+            Err(refusal) => return Slot::Refused(refusal),
+        };
+        counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
+        let (user, device) = (self.user.clone(), self.device.clone());
+        match message {
+            ClientMessage::Ack { ack, reference } => {
+                let key = Key { id: ack.id.clone(), window: ack.window };
+                self.ask(Command::Ack { user, by: self.by(device), ack }, key, reference).await
+            }
+            ClientMessage::Dismiss { key, data, reference } => {
+                let by = self.by(device);
+                let Key { id, window } = key.clone();
+                let command = match data {
+                    Some(data) => Command::DismissWithData { user, by, key: key.clone(), data },
+                    None => Command::Dismiss { user, by, id, window },
+                };
+                self.ask(command, key, reference).await
+            }
+            ClientMessage::Visible(visibility) => self.say(Said::Visible(visibility)),
+            ClientMessage::Seen(id) => self.say(Said::Seen(id)),
+            ClientMessage::Token(token) => self.renew(&token).await,
+            ClientMessage::Ping { reference } => Slot::Pong { reference },
+            ClientMessage::Hello(_) => Slot::Refused(Refusal::new(Code::BadMessage, "a hello can't be posted; hint: /v1/stream takes it")),
+        }
+    }
+
+    fn by(&self, device: DeviceId) -> By {
+        By { issued_at: self.issued_at, ..By::posted(device) }
+    }
+
+    async fn ask(&self, command: Command, key: Key, reference: Option<i64>) -> Slot<'a> {
+        let taken_at = clock::monotonic();
+        let mut answered = self.edge.users.call(command);
+        // Asked here, waited for later.
+        if let Poll::Ready(result) = poll!(&mut answered) {
+            answered = Box::pin(std::future::ready(result));
+        }
+        Slot::Asked { key, reference, taken_at, answered }
+    }
+
+    fn say(&self, said: Said) -> Slot<'a> {
+        let (user, device) = (self.user.clone(), self.device.clone());
+        self.tell(ToOwner::Posted { user, device, said: vec![said] })
+    }
+
+    fn tell(&self, message: ToOwner) -> Slot<'a> {
+        match self.edge.edge.sessions.post(message) {
+            Ok(()) => Slot::Done,
+            Err(_) => {
+                Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard can't be reached now; hint: send it again in a second"))
+            }
+        }
+    }
+
+    async fn renew(&self, token: &Token) -> Slot<'a> {
+        let claims = match self.edge.verify(&token.0).await {
+            Ok(claims) => claims,
+            Err(error) => return Slot::Refused(admission::refusal(error)),
+        };
+        let is_same_device = claims.device.as_ref().is_none_or(|device| *device == self.device);
+        if claims.user != self.user || !is_same_device {
+            return Slot::Refused(Refusal::new(Code::Forbidden, "the token is for another user or device"));
+        }
+        let token = NewToken { expires_at_ms: claims.expires_at_ms, tags: claims.tags, issued_at: claims.issued_at };
+        self.tell(ToOwner::NewToken { user: claims.user, device: self.device.clone(), token })
+    }
+}

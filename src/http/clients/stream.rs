@@ -1,0 +1,63 @@
+//! `POST /v1/stream`: the hello as a body, the connection as server-sent events.
+
+use actix_web::http::header;
+use actix_web::{HttpRequest, HttpResponse, web};
+use std::sync::Arc;
+
+use super::edge::{ClientEdge, refuse};
+use crate::clock;
+use crate::edge::admission::{self, HelloOrigin};
+use crate::edge::client_queue::Kind;
+use crate::edge::sessions::OpenSession;
+use crate::edge::socket_handle::SocketHandle;
+use crate::edge::stream::Events;
+use crate::http::api::outcome_streams::EVENTS_CACHE;
+use crate::http::middleware::origin;
+use crate::http::problem::Problem;
+use crate::http::request::input::Run;
+use crate::protocol::client_message::{self, ClientMessage};
+use crate::protocol::code::Code;
+use crate::protocol::frame;
+use crate::protocol::hello::Hello;
+
+pub(crate) async fn stream(request: HttpRequest, payload: web::Payload, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
+    let origin = origin::check(&request, &edge.allowed_origins)?;
+    let events = match open(&request, payload, &edge).await {
+        Ok(events) => events,
+        Err(problem) => return Ok(origin.allow_error(&problem)),
+    };
+    let mut answer = HttpResponse::Ok();
+    origin.allow(&mut answer);
+    answer.content_type("text/event-stream").insert_header((header::CACHE_CONTROL, EVENTS_CACHE));
+    // Or a proxy would keep events back.
+    answer.insert_header(("X-Accel-Buffering", "no"));
+    Ok(answer.streaming(events))
+}
+
+async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Events, Problem> {
+    Run::refuse_dry(request)?;
+    let bearer = edge.bearer(request).await?;
+    let hello = read_hello(&edge.body(payload).await?)?;
+    let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
+    let open = edge.edge.connections.open(Kind::Stream, socket)?;
+    let arrival = HelloOrigin { connection: open.queue.id, bearer: bearer.as_ref(), wall_ms: clock::cluster_ms() };
+    if let Some(answered) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
+        // The hello is there: only whether it is good has to wait.
+        open.queue.greeted();
+        answered.await;
+    }
+    let admitted = admission::admit(&edge.edge.keys.now(), hello, &arrival).map_err(refuse)?;
+    let attached = OpenSession::attach(&edge.edge.sessions, &open.queue, admitted);
+    Ok(Events::new(open, attached))
+}
+
+fn read_hello(body: &[u8]) -> Result<Hello, Problem> {
+    let bad = |what: &str| Problem::new(Code::BadMessage, what);
+    let text = std::str::from_utf8(body).map_err(|_| bad("the body is not UTF-8"))?;
+    match client_message::parse(text) {
+        Ok(Ok(ClientMessage::Hello(hello))) => Ok(*hello),
+        Ok(Err(refusal)) if !frame::begins_without_hello(text) => Err(refusal.into()),
+        Ok(_) => Err(bad("the body must be a hello")),
+        Err(_) => Err(bad("the body is not JSON")),
+    }
+}

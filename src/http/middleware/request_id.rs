@@ -1,0 +1,66 @@
+//! What names one request in its answer and in the log: the caller's own name for it, or one that is made here.
+
+use std::fmt;
+
+use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
+use rand::RngExt as _;
+
+use crate::rng::dice;
+
+/// The header that it comes and goes by.
+pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
+/// A longer one is not taken over.
+const MAX_BYTES: usize = 128;
+
+/// The id of a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RequestId(HeaderValue);
+
+impl RequestId {
+    /// The caller's, where it is short and printable, else a new one.
+    #[must_use]
+    pub fn of(headers: &HeaderMap) -> RequestId {
+        let given = headers.get(&HEADER).filter(|id| (1..=MAX_BYTES).contains(&id.len()) && id.as_bytes().iter().all(u8::is_ascii_graphic));
+        RequestId(given.cloned().unwrap_or_else(made))
+    }
+
+    /// For the answer.
+    #[must_use]
+    pub fn value(&self) -> HeaderValue {
+        self.0.clone()
+    }
+}
+
+fn made() -> HeaderValue {
+    let id = format!("{:016x}", dice().random::<u64>());
+    HeaderValue::try_from(id).expect("digits can stand in a header")
+}
+
+impl fmt::Display for RequestId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.to_str().expect("it is printable"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id_of(given: &str) -> String {
+        let mut headers = HeaderMap::new();
+        headers.insert(HEADER, HeaderValue::from_str(given).unwrap());
+        RequestId::of(&headers).to_string()
+    }
+
+    #[test]
+    fn a_callers_id_is_kept_where_it_is_short_and_printable() {
+        for id in ["7", "1-67891233-abcdef012345678912345678", "7c9e6679-7425-40de-944b-e07fc1f90ae7", &"x".repeat(128)] {
+            assert_eq!(id_of(id), id);
+        }
+        for id in ["", "two words", "tab\tin it", &"x".repeat(129)] {
+            let made = id_of(id);
+            assert!(made.len() == 16 && made != id, "{made}");
+        }
+        assert_ne!(id_of(""), id_of(""));
+    }
+}

@@ -1,0 +1,4 @@
+//! Spec.
+
+pub mod openapi;
+pub mod asyncapi;

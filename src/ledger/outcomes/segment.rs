@@ -1,0 +1,424 @@
+//! A thousand outcomes in some kilobytes, and back. Each field stands in a column of its own, texts once, times and windows as differences, and all of it is compressed.
+//!
+//! Most of what happens to one person says the same user, device and window as what happened to that person before: those cost next to nothing.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::dictionary::Dictionary;
+use super::outcome::{Outcome, Reason, What};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
+use crate::ledger::model::time::LedgerTime;
+
+/// No piece of ours is longer; a longer one is damage.
+const UNPACKED_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+// What the first mark says beside what happened.
+const WHAT_BITS: u8 = 0b0000_1111;
+const HAS_DEVICE: u8 = 1 << 4;
+const HAS_WINDOW: u8 = 1 << 5;
+const HAS_DATA: u8 = 1 << 6;
+const IS_ANONYMOUS: u8 = 1 << 7;
+
+/// Outcomes that don't change any more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Piece {
+    pub count: u32,
+    /// The time of the newest.
+    pub last_at: LedgerTime,
+    /// That of the oldest. Derived; [`Piece::checked`] reads it after it was written.
+    #[serde(skip)]
+    pub first_at: LedgerTime,
+    /// Of whom it may hold something: hashes of users, sorted, each once. All users of a shard share their first bits, so that these alone tell few apart where there are many shards.
+    users: Vec<u16>,
+    /// The same by other bits, which are shared by nobody. Derived, as `first_at` is.
+    #[serde(skip)]
+    users_apart: Vec<u16>,
+    packed: Bytes,
+    /// Whether its bytes lie in memory, and not in a file. Of this replica alone.
+    #[serde(skip, default = "in_memory")]
+    pub is_in_memory: bool,
+}
+
+fn in_memory() -> bool {
+    true
+}
+
+impl Piece {
+    /// Packs outcomes, oldest first.
+    pub fn of(outcomes: &[Outcome]) -> Piece {
+        let mut columns = Columns::with_room(outcomes.len());
+        outcomes.iter().for_each(|outcome| columns.put(outcome));
+        Piece {
+            count: u32::try_from(outcomes.len()).expect("a piece is small"),
+            last_at: outcomes.last().map_or(LedgerTime(0), |outcome| outcome.at),
+            first_at: outcomes.first().map_or(LedgerTime(0), |outcome| outcome.at),
+            users: hashes(outcomes, first_bits),
+            users_apart: hashes(outcomes, last_bits),
+            packed: lz4_flex::compress_prepend_size(&columns.into_bytes()).into(),
+            is_in_memory: true,
+        }
+    }
+
+    /// One that was read, if it is whole.
+    pub fn checked(self) -> Option<Piece> {
+        let outcomes = self.unpack()?;
+        Some(Piece { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self })
+    }
+
+    /// What it was packed to.
+    pub fn packed(&self) -> &Bytes {
+        &self.packed
+    }
+
+    /// The same, with its bytes in a file.
+    pub fn spilled(&self, packed: Bytes) -> Piece {
+        debug_assert_eq!(self.packed, packed, "a piece never changes");
+        Piece { packed, is_in_memory: false, ..self.clone() }
+    }
+
+    /// About what it takes in memory, by the rule that all replicas go by.
+    pub fn bytes(&self) -> u64 {
+        (self.packed.len() + 2 * self.users.len() + 64) as u64
+    }
+
+    /// Whether it may hold something of a user. Mostly right where it says yes, always where it says no.
+    pub fn may_hold(&self, user: &UserId) -> bool {
+        self.users.binary_search(&first_bits(user)).is_ok() && self.users_apart.binary_search(&last_bits(user)).is_ok()
+    }
+
+    /// The outcomes; none where they are not what [`Piece::of`] packed.
+    pub fn unpack(&self) -> Option<Vec<Outcome>> {
+        let (size, _) = lz4_flex::block::uncompressed_size(&self.packed).ok().filter(|(size, _)| *size <= UNPACKED_BYTES_MAX)?;
+        let bytes = Bytes::from(lz4_flex::decompress_size_prepended(&self.packed).ok().filter(|bytes| bytes.len() == size)?);
+        let mut reader = ColumnReader::new(&bytes)?;
+        (0..self.count).map(|_| reader.take()).collect()
+    }
+}
+
+fn first_bits(user: &UserId) -> u16 {
+    (xxh3_64(user.as_bytes()) >> 48) as u16
+}
+
+fn last_bits(user: &UserId) -> u16 {
+    xxh3_64(user.as_bytes()) as u16
+}
+
+/// Of all users, sorted, each once.
+fn hashes(outcomes: &[Outcome], hash: fn(&UserId) -> u16) -> Vec<u16> {
+    let mut hashes: Vec<u16> = outcomes.iter().map(|outcome| hash(&outcome.user)).collect();
+    hashes.sort_unstable();
+    hashes.dedup();
+    hashes.shrink_to_fit();
+    hashes
+}
+
+/// The columns, in the order in which they stand.
+const COLUMNS: usize = 9;
+const TIMES: usize = 0;
+const MARKS: usize = 1;
+const REASON: usize = 2;
+const STEPS: usize = 3;
+const USERS: usize = 4;
+const DEVICES: usize = 5;
+const WINDOWS: usize = 6;
+const IDS: usize = 7;
+const DATA: usize = 8;
+
+/// Texts that an outcome names: its user, device and engagement.
+const TEXTS: usize = 3;
+
+/// What is likely to be said again of a user.
+#[derive(Clone, Copy, Default)]
+struct Last {
+    window: u64,
+    device: u64,
+}
+
+struct Columns<'a> {
+    columns: [Vec<u8>; COLUMNS],
+    texts: Vec<u8>,
+    dictionary: Dictionary<'a>,
+    at: u64,
+    id: u64,
+    window: u64,
+    /// By the place of the user's text.
+    last: Vec<Option<Last>>,
+}
+
+impl<'a> Columns<'a> {
+    /// For so many outcomes.
+    fn with_room(count: usize) -> Columns<'a> {
+        let text_count = TEXTS * count;
+        Columns {
+            // Most numbers take one or two bytes.
+            columns: std::array::from_fn(|column| Vec::with_capacity(if column == DATA { 0 } else { 2 * count })),
+            texts: Vec::new(),
+            dictionary: Dictionary::with_room(text_count),
+            at: 0,
+            id: 0,
+            window: 0,
+            last: vec![None; text_count],
+        }
+    }
+
+    fn put(&mut self, outcome: &'a Outcome) {
+        let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous } = outcome;
+        let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
+        let marks = *what as u8
+            | flag(device.is_some(), HAS_DEVICE)
+            | flag(window.is_some(), HAS_WINDOW)
+            | flag(data.is_some(), HAS_DATA)
+            | flag(*is_anonymous, IS_ANONYMOUS);
+        self.columns[MARKS].push(marks);
+        let reason = reason.and_then(|reason| Reason::ALL.iter().position(|known| *known == reason)).map_or(0, |place| place + 1);
+        self.columns[REASON].push(reason as u8);
+        put_number(&mut self.columns[TIMES], zigzag(at.0.wrapping_sub(self.at)));
+        put_number(&mut self.columns[STEPS], u64::from(*step));
+        let user = self.place(user.as_str());
+        put_number(&mut self.columns[USERS], user);
+        let user = user as usize;
+        let mut last = self.last[user].unwrap_or(Last { window: self.window, device: 0 });
+        if let Some(device) = device {
+            let device = self.place(device.as_str()) + 1;
+            // 0: the same as before.
+            put_number(&mut self.columns[DEVICES], if device == last.device { 0 } else { device });
+            last.device = device;
+        }
+        if let Some(window) = window {
+            put_number(&mut self.columns[WINDOWS], zigzag(window.0.wrapping_sub(last.window)));
+            (last.window, self.window) = (window.0, window.0);
+        }
+        let id = self.place(id.as_str()) + 1;
+        put_number(&mut self.columns[IDS], if id == self.id { 0 } else { id });
+        if let Some(Payload(data)) = data {
+            put_number(&mut self.columns[DATA], data.len() as u64);
+            self.columns[DATA].extend_from_slice(data);
+        }
+        (self.at, self.id) = (at.0, id);
+        self.last[user] = Some(last);
+    }
+
+    /// The place of a text among all that were said so far.
+    fn place(&mut self, text: &'a str) -> u64 {
+        let (place, is_new) = self.dictionary.number(text);
+        if is_new {
+            put_number(&mut self.texts, text.len() as u64);
+            self.texts.extend_from_slice(text.as_bytes());
+        }
+        place as u64
+    }
+
+    fn into_bytes(self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        for column in self.columns.iter().chain([&self.texts]) {
+            put_number(&mut bytes, column.len() as u64);
+        }
+        self.columns.iter().chain([&self.texts]).for_each(|column| bytes.extend_from_slice(column));
+        bytes
+    }
+}
+
+struct ColumnReader<'a> {
+    columns: [&'a [u8]; COLUMNS],
+    /// All of it, of which data are parts.
+    bytes: &'a Bytes,
+    texts: Vec<&'a str>,
+    at: u64,
+    id: u64,
+    window: u64,
+    /// By the place of the user's text.
+    last: Vec<Option<Last>>,
+}
+
+impl<'a> ColumnReader<'a> {
+    fn new(bytes: &'a Bytes) -> Option<ColumnReader<'a>> {
+        let mut rest: &[u8] = bytes;
+        let mut lengths = [0; COLUMNS + 1];
+        for length in &mut lengths {
+            *length = usize::try_from(take_number(&mut rest)?).ok()?;
+        }
+        let mut columns = [&[][..]; COLUMNS];
+        for (column, length) in columns.iter_mut().zip(lengths) {
+            (*column, rest) = rest.split_at_checked(length)?;
+        }
+        let mut texts = Vec::new();
+        while !rest.is_empty() {
+            let length = usize::try_from(take_number(&mut rest)?).ok()?;
+            let text;
+            (text, rest) = rest.split_at_checked(length)?;
+            texts.push(std::str::from_utf8(text).ok()?);
+        }
+        let last = vec![None; texts.len()];
+        Some(ColumnReader { columns, bytes, texts, at: 0, id: 0, window: 0, last })
+    }
+
+    fn take(&mut self) -> Option<Outcome> {
+        let (marks, reason) = (self.byte(MARKS)?, self.byte(REASON)?);
+        self.at = self.at.wrapping_add(unzigzag(self.number(TIMES)?));
+        let step = u32::try_from(self.number(STEPS)?).ok()?;
+        let user = self.number(USERS)?;
+        let place = usize::try_from(user).ok()?;
+        let mut last = self.last.get(place)?.unwrap_or(Last { window: self.window, device: 0 });
+        let device = if marks & HAS_DEVICE != 0 {
+            last.device = Some(self.number(DEVICES)?).filter(|device| *device > 0).unwrap_or(last.device);
+            Some(DeviceId::parse(self.text(last.device.checked_sub(1)?)?).ok()?)
+        } else {
+            None
+        };
+        let window = if marks & HAS_WINDOW != 0 {
+            last.window = last.window.wrapping_add(unzigzag(self.number(WINDOWS)?));
+            self.window = last.window;
+            Some(WindowId(last.window))
+        } else {
+            None
+        };
+        self.id = Some(self.number(IDS)?).filter(|id| *id > 0).unwrap_or(self.id);
+        let data = if marks & HAS_DATA != 0 {
+            let length = usize::try_from(self.number(DATA)?).ok()?;
+            let data;
+            (data, self.columns[DATA]) = self.columns[DATA].split_at_checked(length)?;
+            Some(Payload(self.bytes.slice_ref(data)))
+        } else {
+            None
+        };
+        self.last[place] = Some(last);
+        Some(Outcome {
+            at: LedgerTime(self.at),
+            what: *What::ALL.get(usize::from(marks & WHAT_BITS))?,
+            user: UserId::parse(self.text(user)?).ok()?,
+            device,
+            id: EngagementId::parse(self.text(self.id.checked_sub(1)?)?).ok()?,
+            window,
+            step,
+            reason: usize::from(reason)
+                .checked_sub(1)
+                .map(|place| Reason::ALL.get(place).copied())
+                .map_or(Some(None), |known| known.map(Some))?,
+            data,
+            is_anonymous: marks & IS_ANONYMOUS != 0,
+        })
+    }
+
+    fn byte(&mut self, column: usize) -> Option<u8> {
+        let (first, rest) = self.columns[column].split_first()?;
+        self.columns[column] = rest;
+        Some(*first)
+    }
+
+    fn number(&mut self, column: usize) -> Option<u64> {
+        take_number(&mut self.columns[column])
+    }
+
+    fn text(&self, place: u64) -> Option<&'a str> {
+        self.texts.get(usize::try_from(place).ok()?).copied()
+    }
+}
+
+/// Seven bits to a byte, lowest first.
+fn put_number(bytes: &mut Vec<u8>, number: u64) {
+    let mut rest = number;
+    while rest >= 0x80 {
+        bytes.push(rest as u8 | 0x80);
+        rest >>= 7;
+    }
+    bytes.push(rest as u8);
+}
+
+fn take_number(bytes: &mut &[u8]) -> Option<u64> {
+    let mut number = 0;
+    for shift in (0..64).step_by(7) {
+        let (first, rest) = bytes.split_first()?;
+        *bytes = rest;
+        number |= u64::from(first & 0x7f) << shift;
+        if first & 0x80 == 0 {
+            return Some(number);
+        }
+    }
+    None
+}
+
+/// Small numbers for what is a little above or below 0.
+fn zigzag(number: u64) -> u64 {
+    (number << 1) ^ ((number as i64 >> 63) as u64)
+}
+
+fn unzigzag(number: u64) -> u64 {
+    (number >> 1) ^ (number & 1).wrapping_neg()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outcome(number: u64) -> Outcome {
+        let has = |every: u64| number.is_multiple_of(every);
+        Outcome {
+            at: LedgerTime(1_900_000_000_000 + number * 3 - number % 7),
+            what: What::ALL[number as usize % What::ALL.len()],
+            user: UserId::parse(&format!("user-{}", number / 4)).unwrap(),
+            device: has(3).then(|| DeviceId::parse(&format!("phone-{}", number % 5)).unwrap()),
+            id: EngagementId::parse(["nps", "ümlaut"][usize::from(has(9))]).unwrap(),
+            window: (!has(11)).then_some(WindowId(1_945_600_000_000_000 + number / 4)),
+            step: (number % 100) as u32,
+            reason: has(5).then_some(Reason::ALL[number as usize % Reason::ALL.len()]),
+            data: has(6).then(|| Payload(Bytes::from(format!("{{\"q\":{number}}}")))),
+            is_anonymous: has(50),
+        }
+    }
+
+    #[test]
+    fn outcomes_are_had_back_as_they_were() {
+        for count in [1, 2, 1024] {
+            let outcomes: Vec<Outcome> = (0..count).map(outcome).collect();
+            let piece = Piece::of(&outcomes);
+            assert_eq!(piece.unpack().unwrap(), outcomes);
+            assert!(outcomes.iter().all(|outcome| piece.may_hold(&outcome.user)));
+        }
+    }
+
+    #[test]
+    fn strangers_of_the_same_shard_are_told_apart_from_those_whom_it_holds() {
+        // One of 64 shards: that many share their first bits.
+        let mut people = (0..).map(|number| UserId::parse(&format!("user-{number}")).unwrap()).filter(|user| first_bits(user) >> 10 == 17);
+        let outcomes: Vec<Outcome> = people.by_ref().take(1_024).map(|user| Outcome { user, ..outcome(1) }).collect();
+        let written = postcard::to_allocvec(&Piece::of(&outcomes)).unwrap();
+        let piece = postcard::from_bytes::<Piece>(&written).unwrap().checked().unwrap();
+        assert_eq!(piece, Piece::of(&outcomes));
+        let mistaken_count = people.take(1_000).filter(|user| piece.may_hold(user)).count();
+        assert!(mistaken_count < 50, "{mistaken_count} of 1,000");
+    }
+
+    #[test]
+    fn an_outcome_takes_a_tenth_of_what_it_is_in_memory() {
+        // A campaign: a thousand people, each published to, offered, shown, and done.
+        let event = |number: u64| Outcome {
+            what: [What::Published, What::Offered, What::Shown, What::Completed][number as usize % 4],
+            device: (!number.is_multiple_of(4)).then(|| DeviceId::parse(&format!("device-{}", number / 4 * 7_919)).unwrap()),
+            id: EngagementId::parse("nps-2026").unwrap(),
+            window: Some(WindowId(1_945_600_000_000_000 + number / 4 * 1_024)),
+            user: UserId::parse(&format!("customer-{}", number / 4 * 104_729)).unwrap(),
+            reason: None,
+            data: None,
+            is_anonymous: false,
+            ..outcome(number)
+        };
+        let outcomes: Vec<Outcome> = (0..1024).map(event).collect();
+        let bytes = Piece::of(&outcomes).bytes() / 1024;
+        assert!(bytes * 10 <= size_of::<Outcome>() as u64, "{bytes} bytes of {}", size_of::<Outcome>());
+    }
+
+    #[test]
+    fn what_is_no_piece_is_refused_and_never_a_panic() {
+        let piece = Piece::of(&(0..50).map(outcome).collect::<Vec<_>>());
+        for at in 0..piece.packed.len() {
+            let mut bent = piece.packed.to_vec();
+            bent[at] ^= 0x41;
+            let _ = Piece { packed: bent.into(), ..piece.clone() }.unpack();
+            assert!(Piece { packed: piece.packed.slice(..at), ..piece.clone() }.unpack().is_none());
+        }
+        assert!(Piece { count: 51, ..piece }.unpack().is_none());
+    }
+}

@@ -1,0 +1,199 @@
+//! Acks and dismissals: judged by their key alone, from whichever device of the user they come.
+
+use super::context::{About, Context};
+use super::delivery::{Delivery, Ending};
+use super::settled::Settled;
+use super::state::User;
+use crate::ledger::model::command::{Ack, By, Key};
+use crate::ledger::model::effect::{Action, WithdrawReason};
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::reply::{AckReply, Confirm, State};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::What;
+
+impl User {
+    /// Takes an ack.
+    pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+        match self.now_known_as(context, &ack.id, ack.window, &by.device) {
+            Some(window) => self.ack_own(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
+            None => self.ack_own(context, by, ack),
+        }
+    }
+
+    fn ack_own(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+        let device = &by.device;
+        let key = Key { id: ack.id.clone(), window: ack.window };
+        if by.issued_at > 0 && self.is_signed_out(by.issued_at) {
+            return AckReply::SignedOut { id: key.id, window: key.window };
+        }
+        let Some(index) = self.replay.find(&key, device) else {
+            return self.answer_settled(context, device, &key, ack.step);
+        };
+        let delivery = self.replay.get(index);
+        let steps = delivery.content.steps();
+        let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
+            return AckReply::OutOfRange { id: key.id, window: key.window, steps };
+        };
+        if step < delivery.step && !mutant!(StepFalls) {
+            return AckReply::Confirm(confirm(context, delivery, delivery.state));
+        }
+        self.advance(context, index, by, step, ack.data.as_ref())
+    }
+
+    fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, step: u8, data: Option<&Payload>) -> AckReply {
+        let device = &by.device;
+        let delivery = self.replay.get_mut(index);
+        let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
+        let is_corrected = context.settings.version >= Version::FIFTH && step > 0 && data.is_some() && data != delivery.data();
+        let state = delivery.advance_to(step, data);
+        if context.settings.version >= Version::FIFTH && step > step_before {
+            delivery.note_brought_on(device);
+        }
+        let (content, published_at) = (delivery.content.clone(), delivery.published_at);
+        context.campaigns.count(&content, |totals| {
+            totals.moved(state_before, delivery.state);
+            totals.shown += i64::from(!was_seen);
+            totals.stepped(step_before, step);
+        });
+        if state_before < State::Shown {
+            context.report(What::Shown, About { step: 0, ..About::delivery(delivery, Some(device)) });
+        }
+        if step > step_before || (is_corrected && !state.is_settled()) {
+            context.report(What::Step, About { data: delivery.data().cloned(), ..About::delivery(delivery, Some(device)) });
+        }
+        let mut answer = confirm(context, delivery, state);
+        // Who has put it off has seen it then: others of its group wait from there on.
+        if !was_seen {
+            self.note_shown(context, &content, published_at);
+        }
+        if state.is_settled() {
+            answer.yours = true;
+            self.settle(context, index, Ending::by_person(state, by));
+        } else if step > step_before || data.is_some() {
+            self.tell_progress(context, index, by);
+        }
+        AckReply::Confirm(answer)
+    }
+
+    fn tell_progress(&self, context: &mut Context<'_>, index: usize, by: &By) {
+        let delivery = self.replay.get(index);
+        for holder in delivery.holders() {
+            if let Some(connection) = self.devices.connection_to_tell(&holder.device, Some(by)) {
+                let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), delivery.data().cloned());
+                context.tell(connection, Action::Progress { id, window, step, data });
+            }
+        }
+    }
+
+    /// A settled state never changes: the answer is what it is.
+    fn answer_settled(&self, context: &Context<'_>, device: &DeviceId, key: &Key, step: u32) -> AckReply {
+        match self.settled.find(key, device) {
+            None => AckReply::Unknown { id: key.id.clone(), window: key.window },
+            Some(record) if step > u32::from(record.steps) => {
+                AckReply::OutOfRange { id: key.id.clone(), window: key.window, steps: record.steps }
+            }
+            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device)),
+        }
+    }
+
+    /// Takes a dismissal: the end of it, or a snooze. It may bring data, which replaces what was answered before.
+    pub fn dismiss(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
+        match self.now_known_as(context, &key.id, key.window, &by.device) {
+            Some(window) => self.dismiss_own(context, by, &Key { window, ..key.clone() }, data).about(key.window),
+            None => self.dismiss_own(context, by, key, data),
+        }
+    }
+
+    fn dismiss_own(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
+        let device = &by.device;
+        let signed_out = AckReply::SignedOut { id: key.id.clone(), window: key.window };
+        let is_signed_out = by.issued_at > 0 && self.is_signed_out(by.issued_at);
+        if is_signed_out && context.settings.version >= Version::FIFTH {
+            return signed_out;
+        }
+        let Some(index) = self.replay.find(key, device) else {
+            return self.answer_settled(context, device, key, 0);
+        };
+        if is_signed_out {
+            return signed_out;
+        }
+        if let Some(data) = data {
+            self.replay.get_mut(index).answer(data);
+        }
+        if !self.replay.get(index).is_seen() {
+            let delivery = self.replay.get(index);
+            let (content, published_at) = (delivery.content.clone(), delivery.published_at);
+            // Who dismisses it has seen it.
+            context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version >= Version::FIFTH));
+            self.note_shown(context, &content, published_at);
+        }
+        let delivery = self.replay.get(index);
+        let reply = match delivery.content.snooze() {
+            None => {
+                let mut answer = confirm(context, delivery, State::Dismissed);
+                answer.yours = true;
+                self.settle(context, index, Ending::by_person(State::Dismissed, by));
+                answer
+            }
+            Some(span) => {
+                let (answer, is_put_off) = (confirm(context, delivery, delivery.state), delivery.is_waiting(context.at));
+                if context.settings.version >= Version::FOURTH {
+                    // Who puts it off has seen it, also if the device never said so.
+                    self.replay.get_mut(index).unseen_at = LedgerTime(0);
+                }
+                // Sent again, a dismissal does not put it off any longer.
+                if !is_put_off {
+                    let delivery = self.replay.get_mut(index);
+                    delivery.waits_until = context.at.plus(span);
+                    delivery.was_put_off = context.settings.version >= Version::FIFTH;
+                    self.put_off(context, index, by);
+                }
+                answer
+            }
+        };
+        AckReply::Confirm(reply)
+    }
+
+    /// Nobody holds a snoozed delivery; others than the one that snoozed it are told.
+    fn put_off(&mut self, context: &mut Context<'_>, index: usize, by: &By) {
+        let delivery = self.replay.get_mut(index);
+        let (id, window) = (delivery.id(), delivery.window);
+        for holder in delivery.holders().to_vec() {
+            match self.devices.connection_to_tell(&holder.device, Some(by)) {
+                None if holder.device == by.device => delivery.release(&holder.device),
+                None => delivery.part_from(&holder.device),
+                Some(connection) => {
+                    delivery.part_from(&holder.device);
+                    let at = context.at;
+                    context.tell(connection, Action::Withdraw { id: id.clone(), window, reason: WithdrawReason::Moved, at });
+                }
+            }
+        }
+    }
+}
+
+fn confirm(context: &Context<'_>, delivery: &Delivery, state: State) -> Confirm {
+    Confirm {
+        id: delivery.id(),
+        window: delivery.window,
+        step: u32::from(delivery.step),
+        steps: delivery.content.steps(),
+        state,
+        yours: false,
+        at: context.at,
+    }
+}
+
+fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId) -> Confirm {
+    Confirm {
+        id: record.id.clone(),
+        window: record.window,
+        step: u32::from(record.step),
+        steps: record.steps,
+        state: record.state,
+        yours: record.is_settled_by(device),
+        at: context.at,
+    }
+}

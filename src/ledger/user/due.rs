@@ -1,0 +1,240 @@
+//! What time does to a user: leases and deliveries run out, windows close and open, records are forgotten.
+
+use std::collections::BTreeSet;
+
+use super::context::{About, Context};
+use super::delivery::{Delivery, Ending};
+use super::device::Device;
+use super::settled::{Settled, Times};
+use super::state::User;
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::{Reason, What};
+
+impl User {
+    /// Does everything that is due at the context's time, but the offers: the caller fills up after it.
+    pub fn pass_time(&mut self, context: &mut Context<'_>) {
+        let at = context.at;
+        let is_over = |lease: Option<LedgerTime>| lease.is_some_and(|until| until <= at);
+        let gone: Vec<DeviceId> =
+            self.devices.iter().filter(|device| is_over(device.lease_until)).map(|device| device.id.clone()).collect();
+        for device in &gone {
+            self.drop_device(device);
+        }
+        let is_spared = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
+        while let Some(index) = self.replay.position(|delivery| self.ends_at(delivery, context.settings) <= at && !is_spared(delivery)) {
+            let reason = self.expiry_reason(context, self.replay.get(index));
+            self.settle(context, index, Ending::because(State::Expired, reason));
+        }
+        self.end_spreads(context);
+        if self.window.is_some_and(|window| window.is_closed(at)) {
+            self.window = None;
+            if self.devices.attached_count() > 0 {
+                self.roll_over(context);
+            }
+        }
+        self.report_unseen(context);
+        self.pass_turns(at);
+        if self.settled.forget_due().is_some_and(|due| due <= at) {
+            let stays = self.still_counting(context);
+            self.settled.forget(at, context.settings.window_carry);
+            stays.iter().for_each(|record| self.remember(record, context));
+            // What a campaign brings in each window may come again.
+            self.judged = 0;
+        }
+        if let Some(person) = &mut self.person {
+            person.pass_time(at);
+        }
+    }
+
+    /// What would be forgotten now, though its campaign has a longer window by now, and the person has had their turn in that.
+    fn still_counting(&self, context: &Context<'_>) -> Vec<Settled> {
+        if context.settings.version < Version::FIFTH {
+            return Vec::new();
+        }
+        let counts = |record: &Settled| {
+            record.is_of_campaign
+                && record.times.forget_at(context.settings.window_carry) <= context.at
+                && record.turn.is_none_or(|turn| turn.was_seen)
+                && context.campaigns.counts_until(record) > context.at
+                && context.campaigns.is_blocked_by(&record.id, record)
+        };
+        let longer =
+            |record: Settled| Settled { times: Times { closes_at: context.campaigns.counts_until(&record), ..record.times }, ..record };
+        self.settled.iter().filter(counts).map(longer).collect()
+    }
+
+    fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
+        let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
+        let had_no_turn = context.settings.version >= Version::FIFTH && !delivery.is_seen() && self.is_group_on_screen(delivery);
+        if (is_spaced || had_no_turn) && delivery.holders().is_empty() {
+            return Reason::Spacing;
+        }
+        if delivery.ttl_ends_at(context.settings.version).is_some_and(|ttl_ends| ttl_ends <= self.ends_at(delivery, context.settings)) {
+            return Reason::Ttl;
+        }
+        let is_of_ended =
+            delivery.expires_at == delivery.closes_at && context.campaigns.ends_at(&delivery.content) == Some(delivery.closes_at);
+        if is_of_ended { Reason::CampaignEnded } else { delivery.expiry_reason() }
+    }
+
+    /// Tells once of each delivery that nobody was shown in time.
+    fn report_unseen(&mut self, context: &mut Context<'_>) {
+        let at = context.at;
+        let is_due = |delivery: &Delivery| delivery.unseen_at > LedgerTime(0) && delivery.unseen_at <= at;
+        while let Some(index) = self.replay.position(is_due) {
+            let delivery = self.replay.get(index);
+            if let Some(later) = unseen_after_start(context, delivery).filter(|later| *later > at) {
+                self.replay.get_mut(index).unseen_at = later;
+                continue;
+            }
+            let may_not = context.settings.version >= Version::THIRD && !context.campaigns.may_offer(&delivery.content, delivery.state);
+            let may_yet = may_not && context.campaigns.is_paused(&delivery.content) || !self.is_still_meant(context, delivery);
+            let is_unseen = !delivery.is_seen();
+            if is_unseen && !may_not && !may_yet {
+                context.report(What::Unseen, About::delivery(delivery, None));
+            }
+            // Who is away is not attended to when the campaign goes on.
+            let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(PAUSE_LOOK));
+            self.replay.get_mut(index).unseen_at = if is_unseen && may_yet { later } else { LedgerTime(0) };
+        }
+    }
+
+    /// The time in which somebody should be shown a delivery doesn't run while another one of its group keeps it back.
+    pub fn time_unseen(&mut self, context: &Context<'_>) {
+        let is_timed = |delivery: &Delivery| {
+            // An edit may have taken it out of its group meanwhile.
+            delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()
+        };
+        if context.settings.version < Version::THIRD || !self.replay.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
+            return;
+        }
+        for index in 0..self.replay.len() {
+            let delivery = self.replay.get(index);
+            let Some(span) = delivery.content.unseen_after().filter(|_| is_timed(delivery)) else { continue };
+            let is_kept_back = delivery.holders().is_empty() && self.group_wait(delivery, context.at).is_some();
+            let unseen_at = match (is_kept_back, delivery.unseen_at) {
+                (true, _) => NEVER,
+                (false, NEVER) => context.at.max(delivery.waits_until).plus(span),
+                (false, unseen_at) => unseen_at,
+            };
+            self.replay.get_mut(index).unseen_at = unseen_at;
+        }
+    }
+
+    fn end_spreads(&mut self, context: &mut Context<'_>) {
+        let at = context.at;
+        for spread in self.spreads.iter_mut().filter(|spread| spread.ended.is_none() && spread.expires_at <= at) {
+            let reason = spread.expiry_reason();
+            spread.ended = Some((State::Expired, reason));
+            if !spread.has_deliveries {
+                let about = About::engagement(spread.content.id(), Some(spread.window));
+                context.report(What::Expired, About { reason: Some(reason), ..about });
+            }
+        }
+        self.spreads.retain(|spread| spread.closes_at > at);
+    }
+
+    fn roll_over(&mut self, context: &mut Context<'_>) {
+        let window = self.ensure_window(context);
+        for device in self.devices.iter().filter(|device| device.is_attached()) {
+            context.tell(device.connection, Action::Window(window));
+        }
+    }
+
+    /// When a delivery ends by itself. What a person has in sight isn't taken away by the clock: past its time it goes on while the device that shows it is there and not hidden for longer than
+    /// a lease, and as long again as it lived, or the carry, at most. A ttl ends it whatever happens.
+    fn ends_at(&self, delivery: &Delivery, settings: &Settings) -> LedgerTime {
+        let may_go_on = settings.version > Version::RELEASED && delivery.state >= State::Shown && delivery.expires_at == delivery.closes_at;
+        if !may_go_on || mutant!(ClockTakesFromScreen) {
+            return delivery.expires_at;
+        }
+        let in_sight_until = |device: &Device| match device.hidden_since {
+            _ if device.lease_until.is_some() => device.lease_until.unwrap_or_default(),
+            Some(since) => since.plus(settings.lease),
+            None => LedgerTime(u64::MAX),
+        };
+        let holders = delivery.holders().iter().filter_map(|holder| self.devices.get(&holder.device));
+        let until = holders.map(in_sight_until).max().unwrap_or_default();
+        let latest = delivery.latest_end(settings.window_carry).min(delivery.ttl_ends_at(settings.version).unwrap_or(NEVER));
+        delivery.expires_at.max(until.min(latest))
+    }
+
+    /// When something is due next. `at` is the time up to which everything was done.
+    pub fn next_due(&self, at: LedgerTime, settings: &Settings) -> Option<LedgerTime> {
+        let leases = self.devices.iter().filter_map(|device| device.lease_until);
+        let expiries = self.replay.iter().map(|delivery| self.ends_at(delivery, settings));
+        let waits = self.replay.iter().map(|delivery| delivery.waits_until).filter(|until| *until > at);
+        let spreads = self.spreads.iter().map(|spread| if spread.ended.is_some() { spread.closes_at } else { spread.expires_at });
+        let window = self.window.map(|window| window.closes_at);
+        let unseen = self.replay.iter().map(|delivery| delivery.unseen_at).filter(|at| *at > LedgerTime(0));
+        let spaced =
+            self.replay.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
+        let turn = Some(self.next_turn_at).filter(|turn_at| *turn_at > at && self.may_get_campaigns());
+        let person = self.person.as_ref().and_then(|person| person.next_due());
+        let person = person.into_iter().chain(self.takes_in_until(settings).filter(|until| *until > at));
+        let waits = waits.chain(turn).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(person);
+        leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
+    }
+}
+
+/// When somebody should have been shown a campaign's delivery, reckoned from its start, which may have been put off.
+fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<LedgerTime> {
+    let starts_at = context.campaigns.starts_at(&delivery.content).filter(|_| context.settings.version >= Version::FIFTH)?;
+    Some(starts_at.plus(delivery.content.unseen_after()?)).filter(|_| !delivery.is_seen())
+}
+
+/// So long after a paused campaign kept a delivery back, it is looked at again whether somebody should have been shown it.
+const PAUSE_LOOK: Millis = Millis(3_600_000);
+/// What is due later than this is never due.
+pub(crate) const NEVER: LedgerTime = LedgerTime(u64::MAX);
+
+/// Users by their next due time: all who are awake, and of each piece of sleepers the first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Expiry {
+    due: BTreeSet<(LedgerTime, UserId)>,
+}
+
+/// What changes in these books when users fall asleep or wake.
+#[derive(Debug, Default)]
+pub(crate) struct Dues {
+    pub over: Vec<(LedgerTime, UserId)>,
+    /// Beside what may be there already.
+    pub new: Vec<(LedgerTime, UserId)>,
+}
+
+impl Expiry {
+    pub fn follow(&mut self, dues: Option<Dues>) {
+        let Some(Dues { over, new }) = dues else { return };
+        for due in &over {
+            self.due.remove(due);
+        }
+        self.due.extend(new.into_iter().filter(|(at, _)| *at < NEVER));
+    }
+
+    /// A user's due time changes from `before` to `after`.
+    pub fn change(&mut self, user: &UserId, before: Option<LedgerTime>, after: Option<LedgerTime>) {
+        if before == after {
+            return;
+        }
+        if let Some(before) = before {
+            self.due.remove(&(before, user.clone()));
+        }
+        if let Some(after) = after.filter(|after| *after < NEVER) {
+            self.due.insert((after, user.clone()));
+        }
+    }
+
+    pub fn next(&self) -> Option<LedgerTime> {
+        self.due.first().map(|(at, _)| *at)
+    }
+
+    /// At most `limit` users for whom something is due at `at`, most overdue first.
+    pub fn due(&self, at: LedgerTime, limit: usize) -> Vec<UserId> {
+        self.due.iter().take_while(|(due, _)| *due <= at).take(limit).map(|(_, user)| user.clone()).collect()
+    }
+}

@@ -1,0 +1,5 @@
+//! Backup.
+
+pub(super) mod export;
+pub mod file;
+pub mod restore;

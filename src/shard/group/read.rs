@@ -1,0 +1,147 @@
+//! Linearizable reads of the ledgers: what is answered holds everything that was confirmed before the call, and what was due by then has been done.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use openraft::ReadPolicy;
+use tokio::sync::watch;
+
+use super::shard_group::Group;
+use crate::blocking;
+use crate::clock;
+use crate::ledger::Ledger;
+use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
+use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::outcomes::log::OutcomePart;
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
+use crate::ledger::outcomes::past::PastView;
+use crate::ports::{Read, ReadError, ShardStatus};
+use crate::shard::hash;
+use crate::shard::shards::Shards;
+
+impl Shards {
+    /// Reads something of a user.
+    async fn read_user<T>(&self, user: &UserId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
+        let group = self.served(self.shard_of(user))?;
+        let reading = async {
+            confirm_ownership(&group).await?;
+            do_what_is_due(&group, user).await?;
+            Ok(group.ledger.read(read))
+        };
+        tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
+    }
+
+    /// Reads something of a shard.
+    async fn read_shard<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
+        let group = self.served(shard)?;
+        tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await.unwrap_or(Err(ReadError))?;
+        Ok(group.ledger.read(read))
+    }
+
+    /// The group of a shard that is owned here: nobody else may read it.
+    fn served(&self, shard: ShardId) -> Result<Arc<Group>, ReadError> {
+        self.groups.shard(shard).filter(|group| group.is_served() && !group.core.is_failed()).ok_or(ReadError)
+    }
+}
+
+/// Asks a majority whether this node still leads, and waits until what was committed by then is applied.
+pub(crate) async fn confirm_ownership(group: &Group) -> Result<(), ReadError> {
+    if mutant!(ReadWithoutMajority) {
+        return Ok(());
+    }
+    group.core.raft.ensure_linearizable(ReadPolicy::ReadIndex).await.map(drop).map_err(|_| ReadError)
+}
+
+/// Lets time pass for the user, where something of theirs is due: an `Advance` attends to some users at a time, so it may take several.
+async fn do_what_is_due(group: &Group, user: &UserId) -> Result<(), ReadError> {
+    let now = clock::cluster_ms();
+    let is_due = |ledger: &Ledger| ledger.user_next_due(user).is_some_and(|due| due.0 <= now.max(ledger.now().0));
+    // The caller bounds it by time.
+    while group.ledger.read(is_due) {
+        group.queue.request_advance().await.map_err(|_| ReadError)?;
+    }
+    Ok(())
+}
+
+#[async_trait]
+impl Read for Shards {
+    fn shard_of(&self, user: &UserId) -> ShardId {
+        hash::shard_of(user, self.count())
+    }
+
+    fn shard_count(&self) -> u16 {
+        self.count()
+    }
+
+    async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
+        self.read_user(user, |ledger| ledger.user(user)).await
+    }
+
+    async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
+        let at = LedgerTime(clock::cluster_ms());
+        self.read_user(user, |ledger| ledger.deliveries_at(at, user, (after, limit))).await
+    }
+
+    async fn engagement(&self, user: &UserId, id: &EngagementId) -> Result<Option<EngagementView>, ReadError> {
+        let parts = self.read_user(user, |ledger| ledger.engagement_parts(user, id)).await?;
+        // The outcomes are searched without the ledger's lock.
+        Ok(parts.map(|(deliveries, outcomes)| EngagementView::new(deliveries, &outcomes, user, id)))
+    }
+
+    async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
+        let (past, outcomes) = self.read_user(user, |ledger| ledger.past(user)).await?;
+        Ok(past.with_timeline(&outcomes, user, id))
+    }
+
+    async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
+        self.read_user(user, |ledger| ledger.try_publish(user, engagement, LedgerTime(clock::cluster_ms()))).await?.ok_or(ReadError)
+    }
+
+    async fn outcomes(&self, shard: ShardId, after: u64, limit: usize) -> Result<Result<Vec<(u64, Outcome)>, CursorExpired>, ReadError> {
+        // Unpacked without the ledger's lock.
+        let part = self.read_shard(shard, |ledger| ledger.outcomes().part(after, limit)).await?;
+        Ok(part.map(OutcomePart::read))
+    }
+
+    async fn outcomes_before_oldest(&self, shard: ShardId) -> Result<u64, ReadError> {
+        self.read_shard(shard, |ledger| ledger.outcomes().before_oldest()).await
+    }
+
+    async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError> {
+        self.read_shard(shard, Ledger::feed_state).await
+    }
+
+    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+        self.read_shard(shard, |ledger| ledger.campaigns(which)).await
+    }
+
+    async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError> {
+        self.read_shard(shard, Ledger::merges).await
+    }
+
+    async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
+        self.read_user(user, |ledger| ledger.merged_into(user)).await
+    }
+
+    async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
+        let part = part.to_owned();
+        let searching = async {
+            let _turn = self.searches.acquire().await.map_err(|_| ReadError)?;
+            let view = self.read_shard(shard, Ledger::view).await?;
+            blocking::run(move || view.users_with(&part, limit)).await.map_err(|_| ReadError)
+        };
+        tokio::time::timeout(self.read_timeout, searching).await.unwrap_or(Err(ReadError))
+    }
+
+    fn outcomes_changed(&self) -> watch::Receiver<u64> {
+        self.outcomes_changed.clone()
+    }
+
+    fn status(&self) -> Vec<ShardStatus> {
+        self.groups.iter().map(|group| group.status()).collect()
+    }
+}

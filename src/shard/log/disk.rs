@@ -1,0 +1,274 @@
+//! The log of all groups in one fjall database: entries by (shard, index), marks by (shard, kind). What is read is checked; nothing damaged gets by.
+
+use std::ops::{Range, RangeInclusive};
+use std::path::{Path, PathBuf};
+use std::sync::RwLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode, Readable, Slice};
+
+use super::high_water::{Ends, Witness};
+use super::record;
+use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index_of};
+use super::slow_disk;
+use super::store::{Change, Durability, Loaded, LogStore, Write};
+use crate::clock;
+use crate::ledger::model::ids::ShardId;
+use crate::shard::error::{LogPlace, ShardError};
+use crate::shard::types::Entry;
+
+/// Among the marks, and none of any group: theirs have three bytes.
+const SYNC_COUNT_KEY: &[u8] = b"sync_count";
+const CACHE_BYTES: u64 = 32 * 1024 * 1024;
+const JOURNAL_MAX_BYTES: u64 = 256 * 1024 * 1024;
+/// What a new database holds in memory before it writes a file of it; one that is there already goes on as it was made. The marks are few, and each is written again and again.
+const ENTRIES_MAX_BYTES: u64 = 16 * 1024 * 1024;
+const MARKS_MAX_BYTES: u64 = 4 * 1024 * 1024;
+
+/// The database's own threads: one that is alone can wait for itself, and then all that is written stays in memory.
+const WORKERS: RangeInclusive<usize> = 2..=4;
+/// A write that takes longer is looked at.
+const SLOW_MS: u64 = 1_000;
+
+/// A fjall database in a folder.
+pub struct Disk {
+    path: PathBuf,
+    /// None once it is closed.
+    open: RwLock<Option<Open>>,
+    witness: Witness,
+    /// When the write began that is under way, in monotonic ms; 0: none is.
+    writing_since_ms: AtomicU64,
+}
+
+#[derive(Clone)]
+struct Open {
+    database: Database,
+    entries: Keyspace,
+    marks: Keyspace,
+}
+
+impl Disk {
+    /// Opens the database in `path`, or makes it.
+    pub fn open(path: &Path) -> Result<Disk, ShardError> {
+        let failed = |error: fjall::Error| ShardError::of_log(path, &error);
+        let database = Database::builder(path)
+            .cache_size(CACHE_BYTES)
+            .max_journaling_size(JOURNAL_MAX_BYTES)
+            .worker_threads(workers(std::thread::available_parallelism().map_or(1, usize::from)))
+            // The committer says itself when the journal is to be flushed.
+            .manual_journal_persist(true)
+            .open()
+            .map_err(failed)?;
+        let keyspace = |name: &str, max_bytes: u64| {
+            let options = || KeyspaceCreateOptions::default().manual_journal_persist(true).max_memtable_size(max_bytes);
+            database.keyspace(name, options).map_err(failed)
+        };
+        let entries = keyspace("entries", ENTRIES_MAX_BYTES)?;
+        let marks = keyspace("marks", MARKS_MAX_BYTES)?;
+        let open = Open { database, entries, marks };
+        Ok(Disk { path: path.to_owned(), open: RwLock::new(Some(open)), witness: Witness::open(path), writing_since_ms: AtomicU64::new(0) })
+    }
+
+    fn opened(&self) -> Result<Open, ShardError> {
+        self.open.read().expect("no holder panics").clone().ok_or(ShardError::Stopped)
+    }
+
+    fn failed(&self, error: fjall::Error) -> ShardError {
+        ShardError::of_log(&self.path, &error)
+    }
+
+    fn recovery(&self) -> Recovery<'_> {
+        Recovery { path: &self.path }
+    }
+}
+
+/// How many threads the database has of its own, by the processor's.
+fn workers(cores: usize) -> usize {
+    cores.clamp(*WORKERS.start(), *WORKERS.end())
+}
+
+/// The database, as far as a recovery reads it.
+struct DiskRecords<'d> {
+    disk: &'d Disk,
+    open: Open,
+}
+
+impl Records for DiskRecords<'_> {
+    type Bytes = Slice;
+
+    fn mark(&self, kind: MarkKind, shard: ShardId) -> Result<Option<Slice>, ShardError> {
+        self.open.marks.get(kind.key(shard)).map_err(|error| self.disk.failed(error))
+    }
+
+    fn first_index(&self, shard: ShardId) -> Result<Option<u64>, ShardError> {
+        let Some(first) = self.open.entries.prefix(shard.0.to_be_bytes()).next() else { return Ok(None) };
+        Ok(index_of(&first.key().map_err(|error| self.disk.failed(error))?))
+    }
+
+    fn entries(&self, shard: ShardId, first: u64) -> impl Iterator<Item = Result<(Slice, Slice), ShardError>> {
+        let found = self.open.entries.range(entry_key(shard, first)..=entry_key(shard, u64::MAX));
+        found.map(|pair| pair.into_inner().map_err(|error| self.disk.failed(error)))
+    }
+}
+
+#[cfg(test)]
+impl Disk {
+    /// Writes what is in memory into tables, as the database does itself once it is enough.
+    pub fn make_tables(&self) {
+        let open = self.opened().unwrap();
+        for keyspace in [&open.entries, &open.marks] {
+            keyspace.rotate_memtable_and_wait().unwrap();
+        }
+    }
+
+    /// Flips a bit of an entry.
+    pub fn bend_entry(&self, shard: ShardId, index: u64) {
+        let open = self.opened().unwrap();
+        let mut record = open.entries.get(entry_key(shard, index)).unwrap().unwrap().to_vec();
+        *record.last_mut().unwrap() ^= 1;
+        open.entries.insert(entry_key(shard, index), record).unwrap();
+        open.database.persist(PersistMode::SyncAll).unwrap();
+    }
+}
+
+impl LogStore for Disk {
+    fn load(&self, shard: ShardId, keep_bytes: u64) -> Result<Loaded, ShardError> {
+        let records = DiskRecords { disk: self, open: self.opened()? };
+        let loaded = self.recovery().load(shard, &records, keep_bytes)?;
+        self.witness.check(shard, loaded.tail.vote(), loaded.tail.last())?;
+        Ok(loaded)
+    }
+
+    fn sync_count(&self) -> Result<u64, ShardError> {
+        let Some(record) = self.opened()?.marks.get(SYNC_COUNT_KEY).map_err(|error| self.failed(error))? else { return Ok(0) };
+        let damaged = |error| ShardError::Log { path: self.path.clone(), reason: format!("the count of its syncs is damaged: {error}") };
+        record::decode(SYNC_COUNT_KEY, &record).map_err(damaged)
+    }
+
+    fn write(&self, write: Write) -> Result<(), ShardError> {
+        let open = self.opened()?;
+        self.witness.about_to_write(&write);
+        let ends = Ends::of(&write);
+        let mut batch = open.database.batch().durability(match write.durability {
+            Durability::Synced => Some(PersistMode::SyncData),
+            Durability::Later => None,
+        });
+        for (shard, index, change) in write.entries {
+            let key = entry_key(shard, index);
+            match change {
+                Change::Put(entry) => batch.insert(&open.entries, key, record::encode_entry(&key, &entry)),
+                Change::Delete => batch.remove(&open.entries, key),
+            }
+        }
+        for (shard, mark) in &write.marks {
+            let key = MarkKind::of(mark).key(*shard);
+            match encode_mark(&key, mark) {
+                Some(record) => batch.insert(&open.marks, key, record),
+                None => batch.remove(&open.marks, key),
+            }
+        }
+        if let Some(count) = write.sync_count {
+            batch.insert(&open.marks, SYNC_COUNT_KEY, record::encode(SYNC_COUNT_KEY, &count));
+        }
+        self.writing_since_ms.store(clock::monotonic_ms().max(1), Ordering::Release);
+        let committed = batch.commit();
+        if write.durability == Durability::Synced {
+            slow_disk::linger();
+        }
+        self.writing_since_ms.store(0, Ordering::Release);
+        committed.map_err(|error| self.failed(error))?;
+        if write.durability == Durability::Synced {
+            self.witness.synced(ends);
+        }
+        Ok(())
+    }
+
+    fn read(&self, shard: ShardId, range: Range<u64>, bytes_max: u64) -> Result<Vec<Entry>, ShardError> {
+        let open = self.opened()?;
+        let snapshot = open.database.snapshot();
+        let mut entries = Vec::new();
+        let mut bytes = 0;
+        for (pair, expected) in snapshot.range(&open.entries, entry_key(shard, range.start)..entry_key(shard, range.end)).zip(range.clone())
+        {
+            let (key, value) = pair.into_inner().map_err(|error| self.failed(error))?;
+            bytes += value.len() as u64;
+            if bytes > bytes_max && !entries.is_empty() {
+                return Ok(entries);
+            }
+            if index_of(&key) != Some(expected) {
+                return Err(self.recovery().damaged(LogPlace::Entry { shard, index: expected }, "it is gone"));
+            }
+            entries.push(self.recovery().entry(shard, expected, &value)?);
+        }
+        match u64::try_from(entries.len()).expect("a usize fits") + range.start {
+            next if next < range.end => Err(self.recovery().damaged(LogPlace::Entry { shard, index: next }, "it is gone")),
+            _ => Ok(entries),
+        }
+    }
+
+    fn is_slow(&self) -> bool {
+        let since_ms = self.writing_since_ms.load(Ordering::Acquire);
+        since_ms != 0 && clock::monotonic_ms().saturating_sub(since_ms) >= SLOW_MS
+    }
+
+    /// Where tables are written too slowly, the database halts the writes until they are; where one then can't be written at all, it halts them for ever, and says so to
+    /// everybody but them.
+    fn is_stuck(&self) -> bool {
+        let has_failed = |open: Open| matches!(open.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned));
+        self.is_slow() && self.opened().is_ok_and(has_failed)
+    }
+
+    fn close(&self) {
+        self.witness.close();
+        self.open.write().expect("no holder panics").take();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use fjall::AbstractTree as _;
+
+    use super::*;
+
+    #[test]
+    fn the_database_is_never_left_with_one_thread() {
+        assert_eq!([1, 2, 3, 64].map(workers), [2, 2, 3, 4]);
+    }
+
+    /// Waits until something is so.
+    fn until(what: &str, is_so: impl Fn() -> bool) {
+        let deadline = clock::monotonic() + Duration::from_secs(30);
+        while !is_so() {
+            assert!(clock::monotonic() < deadline, "it never came that {what}");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+
+    #[test]
+    fn a_table_that_cannot_be_written_while_writes_are_halted_is_noticed() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
+        let disk = Arc::new(Disk::open(&path).unwrap());
+        let entries = disk.opened().unwrap().entries;
+        // Tables wait for it, and with so many waiting, writes do.
+        let tables_wait = entries.tree.get_flush_lock();
+        for number in 0..4_u8 {
+            entries.insert([number], "x").unwrap();
+            entries.rotate_memtable().unwrap();
+        }
+        let writer = disk.clone();
+        let writing = std::thread::spawn(move || {
+            let entries = vec![(ShardId(0), 1, Change::Delete)];
+            writer.write(Write { entries, durability: Durability::Synced, ..Write::default() }).is_ok()
+        });
+        until("the write is slow", || disk.is_slow());
+        assert!(!disk.is_stuck(), "it may still end");
+        std::fs::remove_dir_all(path.join("keyspaces")).unwrap();
+        drop(tables_wait);
+        until("it is known that it never ends", || disk.is_stuck());
+        assert!(!writing.is_finished());
+    }
+}

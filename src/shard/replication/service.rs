@@ -1,0 +1,158 @@
+//! Takes openraft's messages from other nodes to their groups, and answers. Called on a link's own task, so each runs on the Raft runtime; too many at a time for one group
+//! are dropped, which their senders take for a lost message. A group that answers nobody for a while, as when it installs a snapshot, takes no other group's places.
+
+use bytes::Bytes;
+use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use tracing::warn;
+
+use super::rejoin_guard::RejoinGuard;
+use super::wire;
+use super::wire::{GroupRefusal, Kind};
+use crate::ledger::model::ids::ShardId;
+use crate::ports::peers::{NodeId, PeerAnswer, Serve};
+use crate::shard::group::groups::Groups;
+use crate::shard::snapshot::receiver::SnapshotReceiver;
+use crate::shard::snapshot::store::SnapshotStore;
+use crate::shard::throttle::Seldom;
+use crate::shard::types::{Raft, TypeConfig, group_name};
+
+/// Messages under way at a time for one group: a heartbeat, an append and a vote of several nodes.
+const MESSAGES_PER_GROUP: usize = 32;
+
+/// The service [`crate::ports::peers::Service::Raft`].
+pub struct RaftService(Arc<ServiceParts>);
+
+struct ServiceParts {
+    groups: Arc<Groups>,
+    runtime: Handle,
+    places: BTreeMap<ShardId, Arc<Semaphore>>,
+    snapshots: SnapshotReceiver,
+    is_full: Seldom,
+    unread: Seldom,
+}
+
+impl RaftService {
+    pub fn new(groups: Arc<Groups>, runtime: Handle) -> RaftService {
+        let places = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
+        let (is_full, unread) = (Seldom::default(), Seldom::default());
+        RaftService(Arc::new(ServiceParts { groups, runtime, places, snapshots: SnapshotReceiver::new(), is_full, unread }))
+    }
+}
+
+impl Serve for RaftService {
+    fn told(&self, from: NodeId, body: Bytes) {
+        if let Ok((group, Kind::SnapshotAbort, message)) = wire::parse(&body) {
+            self.0.snapshots.abort((from, group), &message);
+        }
+    }
+
+    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+        let inner = &self.0;
+        let asked = match wire::parse(&body) {
+            Ok(asked) => asked,
+            Err(refusal) => return inner.refuse(from, refusal, answer),
+        };
+        let group = asked.0;
+        let Some(places) = inner.places.get(&group) else { return inner.refuse(from, GroupRefusal::NoGroup, answer) };
+        let Ok(place) = Arc::clone(places).try_acquire_owned() else {
+            if inner.is_full.is_due() {
+                warn!(shard = group_name(group), node = from.0, "more messages for a replica than it takes at a time are dropped");
+            }
+            return;
+        };
+        let serving = inner.clone();
+        inner.runtime.spawn(async move {
+            serving.serve(from, asked, answer).await;
+            drop(place);
+        });
+    }
+}
+
+impl ServiceParts {
+    async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), answer: PeerAnswer) {
+        // These wait for the disk, so they are answered by others.
+        match kind {
+            Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, answer),
+            Kind::SnapshotEnd => return self.snapshots.end((from, group), &message, answer),
+            _ => {}
+        }
+        match self.answer((from, group), kind, &message).await {
+            Ok(body) => answer.send(body),
+            Err(refusal) => self.refuse(from, refusal, answer),
+        }
+    }
+
+    fn refuse(&self, from: NodeId, refusal: GroupRefusal, answer: PeerAnswer) {
+        if matches!(refusal, GroupRefusal::Version | GroupRefusal::Unreadable) && self.unread.is_due() {
+            warn!(node = from.0, %refusal, "a message between replicas is refused; hint: run one version on all nodes");
+        }
+        answer.send(wire::refuse(refusal));
+    }
+
+    async fn answer(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRefusal> {
+        let seat = self.groups.seat(group).ok_or(GroupRefusal::NoGroup)?;
+        let Seat { raft, guard, .. } = &seat;
+        match kind {
+            Kind::Append => {
+                let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
+                finish(raft.append_entries(request).await)
+            }
+            Kind::Vote => {
+                let request: VoteRequest<TypeConfig> = wire::message(message)?;
+                may_be_voted_for(&request, guard)?;
+                finish(raft.vote(request).await)
+            }
+            Kind::PreVote => {
+                let request: VoteRequest<TypeConfig> = wire::message(message)?;
+                may_be_voted_for(&request, guard)?;
+                finish(raft.pre_vote(request).await)
+            }
+            Kind::TransferLeader => {
+                let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
+                finish(raft.handle_transfer_leader(request).await)
+            }
+            Kind::SnapshotBegin => self.snapshots.begin((from, group), message, seat).await,
+            Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRefusal::Unreadable),
+        }
+    }
+}
+
+/// Refuses a candidate that has less than the group had when this node left it: an empty log is no measure of who has all.
+fn may_be_voted_for(request: &VoteRequest<TypeConfig>, guard: &RejoinGuard) -> Result<(), GroupRefusal> {
+    let has_all = guard.far().is_none_or(|far| far.is_reached_by(request.last_log_id));
+    if has_all { Ok(()) } else { Err(GroupRefusal::NoGroup) }
+}
+
+/// A group that fails says why by itself.
+fn finish<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRefusal> {
+    result.map(|value| wire::answer(&value)).map_err(|_| GroupRefusal::Stopped)
+}
+
+#[test]
+fn who_has_less_than_there_was_when_the_node_left_gets_no_vote() {
+    use super::rejoin_guard::Far;
+    use crate::shard::types::{CommittedLeader, LogId};
+    let id = |(term, index)| LogId::new(CommittedLeader::new(term), index);
+    let may = |guard: Option<u64>, last: Option<(u64, u64)>| {
+        let far = guard.map(|index| Far { index, held: Some(id((3, 30))) });
+        let vote = openraft::alias::VoteOf::<TypeConfig>::new(9, 1);
+        let request = VoteRequest { vote, last_log_id: last.map(id), leadership_transfer: false };
+        may_be_voted_for(&request, &RejoinGuard::in_memory(far)).is_ok()
+    };
+    assert!(may(None, None) && may(Some(41), Some((3, 41))) && may(Some(41), Some((4, 41))));
+    assert!(!may(Some(41), None) && !may(Some(41), Some((3, 40))));
+    assert!(!may(Some(41), Some((2, 90))), "a long log of an older term, that nobody else had");
+}
+
+/// What takes the messages for one group.
+#[derive(Clone)]
+pub struct Seat {
+    pub raft: Raft,
+    pub snapshots: Arc<SnapshotStore>,
+    pub guard: Arc<RejoinGuard>,
+}
