@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::rng::dice;
+use crate::rng::rng;
 
 /// Counts failed attempts.
 #[derive(Clone, Copy, Debug)]
@@ -31,7 +31,7 @@ impl Backoff {
 
     /// The next wait.
     pub fn next_wait(&mut self) -> Duration {
-        self.next_bound().mul_f64(dice().random_range(0.0..=1.0))
+        self.next_bound().mul_f64(rng().random_range(0.0..=1.0))
     }
 
     /// An attempt went well: start over.

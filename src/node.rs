@@ -41,7 +41,7 @@ use crate::config::{Config, secrets};
 use crate::http::server::tls::TlsError;
 use crate::http::server::{Server, ServerError};
 pub use crate::ports::joining::Progress;
-use crate::ports::network::Unheard;
+use crate::ports::network::IdentityRejection;
 use crate::protocol::token::KeyError;
 use crate::shard::data_dir::set_aside::SetAsideError;
 pub use crate::shard::log::slow_disk::slow_down as slow_down_disk;
@@ -150,11 +150,11 @@ impl NodeError {
     }
 
     /// The other members do not hear this process.
-    fn unheard(why: Unheard, data_dir: &Path) -> NodeError {
+    fn unheard(why: IdentityRejection, data_dir: &Path) -> NodeError {
         let data_dir = data_dir.to_owned();
         match why {
-            Unheard::RunsElsewhere { address } => NodeError::RunsElsewhere { address, data_dir },
-            Unheard::DiskWentBack => NodeError::DiskWentBack { data_dir },
+            IdentityRejection::RunsElsewhere { address } => NodeError::RunsElsewhere { address, data_dir },
+            IdentityRejection::DiskWentBack => NodeError::DiskWentBack { data_dir },
         }
     }
 }

@@ -18,7 +18,7 @@ use async_trait::async_trait;
 use std::sync::Arc;
 use tokio::sync::watch;
 
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -94,7 +94,7 @@ pub trait Read: Send + Sync {
     /// See [`crate::ledger::Ledger::feed_state`].
     async fn feed_state(&self, shard: ShardId) -> Result<FeedState, ReadError>;
     /// See [`crate::ledger::Ledger::campaigns`].
-    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError>;
+    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError>;
     /// The merges of a shard's people that are not over.
     async fn merges(&self, shard: ShardId) -> Result<Vec<MergeView>, ReadError>;
     /// The id that a person goes by now, if it is another one than this.

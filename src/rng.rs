@@ -18,15 +18,15 @@ pub fn simulate(seed: u64) {
 
 /// A generator of random numbers.
 #[must_use]
-pub fn dice() -> Dice {
-    Dice(())
+pub fn rng() -> SharedRng {
+    SharedRng(())
 }
 
-/// See [`dice`].
+/// See [`rng`].
 #[derive(Debug)]
-pub struct Dice(());
+pub struct SharedRng(());
 
-impl TryRng for Dice {
+impl TryRng for SharedRng {
     type Error = Infallible;
 
     fn try_next_u32(&mut self) -> Result<u32, Infallible> {
@@ -46,6 +46,10 @@ impl TryRng for Dice {
     }
 }
 
+// Names of version 0.1.0.
+#[doc(hidden)]
+pub use self::{SharedRng as Dice, rng as dice};
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -55,7 +59,7 @@ mod tests {
     fn the_same_seed_draws_the_same() {
         let draw = |seed| {
             simulate(seed);
-            let drawn: [u64; 4] = std::array::from_fn(|_| dice().random());
+            let drawn: [u64; 4] = std::array::from_fn(|_| rng().random());
             SEEDED.set(None);
             drawn
         };
@@ -65,6 +69,6 @@ mod tests {
 
     #[test]
     fn without_a_seed_nothing_repeats() {
-        assert_ne!(dice().random::<u128>(), dice().random::<u128>());
+        assert_ne!(rng().random::<u128>(), rng().random::<u128>());
     }
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::BenchError;
-use super::inside::{Inside, ask};
+use super::inside::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
 use super::resources;
@@ -34,8 +34,8 @@ const CALM: Duration = Duration::from_secs(2);
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = Inside::start(own, CONFIGURATION).await?;
-    let house = House { inside: &inside, options, show };
+    let inside = InProcessCluster::start(own, CONFIGURATION).await?;
+    let house = AbsentCluster { inside: &inside, options, show };
     let feed = OUTCOMES_PER_SHARD * usize::from(own.shard_count) * 11 / 10;
     house.fill_feeds(feed).await?;
     let storage = if own.is_durable { "synced to disk" } else { "in memory" };
@@ -82,15 +82,15 @@ enum Crowd {
     Waiting,
 }
 
-struct House<'a> {
-    inside: &'a Inside,
+struct AbsentCluster<'a> {
+    inside: &'a InProcessCluster,
     options: &'a Options,
     show: Show<'a>,
 }
 
 pub(super) type Answer = oneshot::Receiver<Option<Reply>>;
 
-impl House<'_> {
+impl AbsentCluster<'_> {
     fn kib_per_user(&self, before: u64, after: u64) -> f64 {
         after.saturating_sub(before) as f64 / self.options.user_count as f64 / 1_024.0
     }
@@ -188,7 +188,7 @@ impl House<'_> {
 }
 
 /// What the process holds when all is calm.
-pub(super) async fn resident(inside: &Inside, show: Show<'_>) -> Result<u64, BenchError> {
+pub(super) async fn resident(inside: &InProcessCluster, show: Show<'_>) -> Result<u64, BenchError> {
     show(Stage::Say("waiting for the snapshots of all shards".to_owned()));
     inside.snapshots().await?;
     tokio::time::sleep(CALM).await;

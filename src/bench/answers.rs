@@ -13,7 +13,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::BenchError;
 use super::absent::{AT_ONCE, Answer, device, mib, not_taken, resident, taken};
-use super::inside::{Inside, ask};
+use super::inside::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
 use super::resources::cpu_seconds;
@@ -39,9 +39,9 @@ const SEED: u64 = 20_261_219;
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = Inside::start(own, CONFIGURATION).await?;
+    let inside = InProcessCluster::start(own, CONFIGURATION).await?;
     let empty = resident(&inside, show).await?;
-    let mut campaign = Campaign { inside: &inside, answer_bytes: options.payload_bytes, dice: StdRng::seed_from_u64(SEED) };
+    let mut campaign = Campaign { inside: &inside, answer_bytes: options.payload_bytes, rng: StdRng::seed_from_u64(SEED) };
     let mut costs = Vec::with_capacity(PARTS);
     let all = options.user_count;
     for part in 0..PARTS {
@@ -73,9 +73,9 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
 }
 
 struct Campaign<'a> {
-    inside: &'a Inside,
+    inside: &'a InProcessCluster,
     answer_bytes: usize,
-    dice: StdRng,
+    rng: StdRng,
 }
 
 impl Campaign<'_> {
@@ -115,8 +115,8 @@ impl Campaign<'_> {
 
     /// What a person fills in: a score, and a text that nobody else writes.
     fn answer(&mut self) -> Payload {
-        let start = format!("{{\"score\":{},\"why\":\"", self.dice.random_range(0..=10));
-        let text = Alphanumeric.sample_string(&mut self.dice, self.answer_bytes.saturating_sub(start.len() + 2));
+        let start = format!("{{\"score\":{},\"why\":\"", self.rng.random_range(0..=10));
+        let text = Alphanumeric.sample_string(&mut self.rng, self.answer_bytes.saturating_sub(start.len() + 2));
         Payload(Bytes::from(format!("{start}{text}\"}}")))
     }
 
@@ -134,7 +134,7 @@ struct ReadAll {
     seconds: f64,
 }
 
-async fn read_all(inside: &Inside, shard_count: u16) -> Result<ReadAll, BenchError> {
+async fn read_all(inside: &InProcessCluster, shard_count: u16) -> Result<ReadAll, BenchError> {
     let mut read = ReadAll { count: 0, lost_count: 0, packed_bytes: 0, seconds: 0.0 };
     let started = clock::monotonic();
     for shard in (0..shard_count).map(ShardId) {

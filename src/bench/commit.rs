@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::BenchError;
-use super::inside::{Inside, ask};
+use super::inside::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options, Own};
 use super::report::Report;
 use super::resources;
@@ -34,7 +34,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = Inside::start(own, "").await?;
+    let inside = InProcessCluster::start(own, "").await?;
     let load = Arc::new(Load::prepare(&inside, options, show).await?);
     let report = load.measure(own, options, show).await;
     inside.stop().await;
@@ -42,7 +42,7 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
 }
 
 /// One user's survey, on the node that owns the user.
-struct Seat {
+struct UserSlot {
     user: UserId,
     window: crate::ledger::model::ids::WindowId,
     owner: Arc<Shards>,
@@ -51,7 +51,7 @@ struct Seat {
 
 /// Who writes, and what came of it.
 struct Load {
-    seats: Vec<Seat>,
+    seats: Vec<UserSlot>,
     device: DeviceId,
     id: EngagementId,
     next: AtomicU64,
@@ -68,7 +68,7 @@ struct Load {
 const HISTOGRAMS: u64 = 8;
 
 impl Load {
-    async fn prepare(inside: &Inside, options: &Options, show: Show<'_>) -> Result<Load, BenchError> {
+    async fn prepare(inside: &InProcessCluster, options: &Options, show: Show<'_>) -> Result<Load, BenchError> {
         let survey = survey(options.payload_bytes);
         let mut seats = Vec::with_capacity(options.user_count);
         let users: Vec<UserId> = (0..options.user_count).map(|number| UserId::parse(&user_name(number)).expect("it is an id")).collect();
@@ -84,7 +84,7 @@ impl Load {
                 let Some(Reply::Publish(PublishReply::Queued { window, .. })) = reply else {
                     return Err(BenchError::Refused { status: 503, body: "the ledger took no publish".to_owned() });
                 };
-                seats.push(Seat { user: user.clone(), window, owner, step: AtomicU64::new(0) });
+                seats.push(UserSlot { user: user.clone(), window, owner, step: AtomicU64::new(0) });
             }
             show(Stage::Count { done: seats.len() as u64, all: users.len() as u64, what: "users prepared" });
         }

@@ -11,8 +11,8 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::LocalSet;
 
 use super::BenchError;
-use super::crowd::Scene;
-use super::ground::Ground;
+use super::crowd::WorkerContext;
+use super::ground::TargetNodes;
 use super::options::Options;
 use super::run::{Show, Stage};
 use super::tally::Tally;
@@ -25,7 +25,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// What all are to do now.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Course {
+pub(super) struct Directive {
     /// From when on rounds begin.
     pub(super) begun: Option<Instant>,
     /// From when on waits are measured.
@@ -44,7 +44,7 @@ pub(super) struct Shared {
     pub(super) payload_bytes: usize,
     pub(super) batch_count: usize,
     pub(super) is_closed_loop: bool,
-    pub(super) course: watch::Sender<Course>,
+    pub(super) course: watch::Sender<Directive>,
     pub(super) over: watch::Sender<bool>,
     pub(super) connected_count: AtomicU64,
     pub(super) round_count: AtomicU64,
@@ -77,7 +77,7 @@ pub(super) struct Slowest {
 
 impl Shared {
     /// Of a run on these nodes.
-    pub(super) fn new(ground: &Ground, options: &Options) -> Shared {
+    pub(super) fn new(ground: &TargetNodes, options: &Options) -> Shared {
         Shared {
             addresses: ground.addresses.clone(),
             key: ground.key.clone(),
@@ -85,7 +85,7 @@ impl Shared {
             payload_bytes: options.payload_bytes,
             batch_count: options.batch_count,
             is_closed_loop: options.rate.is_none(),
-            course: watch::Sender::new(Course::default()),
+            course: watch::Sender::new(Directive::default()),
             over: watch::Sender::new(false),
             connected_count: AtomicU64::new(0),
             round_count: AtomicU64::new(0),
@@ -115,16 +115,16 @@ impl Shared {
 }
 
 /// The threads.
-pub(super) struct Crew {
+pub(super) struct Workers {
     pub(super) shared: Arc<Shared>,
     done: Vec<oneshot::Receiver<Tally>>,
 }
 
-impl Crew {
+impl Workers {
     /// Starts threads, on each of which `work` is done with its part of the persons: those from a number on, in steps of how many threads there are.
-    pub(super) fn start<W, F>(shared: Shared, threads: usize, work: W) -> Result<Crew, BenchError>
+    pub(super) fn start<W, F>(shared: Shared, threads: usize, work: W) -> Result<Workers, BenchError>
     where
-        W: Fn(Rc<Scene>, Share) -> F + Clone + Send + 'static,
+        W: Fn(Rc<WorkerContext>, WorkerShare) -> F + Clone + Send + 'static,
         F: Future<Output = Tally>,
     {
         let shared = Arc::new(shared);
@@ -134,15 +134,15 @@ impl Crew {
             let (shared, work) = (Arc::clone(&shared), work.clone());
             let body = move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-                let scene = Rc::new(Scene::new(shared));
-                let tally = LocalSet::new().block_on(&runtime, work(scene, Share { first, step: threads }));
+                let scene = Rc::new(WorkerContext::new(shared));
+                let tally = LocalSet::new().block_on(&runtime, work(scene, WorkerShare { first, step: threads }));
                 // An error means that nobody waits for it any more.
                 let _ = sender.send(tally);
             };
             std::thread::Builder::new().name(format!("load-{first}")).spawn(body).map_err(BenchError::Thread)?;
             done.push(receiver);
         }
-        Ok(Crew { shared, done })
+        Ok(Workers { shared, done })
     }
 
     /// Waits until a counter has come so far, and shows how far it is.
@@ -179,12 +179,12 @@ impl Crew {
 
 /// A thread's part of the persons.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Share {
+pub(super) struct WorkerShare {
     first: usize,
     step: usize,
 }
 
-impl Share {
+impl WorkerShare {
     /// The numbers of its persons, of so many.
     pub(super) fn of(self, count: usize) -> impl Iterator<Item = usize> {
         (self.first..count).step_by(self.step)

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::body;
-use super::crew::{Course, Shared};
-use super::inbox::{Letterbox, Taken};
+use super::crew::{Directive, Shared};
+use super::inbox::{Inbox, Taken};
 use super::publisher::Publisher;
 use super::tally::Tally;
 use super::waits::Waits;
@@ -26,20 +26,20 @@ const PUBLISH_AGAIN_AFTER: Duration = Duration::from_millis(20);
 const TOKEN_TTL_MS: u64 = 24 * 3_600 * 1_000;
 
 /// What persons of a thread share.
-pub(super) struct Scene {
+pub(super) struct WorkerContext {
     pub(super) shared: Arc<Shared>,
     pub(super) publisher: Rc<Publisher>,
-    letterbox: Rc<Letterbox>,
+    letterbox: Rc<Inbox>,
     pub(super) tally: RefCell<Tally>,
     pub(super) over: watch::Receiver<bool>,
 }
 
-impl Scene {
-    pub(super) fn new(shared: Arc<Shared>) -> Scene {
+impl WorkerContext {
+    pub(super) fn new(shared: Arc<Shared>) -> WorkerContext {
         let publisher = Rc::new(Publisher::new(&shared.addresses, shared.key.expose()));
-        let letterbox = Rc::new(Letterbox::new(Rc::clone(&publisher), shared.addresses.len(), shared.batch_count));
+        let letterbox = Rc::new(Inbox::new(Rc::clone(&publisher), shared.addresses.len(), shared.batch_count));
         let over = shared.over.subscribe();
-        Scene { shared, publisher, letterbox, tally: RefCell::new(Tally::new()), over }
+        WorkerContext { shared, publisher, letterbox, tally: RefCell::new(Tally::new()), over }
     }
 
     /// The node that a person connects to: the persons are dealt out, and those of a dead one go to the next.
@@ -60,7 +60,7 @@ impl Scene {
         claims.sign(self.shared.jwt_secret.expose()).expect("any secret signs")
     }
 
-    pub(super) fn course(&self) -> Course {
+    pub(super) fn course(&self) -> Directive {
         *self.shared.course.borrow()
     }
 
@@ -122,7 +122,7 @@ impl Scene {
     }
 
     /// What was counted; the scene counts on from nothing.
-    pub(super) fn take(self: &Rc<Scene>) -> Tally {
+    pub(super) fn take(self: &Rc<WorkerContext>) -> Tally {
         self.tally.replace(Tally::new())
     }
 }

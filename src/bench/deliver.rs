@@ -9,12 +9,12 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::BenchError;
-use super::crew::{Course, Crew, Share, Shared};
-use super::crowd::Scene;
+use super::crew::{Directive, Shared, WorkerShare, Workers};
+use super::crowd::WorkerContext;
 use super::dispatch;
-use super::ground::Ground;
+use super::ground::TargetNodes;
 use super::options::Options;
-use super::person::{Person, ROUNDS_MAX};
+use super::person::{ROUNDS_MAX, SimulatedUser};
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
 use super::socket::Socket;
@@ -44,18 +44,18 @@ struct Plan {
 }
 
 /// Connects everybody and lets the rounds begin.
-pub(super) async fn begin(ground: &Ground, options: &Options, show: Show<'_>) -> Result<Crew, BenchError> {
+pub(super) async fn begin(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Workers, BenchError> {
     let every = options.rate.map(|rate| Duration::from_secs_f64(options.thread_count as f64 / rate));
     let plan = Plan { user_count: options.user_count, every };
-    let crew = Crew::start(Shared::new(ground, options), options.thread_count, move |scene, share| take_part(scene, share, plan))?;
+    let crew = Workers::start(Shared::new(ground, options), options.thread_count, move |scene, share| take_part(scene, share, plan))?;
     crew.reach((options.user_count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
     let begun = clock::monotonic();
-    crew.shared.course.send_replace(Course { begun: Some(begun), from: Some(begun + options.warm_up), until: None, dead: None });
+    crew.shared.course.send_replace(Directive { begun: Some(begun), from: Some(begun + options.warm_up), until: None, dead: None });
     Ok(crew)
 }
 
 /// Lets no round begin any more, and waits for those under way. How many were not done in time.
-pub(super) async fn rest(crew: &Crew) -> u64 {
+pub(super) async fn rest(crew: &Workers) -> u64 {
     let until = clock::monotonic();
     crew.shared.course.send_modify(|course| course.until = Some(until));
     while clock::monotonic() < until + REST && crew.shared.under_way_count.load(Ordering::Relaxed) > 0 {
@@ -64,7 +64,7 @@ pub(super) async fn rest(crew: &Crew) -> u64 {
     crew.shared.under_way_count.load(Ordering::Relaxed)
 }
 
-pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(super) async fn run(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let on_slow_disk = match options.slower_syncs {
         Some(_) => Some(on_slow_disk(ground, options).await?),
         None => None,
@@ -77,7 +77,7 @@ pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> R
     tokio::time::sleep(options.warm_up).await;
     let metrics_before = ground.metrics().await?;
     let (cpu_before, wakeups_before) = (ground.cpu_seconds(), ground.wakeups());
-    let rounds = |crew: &Crew| crew.shared.round_count.load(Ordering::Relaxed);
+    let rounds = |crew: &Workers| crew.shared.round_count.load(Ordering::Relaxed);
     let (rounds_before, from) = (rounds(&crew), clock::monotonic());
     while clock::monotonic() < from + options.span {
         show(Stage::Count { done: (clock::monotonic() - from).as_secs(), all: options.span.as_secs(), what: "seconds" });
@@ -135,7 +135,7 @@ fn elections(metrics: &str) -> Option<f64> {
 }
 
 /// Whether the shard of each person is led by the node whose disk can be slow.
-async fn on_slow_disk(ground: &Ground, options: &Options) -> Result<Vec<bool>, BenchError> {
+async fn on_slow_disk(ground: &TargetNodes, options: &Options) -> Result<Vec<bool>, BenchError> {
     let cluster = ground.cluster(0).await?;
     let name = ground.name(SLOW_NODE - 1);
     let shard_count = u16::try_from(cluster.shards.len()).expect("shards are counted by a u16");
@@ -148,7 +148,7 @@ async fn on_slow_disk(ground: &Ground, options: &Options) -> Result<Vec<bool>, B
 }
 
 /// A thread's part of the run.
-async fn take_part(scene: Rc<Scene>, share: Share, plan: Plan) -> Tally {
+async fn take_part(scene: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> Tally {
     let mut over = scene.over.clone();
     let mut course = scene.shared.course.subscribe();
     let persons = connect(&scene, share.of(plan.user_count)).await;
@@ -182,7 +182,7 @@ async fn take_part(scene: Rc<Scene>, share: Share, plan: Plan) -> Tally {
 }
 
 /// Connects persons, not too many at once.
-async fn connect(scene: &Rc<Scene>, numbers: impl Iterator<Item = usize>) -> Vec<(Person, Socket)> {
+async fn connect(scene: &Rc<WorkerContext>, numbers: impl Iterator<Item = usize>) -> Vec<(SimulatedUser, Socket)> {
     let mut connected = Vec::new();
     let mut tasks = JoinSet::new();
     for number in numbers {
@@ -191,7 +191,7 @@ async fn connect(scene: &Rc<Scene>, numbers: impl Iterator<Item = usize>) -> Vec
         }
         let scene = Rc::clone(scene);
         tasks.spawn_local(async move {
-            let mut person = Person::new(number, user_name(number), Rc::clone(&scene));
+            let mut person = SimulatedUser::new(number, user_name(number), Rc::clone(&scene));
             for _ in 0..ATTEMPTS {
                 match person.connect().await {
                     Ok(socket) => {

@@ -6,9 +6,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::BenchError;
-use super::crew::{Crew, Outage, Slowest};
+use super::crew::{Outage, Slowest, Workers};
 use super::deliver;
-use super::ground::Ground;
+use super::ground::TargetNodes;
 use super::options::Options;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
@@ -24,7 +24,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// Questions about users that are under way at once.
 const ASKED_AT_ONCE: usize = 64;
 
-pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(super) async fn run(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let crew = deliver::begin(ground, options, show).await?;
     tokio::time::sleep(options.warm_up).await;
     let shards = shards_of_users(&ground.api(0)?, options.user_count, show).await?;
@@ -91,7 +91,7 @@ pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> R
 }
 
 /// Kills a node, and waits until each shard that it led has confirmed. How long each took.
-async fn outage(crew: &Crew, (ground, victim): (&Ground, usize), (shards, led_count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
+async fn outage(crew: &Workers, (ground, victim): (&TargetNodes, usize), (shards, led_count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
     crew.shared.course.send_modify(|course| course.dead = Some(victim));
     let killed_at = clock::monotonic();
     ground.kill(victim);
@@ -99,7 +99,7 @@ async fn outage(crew: &Crew, (ground, victim): (&Ground, usize), (shards, led_co
 }
 
 /// Waits until so many shards have confirmed a round that began after `since`; `shards` has that of each person who counts. How long each took.
-async fn next_confirms(crew: &Crew, since: Instant, (shards, count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
+async fn next_confirms(crew: &Workers, since: Instant, (shards, count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
     *crew.shared.outage.lock().expect("no holder of this lock panics") = Some(Outage { since, shards, took: Vec::new() });
     let took = || {
         let outage = crew.shared.outage.lock().expect("no holder of this lock panics");
@@ -114,7 +114,7 @@ async fn next_confirms(crew: &Crew, since: Instant, (shards, count): (Vec<Option
 }
 
 /// Starts a node again, and waits until it leads its share. How long the slowest delivery of each shard took meanwhile, from publish to confirm.
-async fn come_back(crew: &Crew, (ground, victim): (&Ground, usize), shards: &[u32]) -> Result<BTreeMap<u32, Duration>, BenchError> {
+async fn come_back(crew: &Workers, (ground, victim): (&TargetNodes, usize), shards: &[u32]) -> Result<BTreeMap<u32, Duration>, BenchError> {
     let slowest = || crew.shared.slowest.lock().expect("no holder of this lock panics");
     *slowest() = Some(Slowest { since: clock::monotonic(), took: vec![Duration::ZERO; shards.len()] });
     ground.bring_back(victim).await?;
@@ -131,7 +131,7 @@ async fn come_back(crew: &Crew, (ground, victim): (&Ground, usize), shards: &[u3
 }
 
 /// The shards that a node leads.
-async fn led_by(ground: &Ground, place: usize) -> Result<Vec<u32>, BenchError> {
+async fn led_by(ground: &TargetNodes, place: usize) -> Result<Vec<u32>, BenchError> {
     let name = ground.name(place);
     let cluster = ground.cluster((place + 1) % ground.addresses.len()).await?;
     Ok(cluster.shards.iter().filter(|shard| shard.leader == name).map(|shard| shard.shard).collect())

@@ -18,27 +18,27 @@ const LEASE: Duration = Duration::from_secs(10);
 const OTHER_FILES: u64 = 1_000;
 
 /// The nodes under load.
-pub(super) struct Ground {
+pub(super) struct TargetNodes {
     pub(super) addresses: Vec<SocketAddr>,
     pub(super) key: Secret,
     pub(super) jwt_secret: Secret,
     fleet: Option<Fleet>,
 }
 
-impl Ground {
+impl TargetNodes {
     /// Starts nodes, or finds those that run.
-    pub(super) async fn lay(options: &Options, say: &dyn Fn(Progress)) -> Result<Ground, BenchError> {
+    pub(super) async fn lay(options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         match &options.place {
-            LoadTarget::Own(own) => Ground::own(*own, options, say).await,
+            LoadTarget::Own(own) => TargetNodes::own(*own, options, say).await,
             LoadTarget::Given { addresses, key, jwt_secret } => {
                 let (addresses, key, jwt_secret) = (addresses.clone(), key.clone(), jwt_secret.clone());
                 allow_files(options.user_count, options.user_count as u64 + OTHER_FILES)?;
-                Ok(Ground { addresses, key, jwt_secret, fleet: None })
+                Ok(TargetNodes { addresses, key, jwt_secret, fleet: None })
             }
         }
     }
 
-    async fn own(own: Own, options: &Options, say: &dyn Fn(Progress)) -> Result<Ground, BenchError> {
+    async fn own(own: Own, options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         let user_count = options.user_count;
         // A node refuses who comes when files run short, and nobody would ever have them all.
         let of_a_node = user_count.div_ceil(own.node_count) as u64 + files::OTHER_FILES;
@@ -60,7 +60,7 @@ impl Ground {
         };
         let fleet = Fleet::start(plan, say).await?;
         let addresses = fleet.all().map(|(process, _)| process.settings().address()).collect();
-        Ok(Ground { addresses, key: Secret::new(fleet.key()), jwt_secret: Secret::new(fleet.jwt_secret()), fleet: Some(fleet) })
+        Ok(TargetNodes { addresses, key: Secret::new(fleet.key()), jwt_secret: Secret::new(fleet.jwt_secret()), fleet: Some(fleet) })
     }
 
     /// Seconds of CPU that all nodes have used; only of own ones.

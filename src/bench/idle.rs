@@ -8,11 +8,11 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::BenchError;
-use super::crew::{Course, Crew, Share, Shared};
-use super::crowd::Scene;
-use super::ground::Ground;
+use super::crew::{Directive, Shared, WorkerShare, Workers};
+use super::crowd::WorkerContext;
+use super::ground::TargetNodes;
 use super::options::Options;
-use super::person::Person;
+use super::person::SimulatedUser;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
 use super::tally::Tally;
@@ -24,14 +24,14 @@ const OPENING_MAX: usize = 64;
 /// After the last hello, what was needed for hellos alone is given back.
 const CALM: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(super) async fn run(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let count = options.user_count;
-    let crew = Crew::start(Shared::new(ground, options), options.thread_count, move |scene, share| hold(scene, share, count))?;
+    let crew = Workers::start(Shared::new(ground, options), options.thread_count, move |scene, share| hold(scene, share, count))?;
     crew.reach((WARM_COUNT.min(count) as u64, "users connected"), |shared| &shared.connected_count, show).await?;
     tokio::time::sleep(Duration::from_secs(1)).await;
     let before = ground.resident_bytes();
     let begun = clock::monotonic();
-    crew.shared.course.send_replace(Course { begun: Some(begun), ..Course::default() });
+    crew.shared.course.send_replace(Directive { begun: Some(begun), ..Directive::default() });
     crew.reach((count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
     let took = clock::monotonic() - begun;
     show(Stage::Say("all are connected; letting it calm down".to_owned()));
@@ -61,7 +61,7 @@ pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> R
 }
 
 /// Connects, and answers pings until the run is over. A hundred come first.
-async fn hold(scene: Rc<Scene>, share: Share, count: usize) -> Tally {
+async fn hold(scene: Rc<WorkerContext>, share: WorkerShare, count: usize) -> Tally {
     let mut course = scene.shared.course.subscribe();
     let mut over = scene.over.clone();
     let mut open = JoinSet::new();
@@ -80,8 +80,8 @@ async fn hold(scene: Rc<Scene>, share: Share, count: usize) -> Tally {
     scene.take()
 }
 
-async fn stay(scene: Rc<Scene>, number: usize, turn: impl Sized) {
-    let mut person = Person::new(number, user_name(number), Rc::clone(&scene));
+async fn stay(scene: Rc<WorkerContext>, number: usize, turn: impl Sized) {
+    let mut person = SimulatedUser::new(number, user_name(number), Rc::clone(&scene));
     let socket = person.connect().await;
     drop(turn);
     match socket {

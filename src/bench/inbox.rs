@@ -14,7 +14,7 @@ use super::publisher::Publisher;
 const UNDER_WAY_MAX: usize = 2;
 
 /// See the head of the file.
-pub(super) struct Letterbox {
+pub(super) struct Inbox {
     publisher: Rc<Publisher>,
     places: Vec<NodeQueue>,
     /// The most that goes in one request.
@@ -24,11 +24,11 @@ pub(super) struct Letterbox {
 /// What waits for one node.
 #[derive(Default)]
 struct NodeQueue {
-    waiting: RefCell<VecDeque<Letter>>,
+    waiting: RefCell<VecDeque<Envelope>>,
     under_way: Cell<usize>,
 }
 
-struct Letter {
+struct Envelope {
     /// An item of the request, as JSON.
     item: String,
     answer: oneshot::Sender<io::Result<Taken>>,
@@ -52,9 +52,9 @@ struct Outcome<'a> {
     status: &'a str,
 }
 
-impl Letterbox {
-    pub(super) fn new(publisher: Rc<Publisher>, place_count: usize, together_max: usize) -> Letterbox {
-        Letterbox { publisher, places: (0..place_count).map(|_| NodeQueue::default()).collect(), together_max }
+impl Inbox {
+    pub(super) fn new(publisher: Rc<Publisher>, place_count: usize, together_max: usize) -> Inbox {
+        Inbox { publisher, places: (0..place_count).map(|_| NodeQueue::default()).collect(), together_max }
     }
 
     /// Sends an item, with others. After an error it isn't known whether the node has taken it. What waits is bounded by who waits: each waits for its answer.
@@ -62,7 +62,7 @@ impl Letterbox {
         let number = place % self.places.len();
         let place = &self.places[number];
         let (answer, answered) = oneshot::channel();
-        place.waiting.borrow_mut().push_back(Letter { item, answer });
+        place.waiting.borrow_mut().push_back(Envelope { item, answer });
         if place.under_way.get() < UNDER_WAY_MAX {
             place.under_way.set(place.under_way.get() + 1);
             tokio::task::spawn_local(Rc::clone(self).empty(number));
@@ -76,7 +76,7 @@ impl Letterbox {
         loop {
             // Whoever is about to say something says it first.
             tokio::task::yield_now().await;
-            let letters: Vec<Letter> = {
+            let letters: Vec<Envelope> = {
                 let mut waiting = place.waiting.borrow_mut();
                 let count = waiting.len().min(self.together_max);
                 waiting.drain(..count).collect()

@@ -23,16 +23,16 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// Nodes that run in this process, and the owner of each shard.
-pub(super) struct Inside {
+pub(super) struct InProcessCluster {
     nodes: Vec<Node>,
     owners: Vec<Arc<Shards>>,
     /// Kept until the nodes have stopped.
     folder: TempDir,
 }
 
-impl Inside {
+impl InProcessCluster {
     /// Starts nodes, with `more` lines of configuration below `[cluster]`, and waits until the shards are spread over them.
-    pub(super) async fn start(own: Own, more: &str) -> Result<Inside, BenchError> {
+    pub(super) async fn start(own: Own, more: &str) -> Result<InProcessCluster, BenchError> {
         let folder = tempfile::Builder::new().prefix("engage-bench-").tempdir().map_err(BenchError::Folder)?;
         let mut nodes: Vec<Node> = Vec::new();
         for number in 1..=own.node_count {
@@ -44,7 +44,7 @@ impl Inside {
             nodes[nodes.len() - 1].until_caught_up().await?;
         }
         let owners = owners(&nodes, own).await?;
-        Ok(Inside { nodes, owners, folder })
+        Ok(InProcessCluster { nodes, owners, folder })
     }
 
     /// Who owns a user.

@@ -17,7 +17,7 @@ pub mod resources;
 mod socket;
 #[doc(hidden)]
 pub mod frames;
-mod said;
+mod server_message;
 mod publisher;
 mod inbox;
 mod body;

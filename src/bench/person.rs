@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
 use super::body;
-use super::crowd::Scene;
+use super::crowd::WorkerContext;
 use super::recover::{FIRST_WAIT, LONGEST_WAIT};
-use super::said::{self, Said};
+use super::server_message::{self, ServerMessage};
 use super::socket::Socket;
 use crate::backoff::Backoff;
 use crate::clock;
@@ -23,10 +23,10 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) const ROUNDS_MAX: usize = 16;
 
 /// Who takes part.
-pub(super) struct Person {
+pub(super) struct SimulatedUser {
     pub(super) number: usize,
     pub(super) name: String,
-    pub(super) scene: Rc<Scene>,
+    pub(super) scene: Rc<WorkerContext>,
     /// When the rounds under way should have begun, by their number. Shared with the tasks that publish.
     begun: Rc<RefCell<BTreeMap<u64, Instant>>>,
     next_number: u64,
@@ -43,9 +43,9 @@ enum Todo {
     Leave,
 }
 
-impl Person {
-    pub(super) fn new(number: usize, name: String, scene: Rc<Scene>) -> Person {
-        Person { number, name, scene, begun: Rc::default(), next_number: 0, held: BTreeMap::new(), confirmed: BTreeSet::new() }
+impl SimulatedUser {
+    pub(super) fn new(number: usize, name: String, scene: Rc<WorkerContext>) -> SimulatedUser {
+        SimulatedUser { number, name, scene, begun: Rc::default(), next_number: 0, held: BTreeMap::new(), confirmed: BTreeSet::new() }
     }
 
     /// Connects, says hello, and waits until all that waited was offered.
@@ -139,7 +139,7 @@ impl Person {
         let scene = &self.scene;
         socket
             .read(|text| {
-                said::each(text, |said| match said {
+                server_message::each(text, |said| match said {
                     Some(said) if said.kind == "caught_up" => is_caught_up = true,
                     Some(said) => todo.extend(meant(&said, (held, confirmed), scene)),
                     None => scene.tally.borrow_mut().error("a message that can't be read"),
@@ -185,7 +185,7 @@ impl Person {
 }
 
 /// What follows from a message.
-fn meant(said: &Said<'_>, (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>), scene: &Scene) -> Option<Todo> {
+fn meant(said: &ServerMessage<'_>, (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>), scene: &WorkerContext) -> Option<Todo> {
     let number = said.id.as_deref().and_then(body::number);
     match said.kind.as_ref() {
         "offer" => {

@@ -10,13 +10,13 @@ use tokio::task::JoinSet;
 
 use super::BenchError;
 use super::body;
-use super::crew::{Course, Crew, Share, Shared};
-use super::crowd::Scene;
-use super::ground::Ground;
+use super::crew::{Directive, Shared, WorkerShare, Workers};
+use super::crowd::WorkerContext;
+use super::ground::TargetNodes;
 use super::options::Options;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
-use super::said;
+use super::server_message;
 use super::socket::Socket;
 use super::tally::Tally;
 use crate::backoff::Backoff;
@@ -33,7 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// Between the two storms, the nodes see that the connections are gone.
 const CALM: Duration = Duration::from_secs(2);
 
-pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(super) async fn run(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     publish(ground, options, show).await?;
     let (first, first_peak) = storm(ground, options, (options.waiting_count, "users that have all that waited", show)).await?;
     tokio::time::sleep(CALM).await;
@@ -68,7 +68,7 @@ pub(super) async fn run(ground: &Ground, options: &Options, show: Show<'_>) -> R
 }
 
 /// What waits for everybody, published while nobody is there.
-async fn publish(ground: &Ground, options: &Options, show: Show<'_>) -> Result<(), BenchError> {
+async fn publish(ground: &TargetNodes, options: &Options, show: Show<'_>) -> Result<(), BenchError> {
     let publisher = super::publisher::Publisher::new(&ground.addresses, ground.key.expose());
     let users: Vec<String> = (0..options.user_count).map(user_name).collect();
     let all = (users.len() * options.waiting_count) as u64;
@@ -92,21 +92,22 @@ async fn publish(ground: &Ground, options: &Options, show: Show<'_>) -> Result<(
 
 /// Everybody connects at once. What came of it, and the peak of memory.
 async fn storm(
-    ground: &Ground,
+    ground: &TargetNodes,
     options: &Options,
     (waiting, what, show): (usize, &'static str, Show<'_>),
 ) -> Result<(Tally, Option<u64>), BenchError> {
     let count = options.user_count;
-    let crew =
-        Crew::start(Shared::new(ground, options), options.thread_count, move |scene, share| all_at_once(scene, share, (count, waiting)))?;
+    let crew = Workers::start(Shared::new(ground, options), options.thread_count, move |scene, share| {
+        all_at_once(scene, share, (count, waiting))
+    })?;
     let begun = clock::monotonic();
-    crew.shared.course.send_replace(Course { begun: Some(begun), from: Some(begun), ..Course::default() });
+    crew.shared.course.send_replace(Directive { begun: Some(begun), from: Some(begun), ..Directive::default() });
     crew.reach((count as u64, what), |shared| &shared.connected_count, show).await?;
     let peak = ground.peak_bytes();
     Ok((crew.finish().await?, peak))
 }
 
-async fn all_at_once(scene: Rc<Scene>, share: Share, (count, waiting): (usize, usize)) -> Tally {
+async fn all_at_once(scene: Rc<WorkerContext>, share: WorkerShare, (count, waiting): (usize, usize)) -> Tally {
     let mut course = scene.shared.course.subscribe();
     let begun =
         course.wait_for(|course| course.begun.is_some()).await.ok().and_then(|course| course.begun).unwrap_or_else(clock::monotonic);
@@ -131,7 +132,7 @@ async fn all_at_once(scene: Rc<Scene>, share: Share, (count, waiting): (usize, u
 
 /// A user who comes back.
 struct Returning {
-    scene: Rc<Scene>,
+    scene: Rc<WorkerContext>,
     number: usize,
     begun: Instant,
     seen: BTreeSet<u64>,
@@ -166,7 +167,7 @@ impl Returning {
             let mut acks = String::new();
             socket
                 .read(|text| {
-                    said::each(text, |said| match said {
+                    server_message::each(text, |said| match said {
                         Some(said) if said.kind == "caught_up" => is_caught_up = true,
                         Some(said) => self.take(&said, &mut acks),
                         None => self.scene.tally.borrow_mut().error("a message that can't be read"),
@@ -181,7 +182,7 @@ impl Returning {
         Ok(socket)
     }
 
-    fn take(&mut self, said: &said::Said<'_>, acks: &mut String) {
+    fn take(&mut self, said: &server_message::ServerMessage<'_>, acks: &mut String) {
         let Some(number) = said.id.as_deref().and_then(body::number) else { return };
         match said.kind.as_ref() {
             "offer" => {

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use super::ground::Ground;
+use super::ground::TargetNodes;
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
 use super::{BenchError, absent, answers, commit, deliver, failover, growth, idle, plot, recover};
@@ -46,7 +46,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Growth => return growth::run(options, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover => {}
     }
-    let ground = Ground::lay(options, &|progress| show(Stage::Nodes(progress))).await?;
+    let ground = TargetNodes::lay(options, &|progress| show(Stage::Nodes(progress))).await?;
     match options.job {
         Job::Idle => idle::run(&ground, options, show).await,
         Job::Deliver => deliver::run(&ground, options, show).await,

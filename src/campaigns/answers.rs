@@ -10,7 +10,7 @@ use crate::ledger::campaign::Campaign;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ShardId, UserId, WindowId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, Reason, What};
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind, Reason};
 use crate::ports::{Read, ReadError};
 
 /// Outcomes that are read at a time: as many as are packed together.
@@ -24,7 +24,7 @@ pub struct Answer {
     pub user: UserId,
     pub step: u32,
     /// How it went on, or ended.
-    pub what: What,
+    pub what: OutcomeKind,
     pub data: Option<Payload>,
     pub at: LedgerTime,
 }
@@ -35,14 +35,14 @@ pub struct Answers {
     campaign: Arc<Campaign>,
     shard: u16,
     /// In this shard, behind which outcome it goes on; and which outcomes hold somebody's last word, by who it is.
-    place: Option<(u64, LastWords)>,
+    place: Option<(u64, LatestAnswers)>,
 }
 
 /// Of each person who has answered, by a hash.
-type LastWords = HashMap<u128, LastWord>;
+type LatestAnswers = HashMap<u128, LatestAnswer>;
 
 /// The outcome that holds somebody's last word.
-struct LastWord {
+struct LatestAnswer {
     sequence: u64,
     /// Who is asked again has another one then.
     window: Option<WindowId>,
@@ -83,14 +83,15 @@ impl Answers {
     }
 
     /// Where each person's last word stands in this shard, and behind which outcome to begin.
-    async fn find_last(&self) -> Result<(u64, LastWords), ReadError> {
+    async fn find_last(&self) -> Result<(u64, LatestAnswers), ReadError> {
         let start = self.read.outcomes_before_oldest(ShardId(self.shard)).await?;
-        let (mut after, mut last) = (start, LastWords::new());
+        let (mut after, mut last) = (start, LatestAnswers::new());
         while let Some(outcomes) = self.chunk(&mut after).await? {
             for (sequence, outcome) in outcomes.iter().filter(|(_, outcome)| self.is_of_it(outcome)) {
-                let has_answered = matches!(outcome.what, What::Step | What::Completed | What::Dismissed) || outcome.data.is_some();
-                let is_end = matches!(outcome.what, What::Expired | What::Withdrawn | What::Dropped);
-                let word = LastWord { sequence: *sequence, window: outcome.window, has_data: outcome.data.is_some() };
+                let has_answered =
+                    matches!(outcome.what, OutcomeKind::Step | OutcomeKind::Completed | OutcomeKind::Dismissed) || outcome.data.is_some();
+                let is_end = matches!(outcome.what, OutcomeKind::Expired | OutcomeKind::Withdrawn | OutcomeKind::Dropped);
+                let word = LatestAnswer { sequence: *sequence, window: outcome.window, has_data: outcome.data.is_some() };
                 match last.get_mut(&key(outcome)) {
                     Some(known) if known.window == word.window && (has_answered || is_end) => *known = word,
                     // Somebody who is asked again, and gives no data, has still given some before.

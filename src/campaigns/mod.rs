@@ -13,7 +13,7 @@ use tracing::{info, warn};
 pub use answers::{Answer, Answers};
 
 use crate::clock;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -69,7 +69,7 @@ pub fn field_of(fixed: Fixed) -> &'static str {
 
 /// Whether a change has made a campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Was {
+pub enum PutOutcome {
     Made,
     There,
 }
@@ -99,12 +99,12 @@ impl Campaigns {
     ///
     /// # Errors
     /// [`CampaignError`]. After [`CampaignError::Call`] it may go on by itself.
-    pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(Was, CampaignView), CampaignError> {
+    pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
         let applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change }).await?;
         let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
         let (was, campaign) = match reply {
-            CampaignReply::Made(campaign) => (Was::Made, campaign),
-            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => (Was::There, campaign),
+            CampaignReply::Made(campaign) => (PutOutcome::Made, campaign),
+            CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => (PutOutcome::There, campaign),
             CampaignReply::Unknown => return Err(CampaignError::NotFound),
             CampaignReply::Ended => return Err(CampaignError::Ended),
             CampaignReply::Fixed(fixed) => return Err(CampaignError::Fixed(fixed)),
@@ -126,7 +126,7 @@ impl Campaigns {
 
     /// Over all shards.
     async fn totals(&self, campaign: &Campaign) -> Result<Totals, ReadError> {
-        let which = Which::Brief(campaign.id().clone());
+        let which = CampaignFilter::Brief(campaign.id().clone());
         let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &which));
         let views = try_join_all(shards).await?.into_iter().flatten().filter(|view| view.campaign.number == campaign.number);
         Ok(views.fold(Totals::default(), |totals, view| totals.plus(&view.totals)))
@@ -137,7 +137,7 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`].
     pub async fn get(&self, id: &EngagementId) -> Result<CampaignView, CampaignError> {
-        let found = self.parts.read.campaigns(HOME, &Which::Whole(id.clone())).await?;
+        let found = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await?;
         let CampaignView { campaign, .. } = found.into_iter().next().ok_or(CampaignError::NotFound)?;
         Ok(CampaignView { totals: self.totals(&campaign).await?, campaign })
     }
@@ -147,7 +147,7 @@ impl Campaigns {
     /// # Errors
     /// [`ReadError`].
     pub async fn all(&self) -> Result<Vec<CampaignView>, ReadError> {
-        let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &Which::All));
+        let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &CampaignFilter::All));
         Ok(together(try_join_all(shards).await?))
     }
 
@@ -185,7 +185,7 @@ impl Campaigns {
     /// Compares the shards where something may be to do. `agreed`: what all of them had when that was done last, and when.
     async fn look(&self, agreed: &mut Option<(Ranks, Instant)>) {
         // What can't be read or done now is at the next look.
-        let Ok(home) = self.parts.read.campaigns(HOME, &Which::All).await else { return };
+        let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
         let (ranks, now) = (ranks(&home), clock::monotonic());
         let is_agreed = agreed.as_ref().is_some_and(|(known, at)| *known == ranks && now.saturating_duration_since(*at) < COMPARE_EVERY);
         let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.wanted.stop_after.is_empty());
@@ -193,9 +193,9 @@ impl Campaigns {
             return;
         }
         let shards: Vec<ShardId> = self.others().collect();
-        let others = join_all(shards.iter().map(|shard| self.parts.read.campaigns(*shard, &Which::All))).await;
+        let others = join_all(shards.iter().map(|shard| self.parts.read.campaigns(*shard, &CampaignFilter::All))).await;
         // Read again, after the others: what they have and the first shard has not, it has forgotten. By the earlier read, a campaign made meanwhile would look forgotten, and be dropped.
-        let Ok(home) = self.parts.read.campaigns(HOME, &Which::All).await else { return };
+        let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
         let (mut is_whole, mut all) = (true, vec![home.clone()]);
         for (shard, views) in shards.into_iter().zip(others) {
             match views {
@@ -219,7 +219,7 @@ impl Campaigns {
         let mut is_same = true;
         for id in wanted.iter().filter(|(id, rank)| known.get(*id) != Some(rank)).map(|(id, _)| id) {
             is_same = false;
-            let Ok(whole) = self.parts.read.campaigns(HOME, &Which::Whole(id.clone())).await else { continue };
+            let Ok(whole) = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await else { continue };
             for CampaignView { campaign, .. } in whole {
                 info!(campaign = id.as_str(), shard = shard.0, "a change of a campaign is finished that somebody left half done");
                 // What is not taken now is brought at the next look.
@@ -287,3 +287,7 @@ fn together(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
     }
     all.into_values().rev().collect()
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::PutOutcome as Was;

@@ -10,9 +10,9 @@ use clap::Args;
 use serde_json::json;
 
 use super::output;
-use super::progress::Shown;
+use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
-use super::waiting::{Patience, may_pass};
+use super::waiting::{WaitLimit, may_pass};
 use crate::client::{Api, ApiError, Cluster, Copied, Pieces};
 use crate::clock;
 use crate::config::Span;
@@ -87,7 +87,7 @@ async fn copy(api: &Api, cluster: &Cluster, path: &Path) -> anyhow::Result<()> {
     let all = u16::try_from(cluster.shards.len()).context("there are more shards than a cluster can have")?;
     let header = BackupHeader { cluster_id: cluster.cluster_id.clone(), shards: all, made_at_ms: clock::wall_ms() };
     let mut writer = Writer::begin(BufWriter::new(file), &header)?;
-    let mut shown = Shown::new();
+    let mut shown = ProgressDisplay::new();
     for shard in 0..all {
         shown.count(shard.into(), all.into(), "shards copied");
         copy_shard(api, shard.into(), &mut writer).await.with_context(|| format!("shard {shard} can't be copied"))?;
@@ -106,7 +106,7 @@ async fn copy_shard(api: &Api, shard: u32, writer: &mut Writer<impl Write>) -> a
 
 /// Asks for the shard where it is, wherever that is told to be. A node that can't be reached may be a dead owner, whose successor the first node knows soon.
 async fn from_owner(api: &Api, shard: u32) -> anyhow::Result<Pieces> {
-    let patience = Patience::new(OWNER_TIMEOUT);
+    let patience = WaitLimit::new(OWNER_TIMEOUT);
     for _ in 0..HOPS_MAX {
         let url = match patience.call(async || api.copy_shard(shard).await, may_pass).await? {
             Copied::Here(pieces) => return Ok(pieces),
@@ -137,7 +137,7 @@ fn of_owner(error: ApiError) -> anyhow::Error {
 
 async fn read_back(path: PathBuf) -> anyhow::Result<Summary> {
     let read = tokio::task::spawn_blocking(move || {
-        let mut shown = Shown::new();
+        let mut shown = ProgressDisplay::new();
         shown.say("reading it back");
         let summary = backup::check(&path, |_| {});
         drop(shown);

@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 
 use super::greeting::not_optimised;
 use super::output;
-use super::progress::Shown;
+use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
 use crate::bench::options::{Job, LoadTarget, Options, Own};
 use crate::bench::{self, BenchError, Report, Stage};
@@ -123,7 +123,7 @@ impl Bench {
         if let Some(words) = not_optimised() {
             output::note(format_args!("{words}"));
         }
-        let shown = RefCell::new(Shown::new());
+        let shown = RefCell::new(ProgressDisplay::new());
         let report = bench::run(&options, &|stage| show(&mut shown.borrow_mut(), stage)).await?;
         shown.borrow().end();
         let figures = || output::data(&report.title).and_then(|()| output::data(output::table(&report.rows())));
@@ -245,7 +245,7 @@ fn verdict(report: &Report) -> anyhow::Result<()> {
     bail!("{}", report.broken.join("; "))
 }
 
-fn show(shown: &mut Shown, stage: Stage) {
+fn show(shown: &mut ProgressDisplay, stage: Stage) {
     match stage {
         Stage::Nodes(Progress::First) => shown.say("n1 starts"),
         Stage::Nodes(Progress::Joining) => shown.say("the others, if any, join it"),

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 
 use super::arguments::WrongCall;
 use super::target::{Need, Target};
-use super::waiting::{Patience, may_pass};
+use super::waiting::{WaitLimit, may_pass};
 use super::{output, pasted, people};
 use crate::client::{Api, ApiError, Campaign, ManyItem};
 use crate::config::Span;
@@ -103,7 +103,7 @@ struct Put {
 
 /// What is put. Typed, since a `Value` would sort the payload's fields.
 #[derive(Serialize)]
-struct Wanted<'a> {
+struct CampaignBody<'a> {
     engagement: Engagement<'a>,
     audience: Value,
     starts_at: Option<u64>,
@@ -232,7 +232,7 @@ impl Put {
         };
         let stop_after = self.stop_after.map(|count| json!({ "completed": count }));
         let (starts_at, ends_at, again) = (self.starts_at, self.ends_at, self.again);
-        Ok(to_raw_value(&Wanted { engagement, audience, starts_at, ends_at, stop_after, again })?)
+        Ok(to_raw_value(&CampaignBody { engagement, audience, starts_at, ends_at, stop_after, again })?)
     }
 }
 
@@ -293,7 +293,7 @@ impl Add {
             }
             may_pass(error)
         };
-        Patience::new(AWAY_MAX).call(async || api.list_people(&self.id, users).await, again).await
+        WaitLimit::new(AWAY_MAX).call(async || api.list_people(&self.id, users).await, again).await
     }
 }
 

@@ -7,7 +7,7 @@ use clap::{Args, value_parser};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::device::{Device, Habit};
+use super::device::{Device, OfferPolicy};
 use super::target::Target;
 use super::{output, pasted};
 use crate::backoff::Backoff;
@@ -50,14 +50,14 @@ pub(super) struct Connect {
 }
 
 /// How a connection ended, and how long to wait before the next.
-struct Again {
+struct Reconnect {
     cause: String,
     after_ms: u64,
 }
 
 /// What the server said last that bears on how the connection ends.
 #[derive(Default)]
-struct Farewell {
+struct CloseHint {
     why: Option<String>,
     after_ms: u64,
 }
@@ -65,7 +65,7 @@ struct Farewell {
 impl Connect {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let url = self.target.url()?;
-        let mut device = Device::new(&self.device, if self.ack { Habit::Acks } else { Habit::Looks });
+        let mut device = Device::new(&self.device, if self.ack { OfferPolicy::Acks } else { OfferPolicy::Looks });
         device.hello.visible = self.hidden.then_some(false);
         device.hello.max_in_flight = self.max_in_flight;
         let mut interrupt = signal(SignalKind::interrupt())?;
@@ -103,7 +103,7 @@ impl Connect {
     }
 
     /// One connection, from the hello to its end.
-    async fn connection(&self, url: &str, device: &mut Device, backoff: &mut Backoff) -> anyhow::Result<Again> {
+    async fn connection(&self, url: &str, device: &mut Device, backoff: &mut Backoff) -> anyhow::Result<Reconnect> {
         match Connection::connect(url, device.next_hello(self.token()?)).await {
             Ok(connection) => device.connection = Some(connection),
             // The same hello would be refused again; only a limit passes by itself.
@@ -111,15 +111,15 @@ impl Connect {
                 bail!("refused with {status}{}", problem.map(|problem| format!(": {}", problem.detail)).unwrap_or_default())
             }
             Err(error @ ConnectError::Address(_)) => return Err(error.into()),
-            Err(error) => return Ok(Again { cause: error.to_string(), after_ms: 0 }),
+            Err(error) => return Ok(Reconnect { cause: error.to_string(), after_ms: 0 }),
         }
-        let mut farewell = Farewell::default();
+        let mut farewell = CloseHint::default();
         let left = self.listen(device, backoff, &mut farewell).await?;
         let cause = format!("{left}{}", farewell.why.map(|why| format!(": {why}")).unwrap_or_default());
-        if left.may_reconnect() { Ok(Again { cause, after_ms: farewell.after_ms }) } else { bail!(cause) }
+        if left.may_reconnect() { Ok(Reconnect { cause, after_ms: farewell.after_ms }) } else { bail!(cause) }
     }
 
-    async fn listen(&self, device: &mut Device, backoff: &mut Backoff, farewell: &mut Farewell) -> anyhow::Result<Left> {
+    async fn listen(&self, device: &mut Device, backoff: &mut Backoff, farewell: &mut CloseHint) -> anyhow::Result<Left> {
         let renewal = Duration::from_millis(TOKEN_TTL.ms() / 2);
         let mut renew_at = Instant::from_std(clock::monotonic()) + renewal;
         loop {
@@ -144,7 +144,7 @@ impl Connect {
                     bail!("the token is for user {}, not for {}; hint: give the --user of the token", welcome.user, self.user)
                 }
                 ServerMessage::Welcome(_) => backoff.reset(),
-                ServerMessage::Bye(bye) => *farewell = Farewell { why: Some(bye.reason.clone()), after_ms: bye.after_ms },
+                ServerMessage::Bye(bye) => *farewell = CloseHint { why: Some(bye.reason.clone()), after_ms: bye.after_ms },
                 ServerMessage::Error(refusal) => farewell.why = Some(refusal.message.clone()),
                 _ => farewell.why = None,
             }

@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::greeting::program;
 use super::output;
-use super::progress::Shown;
+use super::progress::ProgressDisplay;
 use crate::demo::{Demo as Running, DemoOptions};
 use crate::fleet::Progress;
 
@@ -36,7 +36,7 @@ impl Demo {
         };
         tokio::pin!(end);
         output::note(format_args!("starting three nodes on this machine; ctrl-c ends everything"));
-        let shown = RefCell::new(Shown::new());
+        let shown = RefCell::new(ProgressDisplay::new());
         let started = Running::start(DemoOptions { port: self.port }, |progress| show(&mut shown.borrow_mut(), &progress));
         let demo = tokio::select! {
             started = started => started?,
@@ -72,7 +72,7 @@ impl Demo {
     }
 }
 
-fn show(shown: &mut Shown, progress: &Progress) {
+fn show(shown: &mut ProgressDisplay, progress: &Progress) {
     match progress {
         Progress::First => shown.say("n1 starts, and makes a cluster of one"),
         Progress::Joining => shown.say("n2 and n3 join it"),

@@ -4,7 +4,7 @@ use crate::client::{Ack, ClientMessage, Connection, Credential, Hello, Key, Left
 
 /// What a device does with what it is offered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Habit {
+pub(super) enum OfferPolicy {
     /// Nothing: it stays on the screen.
     Looks,
     /// Acks every step that is left, and answers notices.
@@ -18,12 +18,12 @@ pub(super) struct Device {
     pub(super) outbox: Outbox,
     /// Invariant: none while it is not connected.
     pub(super) connection: Option<Connection>,
-    habit: Habit,
+    habit: OfferPolicy,
 }
 
 impl Device {
     /// A device that has seen nothing yet.
-    pub(super) fn new(name: &str, habit: Habit) -> Device {
+    pub(super) fn new(name: &str, habit: OfferPolicy) -> Device {
         let client = Some(format!("engage-cli/{}", env!("CARGO_PKG_VERSION")));
         let hello = Hello { device: name.to_owned(), client, ..Hello::default() };
         Device { hello, outbox: Outbox::default(), connection: None, habit }
@@ -56,7 +56,7 @@ impl Device {
             ServerMessage::Offer(offer) => self.offered(offer),
             ServerMessage::Confirm(confirm) if confirm.is_settled() => self.gone(&confirm.id, &confirm.window),
             ServerMessage::Withdraw(withdraw) => self.gone(&withdraw.id, &withdraw.window),
-            ServerMessage::Notice(notice) if self.habit == Habit::Acks => vec![ClientMessage::Seen { id: notice.id.clone() }],
+            ServerMessage::Notice(notice) if self.habit == OfferPolicy::Acks => vec![ClientMessage::Seen { id: notice.id.clone() }],
             _ => Vec::new(),
         }
     }
@@ -66,7 +66,7 @@ impl Device {
         if !self.hello.open.contains(&key) {
             self.hello.open.push(key);
         }
-        if self.habit == Habit::Looks {
+        if self.habit == OfferPolicy::Looks {
             return Vec::new();
         }
         let acks: Vec<Ack> = (offer.step..=offer.steps).map(|step| Ack::new(&offer.id, &offer.window, step)).collect();
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn an_offer_is_acked_from_its_step_to_the_last() {
-        let mut device = Device::new("phone", Habit::Acks);
+        let mut device = Device::new("phone", OfferPolicy::Acks);
         let steps: Vec<u32> = device
             .note(&offer(2))
             .iter()
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn what_has_no_confirm_goes_into_the_next_hello() {
-        let mut device = Device::new("phone", Habit::Acks);
+        let mut device = Device::new("phone", OfferPolicy::Acks);
         device.note(&offer(1));
         device.note(&confirm(2, "in_progress"));
         let hello = device.next_hello("t".to_owned());
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_device_that_only_looks_keeps_offers_on_its_screen_until_they_are_withdrawn() {
-        let mut device = Device::new("phone", Habit::Looks);
+        let mut device = Device::new("phone", OfferPolicy::Looks);
         assert!(device.note(&offer(1)).is_empty());
         assert_eq!(device.hello.open.len(), 1);
         device.note(&message(r#"{"type":"withdraw","id":"tour","window":"w","reason":"moved","at":2}"#));

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::output;
 use super::target::{Need, Target};
-use super::waiting::{Look, Patience, may_pass};
+use super::waiting::{PollResult, WaitLimit, may_pass};
 use crate::client::{Cluster, ClusterNode};
 use crate::config::Span;
 
@@ -26,7 +26,7 @@ pub(super) struct Drain {
 impl Drain {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let patience = Patience::new(self.timeout);
+        let patience = WaitLimit::new(self.timeout);
         output::note(format_args!("draining {}: its leaders move to other nodes; ctrl-c ends the waiting, not the moving", self.node));
         patience.call(async || api.drain(&self.node).await, may_pass).await?;
         let node = patience.until(&api, |cluster| self.look(cluster)).await?;
@@ -43,12 +43,12 @@ impl Drain {
         Ok(())
     }
 
-    fn look(&self, cluster: &Cluster) -> Look<ClusterNode> {
+    fn look(&self, cluster: &Cluster) -> PollResult<ClusterNode> {
         match cluster.nodes.iter().find(|node| node.name == self.node) {
             // Another node, asked a moment later, may not have heard of the drain yet.
-            Some(node) if node.leaders == 0 && node.state != "ready" => Look::Done(node.clone()),
-            Some(node) => Look::GoesOn(format!("{} leads {}{}", node.name, output::count(node.leaders, "shard"), connections(node))),
-            None => Look::GoesOn(format!("{} is not shown yet", self.node)),
+            Some(node) if node.leaders == 0 && node.state != "ready" => PollResult::Done(node.clone()),
+            Some(node) => PollResult::GoesOn(format!("{} leads {}{}", node.name, output::count(node.leaders, "shard"), connections(node))),
+            None => PollResult::GoesOn(format!("{} is not shown yet", self.node)),
         }
     }
 }

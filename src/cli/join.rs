@@ -7,8 +7,8 @@ use anyhow::{anyhow, bail};
 use clap::Args;
 
 use super::output;
-use super::parent_watch::Leash;
-use super::progress::Shown;
+use super::parent_watch::ParentWatch;
+use super::progress::ProgressDisplay;
 use super::serve::{self, Started};
 use super::slow_disk::SlowDisk;
 use crate::config::secrets::{self, Origin};
@@ -39,7 +39,7 @@ pub(super) struct Join {
     #[arg(long)]
     set_aside: bool,
     #[command(flatten)]
-    leash: Leash,
+    leash: ParentWatch,
     #[command(flatten)]
     slow_disk: SlowDisk,
 }
@@ -87,7 +87,7 @@ impl Join {
 
     /// Errs where it is interrupted before the node serves.
     async fn join(&self, config: Config, signals: &mut Signals) -> anyhow::Result<Joined> {
-        let shown = std::sync::Arc::new(Mutex::new(Shown::new()));
+        let shown = std::sync::Arc::new(Mutex::new(ProgressDisplay::new()));
         let showing = shown.clone();
         let progress = move |progress: Progress| show(&mut showing.lock().expect("no holder panics"), &progress);
         let joining = async {
@@ -168,7 +168,7 @@ fn peer(text: &str) -> Result<String, String> {
     }
 }
 
-fn show(shown: &mut Shown, progress: &Progress) {
+fn show(shown: &mut ProgressDisplay, progress: &Progress) {
     match progress {
         Progress::Connecting { peer, attempt: 1 } => shown.say(format!("connecting to {peer}")),
         Progress::Connecting { peer, attempt } => shown.say(format!("connecting to {peer}, attempt {attempt}")),

@@ -7,12 +7,12 @@ use clap::Args;
 
 /// See the file's comment. No option for people: `engage demo` starts its nodes with it.
 #[derive(Debug, Args)]
-pub(super) struct Leash {
+pub(super) struct ParentWatch {
     #[arg(long, hide = true)]
     until_stdin_closes: bool,
 }
 
-impl Leash {
+impl ParentWatch {
     /// From now on this process ends when its stdin does, if it was started so.
     pub(super) fn put_on(&self) -> io::Result<()> {
         if !self.until_stdin_closes {

@@ -5,20 +5,20 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use super::output;
 
 /// What is shown while something goes on.
-pub(super) struct Shown {
+pub(super) struct ProgressDisplay {
     bar: ProgressBar,
     /// Where there is no terminal: the line before, which is not said twice.
     said: String,
 }
 
-impl Shown {
+impl ProgressDisplay {
     /// Shows nothing yet. Works without colour.
-    pub(super) fn new() -> Shown {
+    pub(super) fn new() -> ProgressDisplay {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(10));
         if let Ok(style) = ProgressStyle::with_template("{spinner} {msg}") {
             bar.set_style(style);
         }
-        Shown { bar, said: String::new() }
+        ProgressDisplay { bar, said: String::new() }
     }
 
     /// Something goes on whose end isn't known.
@@ -53,7 +53,7 @@ impl Shown {
     }
 }
 
-impl Drop for Shown {
+impl Drop for ProgressDisplay {
     fn drop(&mut self) {
         self.end();
     }

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::output;
 use super::target::{Need, Target};
-use super::waiting::{Look, Patience, may_pass};
+use super::waiting::{PollResult, WaitLimit, may_pass};
 use crate::client::Cluster;
 use crate::config::Span;
 
@@ -26,7 +26,7 @@ pub(super) struct Remove {
 impl Remove {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let patience = Patience::new(self.timeout);
+        let patience = WaitLimit::new(self.timeout);
         output::note(format_args!(
             "taking {} out for good: what it holds moves to other nodes first; ctrl-c ends the waiting, not the moving",
             self.node
@@ -45,12 +45,12 @@ impl Remove {
     }
 
     /// Done when it is no member, and no shard has a replica on it.
-    fn look(&self, cluster: &Cluster) -> Look<Vec<String>> {
+    fn look(&self, cluster: &Cluster) -> PollResult<Vec<String>> {
         let holding =
             cluster.shards.iter().filter(|shard| shard.voters.contains(&self.node) || shard.learners.contains(&self.node)).count();
         if cluster.nodes.iter().any(|node| node.name == self.node) || holding > 0 {
-            return Look::GoesOn(format!("{} holds {}", self.node, output::count(holding as u64, "replica")));
+            return PollResult::GoesOn(format!("{} holds {}", self.node, output::count(holding as u64, "replica")));
         }
-        Look::Done(cluster.nodes.iter().map(|node| node.name.clone()).collect())
+        PollResult::Done(cluster.nodes.iter().map(|node| node.name.clone()).collect())
     }
 }

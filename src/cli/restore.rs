@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::output;
-use super::progress::Shown;
+use super::progress::ProgressDisplay;
 use crate::config::{Config, Storage};
 use crate::node::backup;
 
@@ -37,7 +37,7 @@ impl Restore {
             self.make_room(&config)?;
         }
         output::note(format_args!("restoring {} into {data_dir}", self.file.display()));
-        let mut shown = Shown::new();
+        let mut shown = ProgressDisplay::new();
         let all = config.cluster.shards;
         let restored = backup::restore(&self.file, &config, |done| shown.count(done.into(), all.into(), "shards restored"));
         drop(shown);
@@ -61,7 +61,7 @@ impl Restore {
 
     /// Only for a backup that is whole and fits: else the old data is the best there is.
     fn make_room(&self, config: &Config) -> anyhow::Result<()> {
-        let mut shown = Shown::new();
+        let mut shown = ProgressDisplay::new();
         let all = config.cluster.shards;
         backup::check_for(&self.file, all, |done| shown.count(done.into(), all.into(), "shards read"))?;
         drop(shown);

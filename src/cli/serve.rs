@@ -8,7 +8,7 @@ use clap::Args;
 
 use super::greeting::{Greeting, NEW_CLUSTER, not_optimised, program};
 use super::output;
-use super::parent_watch::Leash;
+use super::parent_watch::ParentWatch;
 use super::slow_disk::SlowDisk;
 use crate::config::secrets::Origin;
 use crate::config::{self, Config, Storage};
@@ -22,7 +22,7 @@ pub(super) struct Serve {
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
-    leash: Leash,
+    leash: ParentWatch,
     #[command(flatten)]
     slow_disk: SlowDisk,
 }

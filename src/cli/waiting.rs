@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 
-use super::progress::Shown;
+use super::progress::ProgressDisplay;
 use crate::client::{Api, ApiError, Cluster};
 use crate::clock;
 use crate::config::Span;
@@ -13,21 +13,21 @@ use crate::config::Span;
 const LOOK_EVERY: Duration = Duration::from_millis(300);
 
 /// One look: it is done, or goes on, as the line says.
-pub(super) enum Look<T> {
+pub(super) enum PollResult<T> {
     Done(T),
     GoesOn(String),
 }
 
 /// How long a command waits.
-pub(super) struct Patience {
+pub(super) struct WaitLimit {
     until: Instant,
     timeout: Span,
 }
 
-impl Patience {
+impl WaitLimit {
     /// Waits that long from now on.
-    pub(super) fn new(timeout: Span) -> Patience {
-        Patience { until: clock::monotonic() + timeout.duration(), timeout }
+    pub(super) fn new(timeout: Span) -> WaitLimit {
+        WaitLimit { until: clock::monotonic() + timeout.duration(), timeout }
     }
 
     fn is_over(&self) -> bool {
@@ -49,13 +49,13 @@ impl Patience {
     }
 
     /// Looks at the cluster until it is as it should be. The last look is told where the time is over.
-    pub(super) async fn until<T>(&self, api: &Api, look: impl Fn(&Cluster) -> Look<T>) -> anyhow::Result<T> {
-        let mut shown = Shown::new();
+    pub(super) async fn until<T>(&self, api: &Api, look: impl Fn(&Cluster) -> PollResult<T>) -> anyhow::Result<T> {
+        let mut shown = ProgressDisplay::new();
         loop {
             let line = match api.cluster().await {
                 Ok(cluster) => match look(&cluster) {
-                    Look::Done(found) => return Ok(found),
-                    Look::GoesOn(line) => line,
+                    PollResult::Done(found) => return Ok(found),
+                    PollResult::GoesOn(line) => line,
                 },
                 Err(error) if may_pass(&error) => error.to_string(),
                 Err(error) => return Err(error.into()),

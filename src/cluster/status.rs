@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use super::directory::Directory;
 use super::directory::heartbeat::Owned;
 use super::membership::Membership;
-use super::meta::{Member, MetaState, Standing};
+use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
@@ -63,13 +63,13 @@ impl ClusterStatus {
     }
 }
 
-fn state_of(standing: Standing, word: Option<NodeState>) -> NodeState {
+fn state_of(standing: MemberStatus, word: Option<NodeState>) -> NodeState {
     match (standing, word) {
-        (Standing::Leaving | Standing::Removed, _) => NodeState::Leaving,
-        (Standing::Joining, _) => NodeState::Joining,
+        (MemberStatus::Leaving | MemberStatus::Removed, _) => NodeState::Leaving,
+        (MemberStatus::Joining, _) => NodeState::Joining,
         (_, None) => NodeState::Unreachable,
-        (Standing::Draining, Some(_)) => NodeState::Draining,
-        (Standing::Ready, Some(word)) => word,
+        (MemberStatus::Draining, Some(_)) => NodeState::Draining,
+        (MemberStatus::Ready, Some(word)) => word,
     }
 }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
 use super::balancer::ops::{Group, GroupMembers, OpError, ShardOps, Step};
-use super::directory::heartbeat::{Oneself, Owned};
+use super::directory::heartbeat::{LocalReport, Owned};
 use super::directory::{Directory, DirectoryParts};
 use super::format;
 use super::meta::Settings;
@@ -190,7 +190,7 @@ impl FakeOneself {
     }
 }
 
-impl Oneself for FakeOneself {
+impl LocalReport for FakeOneself {
     fn owned(&self) -> BTreeMap<ShardId, Owned> {
         self.owned.lock().unwrap().clone()
     }

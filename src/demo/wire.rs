@@ -4,12 +4,12 @@ use tokio::sync::watch;
 
 /// See the file's comment.
 pub(super) struct Wire {
-    strand: watch::Sender<Strand>,
+    strand: watch::Sender<WireState>,
 }
 
 /// How the wire is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Strand {
+struct WireState {
     is_cut: bool,
     /// How often what went over it was torn off, whether or not it was whole again at once.
     torn_count: u64,
@@ -17,18 +17,18 @@ struct Strand {
 
 /// What one connection knows of its wire.
 pub(super) struct Watch {
-    strand: watch::Receiver<Strand>,
-    at_first: Strand,
+    strand: watch::Receiver<WireState>,
+    at_first: WireState,
 }
 
 impl Wire {
     pub(super) fn new() -> Wire {
-        Wire { strand: watch::Sender::new(Strand::default()) }
+        Wire { strand: watch::Sender::new(WireState::default()) }
     }
 
     /// Tears off every connection, and lets no other through until it is mended.
     pub(super) fn cut(&self) {
-        self.strand.send_modify(|strand| *strand = Strand { is_cut: true, torn_count: strand.torn_count + 1 });
+        self.strand.send_modify(|strand| *strand = WireState { is_cut: true, torn_count: strand.torn_count + 1 });
     }
 
     /// Tears off every connection; the next one gets through.

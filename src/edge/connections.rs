@@ -18,7 +18,7 @@ use crate::owner::limits::Limits;
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 use crate::protocol::server_message::Bye;
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::telemetry::names;
 
 /// How often the sweep looks; no timeout is kept more exactly than that.
@@ -30,7 +30,7 @@ const DRAIN_APART: Duration = Duration::from_millis(4);
 
 /// Why a connection is not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NoRoom {
+pub enum AdmissionError {
     /// The node holds as many as it may.
     #[error("this node holds all the connections that it may; hint: raise limits.connections, or add a node")]
     Full,
@@ -41,24 +41,24 @@ pub enum NoRoom {
 
 /// How a drain sends its connections away. Who is sent away last is served the longest, and who may come back at once misses next to nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Farewells {
+struct DrainSchedule {
     /// The last of them is sent away then.
     over: Duration,
     /// Each is asked to stay away for up to so long: where there are too many to be sent away one by one in time.
     away_max: Duration,
 }
 
-impl Farewells {
-    fn plan(count: usize, spread: Duration, timeout: Duration) -> Farewells {
+impl DrainSchedule {
+    fn plan(count: usize, spread: Duration, timeout: Duration) -> DrainSchedule {
         let needed = DRAIN_APART.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)).min(spread);
         // The other half is for the last ones to go.
         let over = needed.min(timeout / 2);
-        Farewells { over, away_max: needed - over }
+        DrainSchedule { over, away_max: needed - over }
     }
 
     fn bye(&self) -> Bye {
         let away_max_ms = u64::try_from(self.away_max.as_millis()).unwrap_or(u64::MAX);
-        Bye { code: Code::Draining, reason: "the node is going away", after_ms: dice().random_range(0..=away_max_ms) }
+        Bye { code: Code::Draining, reason: "the node is going away", after_ms: rng().random_range(0..=away_max_ms) }
     }
 }
 
@@ -152,15 +152,15 @@ impl Connections {
     /// Takes a new connection in.
     ///
     /// # Errors
-    /// [`NoRoom`].
-    pub fn open(self: &Arc<Self>, kind: Kind, handle: Option<Arc<SocketHandle>>) -> Result<OpenConnection, NoRoom> {
+    /// [`AdmissionError`].
+    pub fn open(self: &Arc<Self>, kind: Kind, handle: Option<Arc<SocketHandle>>) -> Result<OpenConnection, AdmissionError> {
         if self.is_draining.load(Relaxed) {
-            return Err(NoRoom::Draining);
+            return Err(AdmissionError::Draining);
         }
         if self.open_count.fetch_add(1, Relaxed) >= self.limits.connections_max {
             self.open_count.fetch_sub(1, Relaxed);
             counter!(names::LIMITED_TOTAL, "limit" => "connections").increment(1);
-            return Err(NoRoom::Full);
+            return Err(AdmissionError::Full);
         }
         let id = ConnectionId { edge: self.edge, number: self.next_number.fetch_add(1, Relaxed) };
         let queue = Arc::new(ClientQueue::new(id, kind, handle, Arc::clone(&self.limits)));
@@ -208,7 +208,7 @@ impl Connections {
     pub async fn drain(&self, spread: Duration, timeout: Duration) -> usize {
         self.is_draining.store(true, Relaxed);
         let began = clock::monotonic();
-        let farewells = Farewells::plan(self.count(), spread, timeout);
+        let farewells = DrainSchedule::plan(self.count(), spread, timeout);
         let mut staying = self.all();
         while self.count() > 0 && clock::monotonic() < began + timeout {
             if staying.is_empty() {
@@ -235,6 +235,10 @@ impl Connections {
     }
 }
 
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::AdmissionError as NoRoom;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -242,13 +246,13 @@ mod tests {
     #[test]
     fn few_are_sent_away_one_after_the_other_and_may_come_back_at_once() {
         let (spread, timeout) = (Duration::from_secs(5), Duration::from_millis(2_500));
-        let plan = |count| Farewells::plan(count, spread, timeout);
-        assert_eq!(plan(300), Farewells { over: Duration::from_millis(1_200), away_max: Duration::ZERO });
+        let plan = |count| DrainSchedule::plan(count, spread, timeout);
+        assert_eq!(plan(300), DrainSchedule { over: Duration::from_millis(1_200), away_max: Duration::ZERO });
         assert_eq!(
             plan(10_000),
-            Farewells { over: Duration::from_millis(1_250), away_max: Duration::from_millis(3_750) },
+            DrainSchedule { over: Duration::from_millis(1_250), away_max: Duration::from_millis(3_750) },
             "all are back within the spread"
         );
-        assert_eq!(Farewells::plan(300, Duration::ZERO, timeout), Farewells { over: Duration::ZERO, away_max: Duration::ZERO });
+        assert_eq!(DrainSchedule::plan(300, Duration::ZERO, timeout), DrainSchedule { over: Duration::ZERO, away_max: Duration::ZERO });
     }
 }

@@ -11,14 +11,14 @@ use super::client_queue::{ClientQueue, Outgoing};
 use super::connections::OpenConnection;
 use super::outbox::{Ending, Outbox as _};
 use super::rate::{Bucket, Rate, Verdict};
-use super::session::Heard;
+use super::session::ClientRequest;
 use super::sessions::OpenSession;
 use super::token_keys::Answered;
 use super::wire::Violation;
 use crate::clock;
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::time::LedgerTime;
-use crate::ports::session::Said;
+use crate::ports::session::DeviceMessage;
 use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
@@ -240,14 +240,16 @@ impl Conversation {
     }
 
     /// Does what the connection can do by itself; gives back what is for the owner.
-    fn message(&mut self, message: ClientMessage, answers: &mut Batch) -> Result<Option<Heard>, Refusal> {
+    fn message(&mut self, message: ClientMessage, answers: &mut Batch) -> Result<Option<ClientRequest>, Refusal> {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
         match message {
             ClientMessage::Hello(_) => Err(Refusal::new(Code::BadMessage, "there was a hello already")),
-            ClientMessage::Ack { ack, reference } => Ok(Some(Heard { said: Said::Ack { ack, number: 0 }, reference })),
-            ClientMessage::Dismiss { key, data, reference } => Ok(Some(Heard { said: Said::dismiss(key, data), reference })),
-            ClientMessage::Visible(visibility) => Ok(Some(Said::Visible(visibility).into())),
-            ClientMessage::Seen(id) => Ok(Some(Said::Seen(id).into())),
+            ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
+            ClientMessage::Dismiss { key, data, reference } => {
+                Ok(Some(ClientRequest { said: DeviceMessage::dismiss(key, data), reference }))
+            }
+            ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
+            ClientMessage::Seen(id) => Ok(Some(DeviceMessage::Seen(id).into())),
             ClientMessage::Token(token) => {
                 self.renewal = self.edge.keys.until_known(&token.0).map(|key| Box::new(Renewal { token: token.clone(), key }));
                 match self.renewal {
@@ -280,7 +282,7 @@ impl Conversation {
         attached.handle.renew((claims.tags, claims.issued_at));
     }
 
-    fn pass_on(&self, heard: Vec<Heard>, answers: &mut Batch) {
+    fn pass_on(&self, heard: Vec<ClientRequest>, answers: &mut Batch) {
         let Some(attached) = &self.attached else { return };
         if heard.is_empty() {
             return;

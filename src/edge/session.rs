@@ -19,7 +19,7 @@ use crate::ledger::model::command::{Ack, Attach, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ports::owners::Owner;
-use crate::ports::session::{Attempt, Said, ToOwner};
+use crate::ports::session::{Attempt, DeviceMessage, ToOwner};
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 use crate::telemetry::names;
@@ -27,7 +27,7 @@ use crate::telemetry::names;
 use held::HeldDeliveries;
 use pending::Pending;
 
-pub use tending::Sight;
+pub use tending::ShardObservation;
 pub use told::TellContext;
 
 /// See the head of the file.
@@ -94,20 +94,20 @@ enum Stage {
 
 /// What a client says after its hello, with its own number for it.
 #[derive(Debug)]
-pub struct Heard {
-    pub said: Said,
+pub struct ClientRequest {
+    pub said: DeviceMessage,
     pub reference: Option<i64>,
 }
 
-impl From<Said> for Heard {
-    fn from(said: Said) -> Heard {
-        Heard { said, reference: None }
+impl From<DeviceMessage> for ClientRequest {
+    fn from(said: DeviceMessage) -> ClientRequest {
+        ClientRequest { said, reference: None }
     }
 }
 
 /// What becomes of what a client said.
 #[derive(Debug, Default)]
-pub struct Spoken {
+pub struct RequestOutcome {
     /// For this owner, now; where there is none, the next attach brings what needs an answer.
     pub to_owner: Option<(Owner, ToOwner)>,
     /// To be answered at once.
@@ -215,14 +215,14 @@ impl Session {
     }
 
     /// Takes what the client said. At most `pending_max` of its questions wait for an answer.
-    pub fn say(&mut self, heard: Vec<Heard>, now: Instant, pending_max: usize) -> Spoken {
-        let mut spoken = Spoken::default();
+    pub fn say(&mut self, heard: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
+        let mut spoken = RequestOutcome::default();
         if self.stage == Stage::Ended {
             return spoken;
         }
         let mut said = Vec::with_capacity(heard.len());
-        for Heard { said: one, reference } in heard {
-            if let Said::Visible(visibility) = one {
+        for ClientRequest { said: one, reference } in heard {
+            if let DeviceMessage::Visible(visibility) = one {
                 self.visibility = visibility;
             }
             if one.number().is_none() {
@@ -284,6 +284,10 @@ impl Session {
 fn too_much_waits() -> Refusal {
     Refusal::new(Code::RateLimited, "too much waits for this user; hint: send it again in a second")
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::{ClientRequest as Heard, RequestOutcome as Spoken};
 
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,7 @@ use super::admission::Admitted;
 use super::outbox::Output;
 use super::outbox::{Ending, Outbox, OutboxError};
 use super::routes::Routes;
-use super::session::{Heard, Session, Sight, TellContext};
+use super::session::{ClientRequest, Session, ShardObservation, TellContext};
 use crate::clock;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::Departure;
@@ -44,7 +44,7 @@ impl SessionHandle {
 
     /// Takes what the client said, in one frame; gives back what it is to be told at once.
     #[must_use]
-    pub fn say(self: &Arc<Self>, heard: Vec<Heard>) -> Vec<Refusal> {
+    pub fn say(self: &Arc<Self>, heard: Vec<ClientRequest>) -> Vec<Refusal> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
@@ -94,7 +94,7 @@ impl SessionHandle {
         {
             dropped("lease");
             session.back_off(now);
-        } else if self.tell(&mut session, items, now) == Fate::Slow {
+        } else if self.tell(&mut session, items, now) == ConnectionAction::Slow {
             cut(&mut session);
         }
         self.note_due(&session);
@@ -107,11 +107,11 @@ impl SessionHandle {
         let of = |vouched: Owner| self.routes.owners.lease_left(self.shard, vouched.term);
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(of).unwrap_or_default();
         let mut output = Output::default();
-        let sight = Sight { owner, lease_left, now, limits: &self.routes.limits };
+        let sight = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
         if let Some(to_owner) = session.tend(&sight, &mut output) {
             self.send(&mut session, to_owner, now);
         }
-        if self.speak(&session, output) != Fate::Goes {
+        if self.speak(&session, output) != ConnectionAction::Goes {
             self.say_goodbye(session.close(Departure::Lost));
         }
         self.note_due(&session);
@@ -137,7 +137,7 @@ impl SessionHandle {
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
         let sender = || Arc::clone(self) as Arc<dyn EdgeSender>;
         if let Err(items) = self.routes.send(owner.node, &sender, message)
-            && self.tell(session, items, now) != Fate::Goes
+            && self.tell(session, items, now) != ConnectionAction::Goes
         {
             self.say_goodbye(session.close(Departure::Lost));
         }
@@ -149,7 +149,7 @@ impl SessionHandle {
         }
     }
 
-    fn tell(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> Fate {
+    fn tell(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> ConnectionAction {
         let mut output = Output::default();
         session.take(items, &TellContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
         if session.has_late() {
@@ -174,7 +174,7 @@ impl SessionHandle {
         });
     }
 
-    fn speak(&self, session: &Session, output: Output) -> Fate {
+    fn speak(&self, session: &Session, output: Output) -> ConnectionAction {
         let Output { batches, ending, expires_at_ms } = output;
         if let Some(expires_at_ms) = expires_at_ms {
             self.outbox.renew(expires_at_ms);
@@ -187,14 +187,14 @@ impl SessionHandle {
         };
         if queued == Err(OutboxError::Full) {
             self.outbox.close(Ending::slow_consumer());
-            return Fate::Slow;
+            return ConnectionAction::Slow;
         }
         match ending {
             Some(ending) => {
                 self.outbox.close(ending);
-                Fate::Ends
+                ConnectionAction::Ends
             }
-            None => Fate::Goes,
+            None => ConnectionAction::Goes,
         }
     }
 
@@ -225,7 +225,7 @@ impl EdgeSender for SessionHandle {
 
 /// What becomes of a connection that was told something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum ConnectionAction {
     Goes,
     Ends,
     Slow,

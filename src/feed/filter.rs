@@ -1,7 +1,7 @@
 //! Which outcomes somebody wants.
 
 use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::outcomes::outcome::{Outcome, What};
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 
 /// What an outcome must be; an empty list asks for nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -10,7 +10,7 @@ pub struct Filter {
     /// Their deliveries bear their ids.
     pub campaigns: Vec<EngagementId>,
     pub users: Vec<UserId>,
-    pub outcomes: Vec<What>,
+    pub outcomes: Vec<OutcomeKind>,
 }
 
 impl Filter {

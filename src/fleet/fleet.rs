@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::FleetError;
 use super::folder::Folder;
-use super::health::{self, Patience};
+use super::health::{self, WaitLimit};
 use super::ports;
 use super::process::Process;
 use super::settings::Settings;
@@ -104,7 +104,7 @@ impl Fleet {
         let folder = Folder::make(plan.prefix)?;
         let disks = plan.disks.iter().map(|place| Folder::make_in(place, plan.prefix)).collect::<Result<Vec<_>, _>>()?;
         let processes = places(&folder, &disks, plan, first_port)?;
-        let patience = Patience::new(START_PATIENCE);
+        let patience = WaitLimit::new(START_PATIENCE);
         let (first, others) = processes.split_first().expect("a fleet has a node");
         say(Progress::First);
         first.start(&["serve"])?;
@@ -156,7 +156,7 @@ impl Fleet {
 
     /// Starts a node again on its disk, and waits until the cluster is whole.
     pub(crate) async fn bring_back(&self, place: usize) -> Result<(), FleetError> {
-        let patience = Patience::new(START_PATIENCE);
+        let patience = WaitLimit::new(START_PATIENCE);
         self.processes[place].start(&["serve"])?;
         drop(health::ready(&self.processes[place], patience).await?);
         health::whole(&self.apis[place], (self.processes.len(), patience), &|_| ()).await

@@ -20,14 +20,14 @@ const SPREAD_PATIENCE: Duration = Duration::from_secs(3);
 
 /// How long is waited.
 #[derive(Clone, Copy)]
-pub(crate) struct Patience {
+pub(crate) struct WaitLimit {
     until: Instant,
     for_so_long: Duration,
 }
 
-impl Patience {
-    pub(crate) fn new(for_so_long: Duration) -> Patience {
-        Patience { until: clock::monotonic() + for_so_long, for_so_long }
+impl WaitLimit {
+    pub(crate) fn new(for_so_long: Duration) -> WaitLimit {
+        WaitLimit { until: clock::monotonic() + for_so_long, for_so_long }
     }
 
     /// Lets a moment pass; an error when the time is over.
@@ -41,7 +41,7 @@ impl Patience {
 }
 
 /// Waits until a node serves, and gives its API. One that ended by itself is an error at once.
-pub(crate) async fn ready(process: &Process, patience: Patience) -> Result<(Api, Secrets), FleetError> {
+pub(crate) async fn ready(process: &Process, patience: WaitLimit) -> Result<(Api, Secrets), FleetError> {
     loop {
         if let Some(why) = process.has_ended() {
             return Err(why);
@@ -70,7 +70,7 @@ pub(crate) async fn is_ready(api: &Api) -> bool {
 
 /// Waits until every shard is led, and held by all nodes; and for a while until leadership is spread, so that the owner doesn't change by itself while a person looks for the first
 /// time.
-pub(crate) async fn whole(api: &Api, (count, patience): (usize, Patience), say: &dyn Fn(Progress)) -> Result<(), FleetError> {
+pub(crate) async fn whole(api: &Api, (count, patience): (usize, WaitLimit), say: &dyn Fn(Progress)) -> Result<(), FleetError> {
     let mut whole_at = None;
     loop {
         if let Ok(Ok(cluster)) = tokio::time::timeout(ANSWER_TIMEOUT, api.cluster()).await {

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use rand::RngExt as _;
 
 use super::FleetError;
-use crate::rng::dice;
+use crate::rng::rng;
 
 /// Where nodes are that were not told otherwise.
 const ANYWHERE: std::ops::Range<u16> = 10_000..30_000;
@@ -15,7 +15,7 @@ const TRIED_MAX: u16 = 10_000;
 
 /// Where to look, when there is no better place.
 pub(super) fn anywhere() -> u16 {
-    dice().random_range(ANYWHERE)
+    rng().random_range(ANYWHERE)
 }
 
 /// So many ports, from `first` on, on which nobody listens.

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::connection::{AckAndAnswer, Connection};
 use super::disturbance::Faults;
 use super::order::{Moment, Order};
-use super::record::{Entry, Fault, Key, Publish, Run, Scope, Session, Targets, What};
+use super::record::{Entry, Event, Fault, Key, Publish, Run, Scope, Session, Targets};
 use super::violation::{Violation, call_of, session_of};
 
 /// A call of a publisher, with all its tries.
@@ -86,7 +86,7 @@ impl<'a> Facts<'a> {
     pub fn of(entries: &'a [Entry]) -> Facts<'a> {
         let last = entries.last().map_or(0, |entry| entry.t);
         let run = entries.iter().find_map(|entry| match &entry.what {
-            What::Run(run) => Some(run.clone()),
+            Event::Run(run) => Some(run.clone()),
             _ => None,
         });
         let mut facts = Facts {
@@ -112,8 +112,8 @@ impl<'a> Facts<'a> {
         for (place, entry) in entries.iter().enumerate() {
             facts.take(place, entry);
             match &entry.what {
-                What::Fault { node, kind } => noted.push((entry.t, node.clone(), *kind)),
-                What::Outcome { .. } => facts.has_end = true,
+                Event::Fault { node, kind } => noted.push((entry.t, node.clone(), *kind)),
+                Event::Outcome { .. } => facts.has_end = true,
                 _ => {}
             }
         }
@@ -128,13 +128,13 @@ impl<'a> Facts<'a> {
             self.keys[key].seen.push(place);
         }
         match what {
-            What::Hello { .. } => self.begin(place, entry),
-            What::Publish(publish) => self.publish(place, publish),
-            What::Campaign { id, payload } => {
+            Event::Hello { .. } => self.begin(place, entry),
+            Event::Publish(publish) => self.publish(place, publish),
+            Event::Campaign { id, payload } => {
                 let moment = self.moment(place);
                 self.campaigns.entry(id).or_default().push((payload, moment));
             }
-            What::TakeBack { call, user, id } => {
+            Event::TakeBack { call, user, id } => {
                 let name = self.name(user, id);
                 self.call(Call { call: *call, place, name, publish: None, answered: None, refused: None, is_unknown: false });
             }
@@ -200,14 +200,14 @@ impl<'a> Facts<'a> {
         };
         let known = &mut self.calls[*known];
         match what {
-            What::Unanswered { .. } | What::GaveUp { .. } => known.is_unknown = true,
-            What::Refused { code, .. } => (known.answered, known.refused) = (Some(place), Some(code.as_str())),
+            Event::Unanswered { .. } | Event::GaveUp { .. } => known.is_unknown = true,
+            Event::Refused { code, .. } => (known.answered, known.refused) = (Some(place), Some(code.as_str())),
             _ => known.answered = Some(place),
         }
     }
 
     fn begin(&mut self, place: usize, Entry { t, what, .. }: &'a Entry) {
-        let What::Hello { session, user, device, node, open, visible, max_in_flight, transport } = what else { return };
+        let Event::Hello { session, user, device, node, open, visible, max_in_flight, transport } = what else { return };
         let sessions = self.devices.entry((user, device)).or_default();
         let connection = Connection {
             session: *session,
@@ -282,9 +282,9 @@ impl<'a> Facts<'a> {
 fn on_connection<'a>(connection: &mut Connection<'a>, place: usize, Entry { t, what, .. }: &'a Entry) {
     connection.seen.push(place);
     match what {
-        What::Welcome { .. } => connection.welcome = Some(*t),
-        What::Withdraw { key, at, .. } => connection.withdraws.entry(key).or_default().push((*t, *at)),
-        What::Ack { key, step, reference, .. } => {
+        Event::Welcome { .. } => connection.welcome = Some(*t),
+        Event::Withdraw { key, at, .. } => connection.withdraws.entry(key).or_default().push((*t, *at)),
+        Event::Ack { key, step, reference, .. } => {
             if step.is_none() {
                 connection.dismisses.entry(key).or_default().push(*t);
             }
@@ -292,22 +292,22 @@ fn on_connection<'a>(connection: &mut Connection<'a>, place: usize, Entry { t, w
                 connection.asked.insert(*reference, AckAndAnswer { t: *t, key, is_dismiss: step.is_none(), answered: None });
             }
         }
-        What::Confirm { key, reference: Some(reference), .. } => {
+        Event::Confirm { key, reference: Some(reference), .. } => {
             connection.answer(*reference, *t);
             // An offer that was under way when the client dismissed the one before: the answer puts it off too.
             if connection.asked.get(reference).is_some_and(|asked| asked.is_dismiss) {
                 connection.dismisses.entry(key).or_default().push(*t);
             }
         }
-        What::Error { code, retry, reference, .. } => {
+        Event::Error { code, retry, reference, .. } => {
             connection.errors.push((*t, code, *retry));
             reference.iter().for_each(|reference| connection.answer(*reference, *t));
         }
-        What::Visible { visible: false, .. } => {
+        Event::Visible { visible: false, .. } => {
             connection.hidden.get_or_insert(*t);
         }
-        What::End { leave, .. } => connection.end = Some((*t, *leave)),
-        What::Ended { code, .. } => connection.ended = Some((*t, *code)),
+        Event::End { leave, .. } => connection.end = Some((*t, *leave)),
+        Event::Ended { code, .. } => connection.ended = Some((*t, *code)),
         _ => {}
     }
 }

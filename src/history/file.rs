@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::error::HistoryError;
-use super::record::{Entry, Run, What};
+use super::record::{Entry, Event, Run};
 
 /// No history of ours comes near.
 const ENTRIES_MAX: usize = 20_000_000;
@@ -103,8 +103,8 @@ fn read_file(path: &Path, process: u16, most: usize) -> Result<(Run, Vec<Entry>)
         }
         let mut entry = parse(&text).map_err(|reason| wrong(line, reason))?;
         match (&entry.what, line) {
-            (What::Run(first), 1) => run = Some(first.clone()),
-            (What::Run(_), _) => return Err(wrong(line, "a second `run`; hint: each process writes a file of its own".to_owned())),
+            (Event::Run(first), 1) => run = Some(first.clone()),
+            (Event::Run(_), _) => return Err(wrong(line, "a second `run`; hint: each process writes a file of its own".to_owned())),
             (_, 1) => return Err(wrong(line, "the first line is no `run`".to_owned())),
             _ => {}
         }
@@ -127,42 +127,42 @@ fn parse(text: &[u8]) -> Result<Entry, String> {
     let t = fields.remove("t").ok_or("there is no `t`")?;
     let t = t.as_u64().ok_or_else(|| format!("`t` is {t}, which is no number of microseconds"))?;
     // Apart from `t`, since what is flattened can't refuse unknown fields.
-    let what = What::deserialize(Value::Object(fields)).map_err(|error| error.to_string())?;
+    let what = Event::deserialize(Value::Object(fields)).map_err(|error| error.to_string())?;
     Ok(Entry::at(t, what))
 }
 
 /// Makes numbers that are one process's own the history's own. The number that is too large, if one is.
-fn renumber(what: &mut What, process: u16) -> Result<(), u64> {
+fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
     let number = match what {
-        What::Publish(publish) => &mut publish.call,
-        What::Published { call, .. }
-        | What::Refused { call, .. }
-        | What::Unanswered { call, .. }
-        | What::GaveUp { call, .. }
-        | What::TakeBack { call, .. }
-        | What::TakenBack { call, .. } => call,
-        What::Hello { session, .. }
-        | What::Welcome { session, .. }
-        | What::CaughtUp { session }
-        | What::Window { session, .. }
-        | What::Offer { session, .. }
-        | What::Withdraw { session, .. }
-        | What::Ack { session, .. }
-        | What::Confirm { session, .. }
-        | What::Error { session, .. }
-        | What::Visible { session, .. }
-        | What::End { session, .. }
-        | What::Ended { session, .. } => session,
-        What::Run(_)
-        | What::Fault { .. }
-        | What::Outcome { .. }
-        | What::Last { .. }
-        | What::Campaign { .. }
-        | What::Counted { .. }
-        | What::Merge { .. }
-        | What::Hooked { .. }
-        | What::Received { .. }
-        | What::Replica { .. } => {
+        Event::Publish(publish) => &mut publish.call,
+        Event::Published { call, .. }
+        | Event::Refused { call, .. }
+        | Event::Unanswered { call, .. }
+        | Event::GaveUp { call, .. }
+        | Event::TakeBack { call, .. }
+        | Event::TakenBack { call, .. } => call,
+        Event::Hello { session, .. }
+        | Event::Welcome { session, .. }
+        | Event::CaughtUp { session }
+        | Event::Window { session, .. }
+        | Event::Offer { session, .. }
+        | Event::Withdraw { session, .. }
+        | Event::Ack { session, .. }
+        | Event::Confirm { session, .. }
+        | Event::Error { session, .. }
+        | Event::Visible { session, .. }
+        | Event::End { session, .. }
+        | Event::Ended { session, .. } => session,
+        Event::Run(_)
+        | Event::Fault { .. }
+        | Event::Outcome { .. }
+        | Event::Last { .. }
+        | Event::Campaign { .. }
+        | Event::Counted { .. }
+        | Event::Merge { .. }
+        | Event::Hooked { .. }
+        | Event::Received { .. }
+        | Event::Replica { .. } => {
             return Ok(());
         }
     };

@@ -1,7 +1,7 @@
 //! What came before what. Entries of one process are ordered by their places. Of two processes only their clocks tell, as well as they agree: what lies closer together than
 //! that has no order, and no rule may need one.
 
-use super::record::{Entry, What};
+use super::record::{Entry, Event};
 
 /// The wall clock that a file begins with is read in ms.
 const ROUNDING_US: u64 = 1_000;
@@ -21,7 +21,7 @@ impl Order {
     pub fn of(entries: &[Entry]) -> Order {
         let several = entries.iter().any(|entry| entry.process != 0);
         let errors = entries.iter().filter_map(|entry| match &entry.what {
-            What::Run(run) => Some(run.clock_error_us),
+            Event::Run(run) => Some(run.clock_error_us),
             _ => None,
         });
         let worst = errors.max().unwrap_or(0).saturating_add(ROUNDING_US);

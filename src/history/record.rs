@@ -78,13 +78,13 @@ pub struct Entry {
     #[serde(skip)]
     pub process: u16,
     #[serde(flatten)]
-    pub what: What,
+    pub what: Event,
 }
 
 impl Entry {
     /// One of a history that one process has noted.
     #[must_use]
-    pub fn at(t: u64, what: What) -> Entry {
+    pub fn at(t: u64, what: Event) -> Entry {
         Entry { t, process: 0, what }
     }
 }
@@ -158,7 +158,7 @@ pub struct Window {
 /// What it was.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "e", rename_all = "snake_case", deny_unknown_fields)]
-pub enum What {
+pub enum Event {
     Run(Run),
     Publish(Publish),
     Published {
@@ -310,40 +310,40 @@ pub enum What {
     },
 }
 
-impl What {
+impl Event {
     /// The word for it in the history.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            What::Run(_) => "run",
-            What::Publish(_) => "publish",
-            What::Published { .. } => "published",
-            What::Refused { .. } => "refused",
-            What::Unanswered { .. } => "unanswered",
-            What::GaveUp { .. } => "gave_up",
-            What::TakeBack { .. } => "take_back",
-            What::TakenBack { .. } => "taken_back",
-            What::Hello { .. } => "hello",
-            What::Welcome { .. } => "welcome",
-            What::CaughtUp { .. } => "caught_up",
-            What::Window { .. } => "window",
-            What::Offer { .. } => "offer",
-            What::Withdraw { .. } => "withdraw",
-            What::Ack { .. } => "ack",
-            What::Confirm { .. } => "confirm",
-            What::Error { .. } => "error",
-            What::Visible { .. } => "visible",
-            What::End { .. } => "end",
-            What::Ended { .. } => "ended",
-            What::Fault { .. } => "fault",
-            What::Outcome { .. } => "outcome",
-            What::Last { .. } => "last",
-            What::Campaign { .. } => "campaign",
-            What::Counted { .. } => "counted",
-            What::Merge { .. } => "merge",
-            What::Hooked { .. } => "hooked",
-            What::Received { .. } => "received",
-            What::Replica { .. } => "replica",
+            Event::Run(_) => "run",
+            Event::Publish(_) => "publish",
+            Event::Published { .. } => "published",
+            Event::Refused { .. } => "refused",
+            Event::Unanswered { .. } => "unanswered",
+            Event::GaveUp { .. } => "gave_up",
+            Event::TakeBack { .. } => "take_back",
+            Event::TakenBack { .. } => "taken_back",
+            Event::Hello { .. } => "hello",
+            Event::Welcome { .. } => "welcome",
+            Event::CaughtUp { .. } => "caught_up",
+            Event::Window { .. } => "window",
+            Event::Offer { .. } => "offer",
+            Event::Withdraw { .. } => "withdraw",
+            Event::Ack { .. } => "ack",
+            Event::Confirm { .. } => "confirm",
+            Event::Error { .. } => "error",
+            Event::Visible { .. } => "visible",
+            Event::End { .. } => "end",
+            Event::Ended { .. } => "ended",
+            Event::Fault { .. } => "fault",
+            Event::Outcome { .. } => "outcome",
+            Event::Last { .. } => "last",
+            Event::Campaign { .. } => "campaign",
+            Event::Counted { .. } => "counted",
+            Event::Merge { .. } => "merge",
+            Event::Hooked { .. } => "hooked",
+            Event::Received { .. } => "received",
+            Event::Replica { .. } => "replica",
         }
     }
 
@@ -351,13 +351,13 @@ impl What {
     #[must_use]
     pub fn key(&self) -> Option<&Key> {
         match self {
-            What::Published { key, .. } => key.as_ref(),
-            What::Offer { key, .. }
-            | What::Withdraw { key, .. }
-            | What::Ack { key, .. }
-            | What::Confirm { key, .. }
-            | What::Outcome { key, .. }
-            | What::Last { key, .. } => Some(key),
+            Event::Published { key, .. } => key.as_ref(),
+            Event::Offer { key, .. }
+            | Event::Withdraw { key, .. }
+            | Event::Ack { key, .. }
+            | Event::Confirm { key, .. }
+            | Event::Outcome { key, .. }
+            | Event::Last { key, .. } => Some(key),
             _ => None,
         }
     }
@@ -368,3 +368,7 @@ impl What {
 pub fn is_settled(state: &str) -> bool {
     matches!(state, "completed" | "dismissed" | "expired" | "withdrawn" | "dropped")
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::Event as What;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::clock;
 
-use super::record::{Entry, Fault, Run, Session, What};
+use super::record::{Entry, Event, Fault, Run, Session};
 
 const ENTRIES_MAX: usize = 4_000_000;
 
@@ -40,25 +40,25 @@ impl Recorder {
     /// record's lock, and must not note anything itself.
     #[must_use]
     pub fn begin_at(run: Run, now_us: impl Fn() -> u64 + Send + Sync + 'static) -> Recorder {
-        let entries = Mutex::new(vec![Entry::at(0, What::Run(run))]);
+        let entries = Mutex::new(vec![Entry::at(0, Event::Run(run))]);
         Recorder(Arc::new(Inner { now_us: Box::new(now_us), entries, sessions: AtomicU64::new(1), calls: AtomicU64::new(1) }))
     }
 
     /// Appends an entry.
-    pub fn note(&self, what: What) {
+    pub fn note(&self, what: Event) {
         let mut entries = self.entries_now();
         // Under the lock, so that time and place agree.
         append(&mut entries, (self.0.now_us)(), what);
     }
 
     /// Appends an entry of a time that the caller knows; one before the last entry's counts as the last one's, since what is noted later is not earlier.
-    pub fn note_at(&self, t_us: u64, what: What) {
+    pub fn note_at(&self, t_us: u64, what: Event) {
         append(&mut self.entries_now(), t_us, what);
     }
 
     /// Notes what is done to a node.
     pub fn fault(&self, node: &str, kind: Fault) {
-        self.note(What::Fault { node: node.to_owned(), kind });
+        self.note(Event::Fault { node: node.to_owned(), kind });
     }
 
     /// The number of the next connection.
@@ -97,7 +97,7 @@ impl Recorder {
     }
 }
 
-fn append(entries: &mut Vec<Entry>, t_us: u64, what: What) {
+fn append(entries: &mut Vec<Entry>, t_us: u64, what: Event) {
     assert!(entries.len() < ENTRIES_MAX, "the history is too long");
     let t = entries.last().map_or(t_us, |last| last.t.max(t_us));
     entries.push(Entry::at(t, what));
@@ -109,9 +109,9 @@ fn time_can_be_given_from_outside_and_never_runs_back() {
     let seen = Arc::clone(&now);
     let recorder = Recorder::begin_at(Run { wall_ms: 5, ..Run::default() }, move || seen.load(Ordering::Relaxed));
     now.store(700, Ordering::Relaxed);
-    recorder.note(What::CaughtUp { session: recorder.next_session() });
-    recorder.note_at(300, What::CaughtUp { session: recorder.next_session() });
-    recorder.note_at(900, What::CaughtUp { session: recorder.next_session() });
+    recorder.note(Event::CaughtUp { session: recorder.next_session() });
+    recorder.note_at(300, Event::CaughtUp { session: recorder.next_session() });
+    recorder.note_at(900, Event::CaughtUp { session: recorder.next_session() });
     let times: Vec<u64> = recorder.entries().iter().map(|entry| entry.t).collect();
     assert_eq!(times, [0, 700, 700, 900]);
 }

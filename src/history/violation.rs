@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::record::{Entry, Key, Session, What};
+use super::record::{Entry, Event, Key, Session};
 
 /// A promise that was broken.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -55,26 +55,26 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         return entries.iter().filter(is_meant).collect();
     };
     let names = |user: &str, id: &str| user == key.user && id == key.id;
-    let is_of_key = |what: &What| what.key().is_some_and(|other| names(&other.user, &other.id));
+    let is_of_key = |what: &Event| what.key().is_some_and(|other| names(&other.user, &other.id));
     let seen_by: HashSet<Session> =
         entries.iter().filter(|entry| is_of_key(&entry.what)).filter_map(|entry| session_of(&entry.what)).collect();
     let calls: HashSet<u64> = entries
         .iter()
         .filter_map(|entry| match &entry.what {
-            What::Publish(publish) if names(&publish.user, &publish.id) => Some(publish.call),
-            What::TakeBack { call, user, id } if names(user, id) => Some(*call),
+            Event::Publish(publish) if names(&publish.user, &publish.id) => Some(publish.call),
+            Event::TakeBack { call, user, id } if names(user, id) => Some(*call),
             _ => None,
         })
         .collect();
-    let is_of_line = |what: &What| match what {
-        What::Hello { session, .. }
-        | What::Welcome { session, .. }
-        | What::Visible { session, .. }
-        | What::End { session, .. }
-        | What::Ended { session, .. } => seen_by.contains(session),
+    let is_of_line = |what: &Event| match what {
+        Event::Hello { session, .. }
+        | Event::Welcome { session, .. }
+        | Event::Visible { session, .. }
+        | Event::End { session, .. }
+        | Event::Ended { session, .. } => seen_by.contains(session),
         _ => false,
     };
-    let is_of_campaign = |what: &What| matches!(what, What::Campaign { id, .. } | What::Counted { id, .. } if *id == key.id);
+    let is_of_campaign = |what: &Event| matches!(what, Event::Campaign { id, .. } | Event::Counted { id, .. } if *id == key.id);
     let is_meant = |entry: &&Entry| {
         let what = &entry.what;
         is_fault(what)
@@ -86,41 +86,41 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
     entries.iter().filter(is_meant).collect()
 }
 
-fn is_fault(what: &What) -> bool {
-    matches!(what, What::Fault { .. } | What::Run(_))
+fn is_fault(what: &Event) -> bool {
+    matches!(what, Event::Fault { .. } | Event::Run(_))
 }
 
 /// The connection that an entry belongs to.
 #[must_use]
-pub fn session_of(what: &What) -> Option<Session> {
+pub fn session_of(what: &Event) -> Option<Session> {
     match what {
-        What::Hello { session, .. }
-        | What::Welcome { session, .. }
-        | What::CaughtUp { session }
-        | What::Window { session, .. }
-        | What::Offer { session, .. }
-        | What::Withdraw { session, .. }
-        | What::Ack { session, .. }
-        | What::Confirm { session, .. }
-        | What::Error { session, .. }
-        | What::Visible { session, .. }
-        | What::End { session, .. }
-        | What::Ended { session, .. } => Some(*session),
+        Event::Hello { session, .. }
+        | Event::Welcome { session, .. }
+        | Event::CaughtUp { session }
+        | Event::Window { session, .. }
+        | Event::Offer { session, .. }
+        | Event::Withdraw { session, .. }
+        | Event::Ack { session, .. }
+        | Event::Confirm { session, .. }
+        | Event::Error { session, .. }
+        | Event::Visible { session, .. }
+        | Event::End { session, .. }
+        | Event::Ended { session, .. } => Some(*session),
         _ => None,
     }
 }
 
 /// The call that an entry belongs to.
 #[must_use]
-pub fn call_of(what: &What) -> Option<u64> {
+pub fn call_of(what: &Event) -> Option<u64> {
     match what {
-        What::Publish(publish) => Some(publish.call),
-        What::Published { call, .. }
-        | What::Refused { call, .. }
-        | What::Unanswered { call, .. }
-        | What::GaveUp { call, .. }
-        | What::TakeBack { call, .. }
-        | What::TakenBack { call, .. } => Some(*call),
+        Event::Publish(publish) => Some(publish.call),
+        Event::Published { call, .. }
+        | Event::Refused { call, .. }
+        | Event::Unanswered { call, .. }
+        | Event::GaveUp { call, .. }
+        | Event::TakeBack { call, .. }
+        | Event::TakenBack { call, .. } => Some(*call),
         _ => None,
     }
 }

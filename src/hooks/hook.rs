@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::config::Secret;
 use crate::feed::filter::Filter;
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 
 /// A webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,9 +67,9 @@ pub struct Failure {
 
 /// What somebody wants of a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct WebhookSpec {
     pub url: String,
-    pub outcomes: Vec<What>,
+    pub outcomes: Vec<OutcomeKind>,
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
     /// `whsec_…`; none: the one that it has, or a new one.
@@ -94,8 +94,8 @@ impl Hook {
         }
     }
 
-    pub(super) fn take(&mut self, wanted: &Wanted) {
-        let Wanted { url, outcomes, campaigns, batch, secret: _ } = wanted;
+    pub(super) fn take(&mut self, wanted: &WebhookSpec) {
+        let WebhookSpec { url, outcomes, campaigns, batch, secret: _ } = wanted;
         (self.url, self.batch) = (url.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
         self.campaigns.clone_from(campaigns);
@@ -116,7 +116,7 @@ impl Hook {
     }
 
     pub(super) fn filter(&self) -> Filter {
-        let known = |word: &String| What::ALL.iter().find(|what| what.as_str() == word).copied();
+        let known = |word: &String| OutcomeKind::ALL.iter().find(|what| what.as_str() == word).copied();
         let outcomes = self.outcomes.iter().filter_map(known).collect();
         Filter { campaigns: self.campaigns.clone(), outcomes, ..Filter::default() }
     }

@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
 pub use addresses::{Addresses, Lookup, SystemLookup};
-pub use hook::{Failure, Hook, Wanted};
+pub use hook::{Failure, Hook, WebhookSpec};
 pub use post::{HttpPost, Outgoing, Post, Received};
 pub use secret::Sealer;
 
@@ -186,7 +186,7 @@ impl Hooks {
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn put(&self, name: &NoteName, wanted: Wanted) -> Result<(HookStatus, Option<Secret>), HookError> {
+    pub async fn put(&self, name: &NoteName, wanted: WebhookSpec) -> Result<(HookStatus, Option<Secret>), HookError> {
         self.parts.post.check(&wanted.url).map_err(|must| HookError::Bad { field: "url", must })?;
         let read = |text: &Secret| secret::read(text.expose()).map_err(|must| HookError::Bad { field: "secret", must });
         let key = wanted.secret.as_ref().map_or_else(|| Ok(secret::draw()), read)?;
@@ -501,3 +501,7 @@ impl ReadersWatch {
 fn zero(name: &ReaderName) {
     gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(0.0);
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::WebhookSpec as Wanted;

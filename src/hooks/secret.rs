@@ -13,7 +13,7 @@ use zeroize::Zeroizing;
 use super::hook::SealedKey;
 use crate::config::Secret;
 use crate::ledger::model::ids::NoteName;
-use crate::rng::dice;
+use crate::rng::rng;
 
 /// What signs.
 pub(super) type Key = Zeroizing<Vec<u8>>;
@@ -24,7 +24,7 @@ const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 /// A new one.
 pub(super) fn draw() -> Key {
     let mut key = Zeroizing::new(vec![0; 32]);
-    dice().fill_bytes(&mut key);
+    rng().fill_bytes(&mut key);
     key
 }
 
@@ -138,7 +138,7 @@ fn seal_under(secret: &Secret, name: &NoteName, key: &Key) -> String {
     let mut text = key.to_vec();
     // Drawn like the key itself; a cluster makes far fewer secrets than 96 bits can tell apart.
     let mut nonce = [0; NONCE_LEN];
-    dice().fill_bytes(&mut nonce);
+    rng().fill_bytes(&mut nonce);
     let sealing = key_of(secret).seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(name.as_bytes()), &mut text);
     sealing.expect("a short text can be encrypted");
     STANDARD.encode([nonce.as_slice(), &text].concat())

@@ -20,7 +20,7 @@ use crate::ledger::model::ids::NoteName;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::notes::NoteReply;
 use crate::protocol::api::cursor::Cursor;
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::telemetry::names;
 
 const FIRST_WAIT: Duration = Duration::from_secs(5);
@@ -230,7 +230,7 @@ impl Sender {
     fn failure(&self, error: String, now: u64, retry_after: Duration) -> Failure {
         let (since, tries) = self.hook.failure.as_ref().map_or((now, 0), |failure| (failure.since, failure.tries));
         let doubled = FIRST_WAIT.saturating_mul(1 << tries.min(16)).min(LONGEST_WAIT);
-        let wait = doubled.mul_f64(dice().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
+        let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
         if tries.is_power_of_two() || tries == 0 {
             warn!(hook = self.name.as_str(), tries = tries + 1, error, "a webhook's receiver takes nothing");
         }

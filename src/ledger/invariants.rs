@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::campaign::registry::Which;
-use super::ledger::{Ledger, Share};
+use super::campaign::registry::CampaignFilter;
+use super::ledger::{Ledger, UserTotals};
 use super::merge::{Moved, Stage};
 use super::model::ids::UserId;
 use super::model::reply::State;
 use super::model::version::Version;
 use super::outcomes::log::OutcomeLog;
-use super::storage::content::Lately;
+use super::storage::content::RecentContents;
 use super::storage::store::KnownUser;
 use super::user::context::Context;
 use super::user::delivery::Delivery;
@@ -41,7 +41,7 @@ impl Ledger {
             self.check_user(id, &user).map_err(|Broken(what)| Broken(format!("user {id}: {what}")))?;
             let is_awake = matches!(kept, KnownUser::Awake(..));
             hold(is_awake || user.may_sleep(), || format!("user {id} is asleep, and something waits"))?;
-            books.keep_books(id, Share::default(), Share::of(&user));
+            books.keep_books(id, UserTotals::default(), UserTotals::of(&user));
         }
         books.expiry = Expiry::default();
         books.expiry.follow(Some(self.users.dues()));
@@ -56,7 +56,7 @@ impl Ledger {
 
     /// A campaign counts as many who wait for it, and who have it, as there are. (Here, all who were merged lie on one shard.)
     fn check_totals(&self) -> Result<(), Broken> {
-        for view in self.campaigns.views(&Which::All).iter().filter(|view| !view.campaign.is_taken_back()) {
+        for view in self.campaigns.views(&CampaignFilter::All).iter().filter(|view| !view.campaign.is_taken_back()) {
             let number = view.campaign.number;
             let people = || self.users.iter_awake().filter_map(|(_, user)| user.person.as_ref());
             let moving = || self.users.iter_awake().flat_map(|(id, user)| self.still_moving(id, user));
@@ -194,7 +194,7 @@ impl Ledger {
             return Ok(());
         }
         let (mut last_window, mut outcomes, mut effects, mut lately) =
-            (self.last_window, OutcomeLog::default(), Vec::new(), Lately::default());
+            (self.last_window, OutcomeLog::default(), Vec::new(), RecentContents::default());
         let mut campaigns = self.campaigns.clone();
         let context = Context {
             at: self.now,

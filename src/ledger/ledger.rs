@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::campaign::registry::{CampaignView, Campaigns, Moment, Which};
+use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
 use super::merge::{MERGES_MAX, MergeStep, Stage};
 use super::model::command::{Command, Key};
 use super::model::effect::Effect;
@@ -18,13 +18,13 @@ use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
 use super::outcomes::log::{OutcomeLog, Spillable};
-use super::outcomes::outcome::{NoticeOutcome, What};
+use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use super::outcomes::readers::Reader;
-use super::storage::content::Lately;
+use super::storage::content::RecentContents;
 use super::storage::notes::Notes;
 use super::storage::snapshot::View;
 use super::storage::store::{KnownUser, Store};
-use super::user::context::{About, Context};
+use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
 use super::user::state::{USER_BYTES, User};
 
@@ -45,7 +45,7 @@ pub struct Ledger {
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
     /// Derived.
-    pub(super) lately: Lately,
+    pub(super) lately: RecentContents,
     /// Invariant: says when something is due next for a user. Derived.
     pub(super) expiry: Expiry,
     /// Invariant: the users with devices, each behind the change of campaigns at which they were looked at last. Derived; so that a takeover need not look at all users,
@@ -61,7 +61,7 @@ pub struct Ledger {
 
 /// What the books say of one user.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Share {
+pub(super) struct UserTotals {
     due: Option<LedgerTime>,
     counts: Counts,
     /// At which change of campaigns the user was looked at last. None: there is no device.
@@ -70,11 +70,11 @@ pub(super) struct Share {
     is_merged: bool,
 }
 
-impl Share {
+impl UserTotals {
     /// What the books should say; nothing of a user who is not kept.
-    pub fn of(user: &User) -> Share {
+    pub fn of(user: &User) -> UserTotals {
         if user.is_empty() {
-            return Share::default();
+            return UserTotals::default();
         }
         let counts = Counts {
             users: 1,
@@ -85,7 +85,7 @@ impl Share {
         };
         let (is_merging, is_merged) = (user.open_merges().next().is_some(), user.merged_into().is_some());
         let looked_at = (!user.devices.is_empty()).then(|| user.looked_at());
-        Share { due: user.due, counts, looked_at, is_merging, is_merged }
+        UserTotals { due: user.due, counts, looked_at, is_merging, is_merged }
     }
 }
 
@@ -148,8 +148,8 @@ impl Ledger {
                 Reply::Done
             }
             Command::Notice { user, id, device, outcome } => {
-                let what = if outcome == NoticeOutcome::Sent { What::NoticeSent } else { What::NoticeSeen };
-                let about = About { device, ..About::engagement(id, None) };
+                let what = if outcome == NoticeOutcome::Sent { OutcomeKind::NoticeSent } else { OutcomeKind::NoticeSeen };
+                let about = OutcomeSubject { device, ..OutcomeSubject::engagement(id, None) };
                 self.with_context(&user, effects, |context| context.report(what, about));
                 Reply::Done
             }
@@ -295,7 +295,7 @@ impl Ledger {
     /// Lets time pass for a user, runs `change`, offers what can be offered, and keeps the books. `None`: the user is not known.
     fn with_user<R>(&mut self, id: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut User, &mut Context<'_>) -> R) -> Option<R> {
         let user = self.users.get_mut(id)?;
-        let before = Share::of(user);
+        let before = UserTotals::of(user);
         let mut context = Context {
             at: self.now,
             user: id,
@@ -316,7 +316,7 @@ impl Ledger {
         user.tidy();
         user.note_look(&context);
         user.due = user.next_due(self.now, &self.settings);
-        let after = Share::of(user);
+        let after = UserTotals::of(user);
         if user.is_empty() {
             self.users.remove(id);
         }
@@ -324,7 +324,7 @@ impl Ledger {
         Some(result)
     }
 
-    pub(super) fn keep_books(&mut self, id: &UserId, before: Share, after: Share) {
+    pub(super) fn keep_books(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
         self.expiry.change(id, before.due, after.due);
         if before.looked_at != after.looked_at {
             if let Some(change) = before.looked_at {
@@ -545,7 +545,7 @@ impl Ledger {
 
     /// The campaigns, and how far each is on this shard.
     #[must_use]
-    pub fn campaigns(&self, which: &Which) -> Vec<CampaignView> {
+    pub fn campaigns(&self, which: &CampaignFilter) -> Vec<CampaignView> {
         self.campaigns.views(which)
     }
 
@@ -604,7 +604,7 @@ impl Ledger {
         let (settings, campaigns) = (self.settings.clone(), self.campaigns.clone());
         let mut trial = Ledger { now: self.now, settings, last_window: self.last_window, campaigns, ..Ledger::default() };
         if let Some(known) = self.known(id) {
-            trial.keep_books(id, Share::default(), Share::of(&known));
+            trial.keep_books(id, UserTotals::default(), UserTotals::of(&known));
             *trial.users.get_or_insert(id) = known.into_owned();
         }
         // The bounds of the shard count all users.
@@ -619,7 +619,7 @@ impl Ledger {
         FeedState {
             before_oldest: log.before_oldest(),
             last: log.last(),
-            ever: What::ALL.iter().map(|what| log.total(*what)).sum(),
+            ever: OutcomeKind::ALL.iter().map(|what| log.total(*what)).sum(),
             bytes: log.bytes(),
             bytes_max: self.settings.outcomes_bytes_max,
             readers: log.readers().iter().map(|(name, reader)| (name.clone(), *reader)).collect(),

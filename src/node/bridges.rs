@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use crate::cluster::balancer::ops::{Group, GroupMembers, OpError, ShardOps, Step};
 use crate::cluster::directory::Directory;
-use crate::cluster::directory::heartbeat::{Oneself, Owned};
+use crate::cluster::directory::heartbeat::{LocalReport, Owned};
 use crate::cluster::membership::wipe::Replicas;
 use crate::cluster::meta::group::MetaLog;
 use crate::cluster::wall_clocks::WallClocks;
@@ -129,12 +129,12 @@ fn failed(error: ChangeError) -> OpError {
 }
 
 /// What this node tells the others of itself.
-pub(super) struct Myself {
+pub(super) struct LocalReporter {
     pub(super) shards: Arc<Shards>,
     pub(super) connections: Arc<Connections>,
 }
 
-impl Oneself for Myself {
+impl LocalReport for LocalReporter {
     fn owned(&self) -> BTreeMap<ShardId, Owned> {
         let owned = self.shards.ownership().into_iter();
         owned
@@ -162,7 +162,7 @@ impl Oneself for Myself {
 }
 
 /// Tells who must know that a link went up or down.
-pub(super) struct LinkNews {
+pub(super) struct LinkNotifier {
     pub(super) directory: Arc<Directory>,
     pub(super) registry: Arc<Registry>,
     pub(super) clocks: Arc<WallClocks>,
@@ -170,7 +170,7 @@ pub(super) struct LinkNews {
     pub(super) shards: Weak<Shards>,
 }
 
-impl LinkWatch for LinkNews {
+impl LinkWatch for LinkNotifier {
     fn up(&self, link: LinkUp) {
         self.directory.link_up(link.node, link.link);
         self.clocks.met(link.node);

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{error, info};
 
-use super::bridges::{GroupLog, LinkNews, LocalReplicas, Myself};
+use super::bridges::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
 use super::disk_notes::DiskNotes;
 use super::figures::Gauges;
 use super::heard::HeardService;
@@ -18,7 +18,7 @@ use super::{NodeError, parts};
 use crate::cluster::balancer::Balancer;
 use crate::cluster::balancer::ops::{Leaders, ServeSteps};
 use crate::cluster::directory::Directory;
-use crate::cluster::directory::heartbeat::Pulses;
+use crate::cluster::directory::heartbeat::Heartbeats;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::forward::{Router, RouterParts};
 use crate::cluster::known_disks::KnownDisks;
@@ -26,7 +26,7 @@ use crate::cluster::membership::addresses::{Addresses, speak_up};
 use crate::cluster::membership::wipe::wipe_leftovers;
 use crate::cluster::membership::{Membership, MembershipParts, Roster as _, ServeMembership};
 use crate::cluster::meta::command::{Introduction, MetaRefusal};
-use crate::cluster::meta::{Settings, Standing};
+use crate::cluster::meta::{MemberStatus, Settings};
 use crate::cluster::metrics::{AllFigures, ServeFigures};
 use crate::cluster::status::ClusterStatus;
 use crate::cluster::wall_clocks::WallClocks;
@@ -47,7 +47,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// What the cluster room is built from.
-pub(super) struct Ground {
+pub(super) struct ClusterParts {
     pub(super) links: Arc<dyn Network>,
     pub(super) disks: Arc<KnownDisks>,
     pub(super) directory: Arc<Directory>,
@@ -80,8 +80,8 @@ pub(super) struct Clustered {
 
 impl Clustered {
     /// Builds it; it reaches the members that this node knows from before.
-    pub(super) fn start(config: &Config, ground: &Ground) -> Clustered {
-        let Ground { links, directory, shards, runtime, .. } = ground;
+    pub(super) fn start(config: &Config, ground: &ClusterParts) -> Clustered {
+        let ClusterParts { links, directory, shards, runtime, .. } = ground;
         let log = Arc::new(GroupLog(Arc::clone(shards.meta()), shards.node_id()));
         let membership = Membership::new(MembershipParts {
             cluster_id: shards.cluster_id().to_owned(),
@@ -105,7 +105,7 @@ impl Clustered {
         links.serve(Service::Figures, Arc::new(ServeFigures::new(gauges.clone(), runtime.clone())));
         let clocks = WallClocks::new(Arc::clone(directory), links.clone(), runtime.clone());
         links.serve(Service::Clock, clocks.clone());
-        let news = LinkNews {
+        let news = LinkNotifier {
             directory: Arc::clone(directory),
             registry: Arc::clone(&ground.registry),
             clocks: Arc::clone(&clocks),
@@ -150,7 +150,12 @@ impl Clustered {
     ///
     /// # Errors
     /// Of a node that is alone: its shards do not get ready. Of any other: a setting that never changes is not the cluster's. What other nodes must answer is not waited for.
-    pub(super) async fn present_itself(&self, introduction: Introduction, settings: Settings, ground: &Ground) -> Result<(), NodeError> {
+    pub(super) async fn present_itself(
+        &self,
+        introduction: Introduction,
+        settings: Settings,
+        ground: &ClusterParts,
+    ) -> Result<(), NodeError> {
         if ground.shards.is_alone().await? {
             ground.shards.wait_until_led(START_TIMEOUT).await?;
             self.membership.found(introduction.clone(), settings.clone()).await?;
@@ -199,7 +204,9 @@ impl Clustered {
         let connections = Arc::clone(connections);
         let (spread, timeout) = (limits.drain_spread.duration(), limits.drain_timeout.duration());
         runtime.spawn(async move {
-            let leaves = |standing: &Option<Standing>| matches!(standing, Some(Standing::Draining | Standing::Leaving | Standing::Removed));
+            let leaves = |standing: &Option<MemberStatus>| {
+                matches!(standing, Some(MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed))
+            };
             tokio::select! {
                 Ok(_) = standing.wait_for(leaves) => {}
                 Ok(_) = refused.wait_for(|refused| *refused) => {}
@@ -209,7 +216,7 @@ impl Clustered {
             let cut_count = connections.drain(spread, timeout).await;
             info!(connection_count, cut_count, "this node is drained: its clients have been sent away");
             tokio::select! {
-                Ok(_) = standing.wait_for(|standing| *standing == Some(Standing::Removed)) => {}
+                Ok(_) = standing.wait_for(|standing| *standing == Some(MemberStatus::Removed)) => {}
                 Ok(_) = refused.wait_for(|refused| *refused) => {}
                 else => return,
             }
@@ -227,7 +234,7 @@ impl Clustered {
     }
 }
 
-fn router(config: &Config, ground: &Ground) -> Router {
+fn router(config: &Config, ground: &ClusterParts) -> Router {
     let shards = Arc::clone(&ground.shards);
     Router::new(RouterParts {
         owners: ground.directory.clone(),
@@ -239,12 +246,12 @@ fn router(config: &Config, ground: &Ground) -> Router {
     })
 }
 
-fn pulses(ground: &Ground) -> Arc<Pulses> {
-    let myself = Myself { shards: Arc::clone(&ground.shards), connections: Arc::clone(&ground.connections) };
-    Arc::new(Pulses::new(Arc::clone(&ground.directory), Arc::new(myself), ground.links.clone()))
+fn pulses(ground: &ClusterParts) -> Arc<Heartbeats> {
+    let myself = LocalReporter { shards: Arc::clone(&ground.shards), connections: Arc::clone(&ground.connections) };
+    Arc::new(Heartbeats::new(Arc::clone(&ground.directory), Arc::new(myself), ground.links.clone()))
 }
 
-fn sessions(ground: &Ground) -> SessionService {
+fn sessions(ground: &ClusterParts) -> SessionService {
     let (registry, sessions) = (Arc::clone(&ground.registry), Arc::clone(&ground.sessions));
     SessionService { registry, sessions, peers: ground.links.clone(), owners: ground.directory.clone() }
 }

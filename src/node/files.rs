@@ -16,7 +16,7 @@ pub(crate) const OTHER_FILES: u64 = HANDLE_FILES + STORE_FILES + API_FILES;
 
 /// How many sockets may be open at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Room {
+pub(super) struct SocketBudget {
     /// Connections of clients.
     pub(super) connections_max: u64,
     /// All of them.
@@ -24,7 +24,7 @@ pub(super) struct Room {
 }
 
 /// Raises the limit to what `connections_max` needs, or at least to the hard limit, says where that is too low, and tells what fits.
-pub(super) fn make_room(connections_max: u64) -> Room {
+pub(super) fn make_room(connections_max: u64) -> SocketBudget {
     let needed = connections_max.saturating_add(OTHER_FILES);
     let limit = getrlimit(Resource::Nofile);
     // None stands for no limit.
@@ -51,15 +51,15 @@ pub(super) fn make_room(connections_max: u64) -> Room {
     room
 }
 
-fn room_in(open_files_max: u64, connections_max: u64) -> Room {
+fn room_in(open_files_max: u64, connections_max: u64) -> SocketBudget {
     if open_files_max < 2 * OTHER_FILES {
         // Each socket may have a second handle; the other half is for the log.
         let sockets_max = open_files_max / 4;
-        return Room { connections_max: connections_max.min(sockets_max / 2), sockets_max };
+        return SocketBudget { connections_max: connections_max.min(sockets_max / 2), sockets_max };
     }
     let connections_max = connections_max.min(open_files_max - OTHER_FILES);
     let sockets_max = (connections_max + API_FILES_MAX).min(open_files_max - HANDLE_FILES - STORE_FILES);
-    Room { connections_max, sockets_max }
+    SocketBudget { connections_max, sockets_max }
 }
 
 #[cfg(test)]
@@ -70,13 +70,13 @@ mod tests {
     fn whatever_the_limit_is_all_sockets_with_their_handles_leave_files_for_the_log() {
         for open_files_max in [256, 1_024, 4_096, 16_383, 16_384, 20_000, 108_192, 1_048_576, u64::MAX] {
             for connections_max in [1, 100, 10_000, 100_000] {
-                let Room { connections_max: fit, sockets_max } = room_in(open_files_max, connections_max);
+                let SocketBudget { connections_max: fit, sockets_max } = room_in(open_files_max, connections_max);
                 assert!(fit <= connections_max && fit < sockets_max, "{open_files_max} {connections_max}");
                 let left = open_files_max - sockets_max - sockets_max.min(HANDLE_FILES);
                 assert!(left >= STORE_FILES.min(open_files_max / 2), "{open_files_max} {connections_max}: {left} left");
             }
         }
-        assert_eq!(room_in(u64::MAX, 100_000), Room { connections_max: 100_000, sockets_max: 110_000 });
+        assert_eq!(room_in(u64::MAX, 100_000), SocketBudget { connections_max: 100_000, sockets_max: 110_000 });
         assert_eq!(room_in(20_000, 100_000).connections_max, 11_808);
     }
 }

@@ -20,7 +20,7 @@ use crate::cluster::links::{GuestConfig, Host, Place, Seen, Unformed, look_at};
 use crate::cluster::membership::wire::{founder_settings, not_now, read_founder_settings};
 use crate::cluster::meta::{Difference, Settings};
 use crate::ports::joining::{Progress, Watcher};
-use crate::rng::dice;
+use crate::rng::rng;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// The same once all founders were there: what is to come is their word, and then the first answer of the one that makes the cluster.
@@ -62,10 +62,10 @@ pub(super) struct Forming {
 
 /// What one look at all names has shown.
 #[derive(Default)]
-struct Look {
+struct DiscoveryRound {
     is_founder: bool,
     members: Vec<Host>,
-    unformed: Vec<Founder>,
+    unformed: Vec<BootstrapNode>,
     /// Founders that don't answer.
     missing: Vec<String>,
     /// Why one of them never will.
@@ -73,7 +73,7 @@ struct Look {
 }
 
 /// A founder that belongs to no cluster.
-struct Founder {
+struct BootstrapNode {
     name: String,
     uuid: String,
     says: Bytes,
@@ -82,13 +82,13 @@ struct Founder {
 }
 
 /// Since when nothing speaks against a new cluster.
-struct Quiet {
+struct StablePeriod {
     since: Instant,
     /// Those that were seen when all were there last.
     founders: Vec<String>,
 }
 
-impl Quiet {
+impl StablePeriod {
     /// All founders are there. True: they are others than before, and the quiet begins anew. Else a name that stands for some of many nodes at a time could make several clusters.
     fn is_broken_by(&mut self, founders: &[&str], now: Instant) -> bool {
         if self.founders == founders {
@@ -116,7 +116,7 @@ impl Forming {
         let me = Arc::new(Unformed {
             secret: self.guest.secret.clone(),
             tls: self.guest.tls.clone(),
-            uuid: format!("{:032x}", dice().random::<u128>()),
+            uuid: format!("{:032x}", rng().random::<u128>()),
             name: self.guest.name.clone(),
             says: ArcSwap::from_pointee(Bytes::new()),
             settings: founder_settings(&self.settings),
@@ -132,7 +132,7 @@ impl Forming {
     }
 
     async fn until_formed(&self, me: &Unformed) -> Formed {
-        let mut quiet = Quiet { since: clock::monotonic(), founders: Vec::new() };
+        let mut quiet = StablePeriod { since: clock::monotonic(), founders: Vec::new() };
         // Since when all founders are there, and when they were last.
         let (mut whole_since, mut whole_at) = (None, None);
         loop {
@@ -179,7 +179,7 @@ impl Forming {
     }
 
     /// Why there is no cluster yet, if it is for want of a founder, or for what one of them says.
-    fn why(&self, look: &Look, seen_count: usize) -> Option<String> {
+    fn why(&self, look: &DiscoveryRound, seen_count: usize) -> Option<String> {
         if look.unformed.iter().any(|founder| founder.says == LOOKED_FOR) {
             Some(OLDER.to_owned())
         } else if !look.missing.is_empty() {
@@ -193,7 +193,7 @@ impl Forming {
     }
 
     /// A setting that must be the same on all nodes, and is not.
-    fn difference(&self, look: &Look) -> Option<String> {
+    fn difference(&self, look: &DiscoveryRound) -> Option<String> {
         look.unformed.iter().find_map(|founder| {
             let Difference { key, ours, theirs } = self.settings.difference(founder.settings.as_ref()?)?;
             let name = &founder.name;
@@ -202,10 +202,10 @@ impl Forming {
     }
 
     /// Looks at all names. `uuid` is this process's own.
-    async fn look(&self, uuid: &str) -> Look {
+    async fn look(&self, uuid: &str) -> DiscoveryRound {
         // As many names as founders: each stands for one. Fewer: all that they stand for are founders.
         let founder_count = if self.has_a_name_for_each() { self.expect } else { self.names.len() };
-        let mut look = Look::default();
+        let mut look = DiscoveryRound::default();
         for (index, found) in join_all(self.names.iter().map(|name| look_at(name, &self.guest))).await.into_iter().enumerate() {
             let (name, is_founder) = (&self.names[index], index < founder_count);
             let places = match found {
@@ -226,7 +226,7 @@ impl Forming {
                     Seen::Member(host) => look.members.push(host),
                     Seen::Unformed { host, says, settings } if is_founder && look.unformed.iter().all(|known| known.uuid != host.uuid) => {
                         let settings = read_founder_settings(&settings);
-                        look.unformed.push(Founder { name: host.name, uuid: host.uuid, says, settings });
+                        look.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says, settings });
                     }
                     Seen::Unformed { .. } | Seen::Starting(_) | Seen::Nobody { .. } => {}
                 }
@@ -241,7 +241,7 @@ impl Forming {
 
     /// Notes whom a founder's name leads to in vain. A node may listen at some of its machine's addresses only. What may be another machine is waited for: it could make a cluster
     /// of its own.
-    fn note_missing(&self, name: &str, places: &[Place], look: &mut Look) {
+    fn note_missing(&self, name: &str, places: &[Place], look: &mut DiscoveryRound) {
         let is_silent = |place: &&Place| matches!(place.seen, Seen::Nobody { .. } | Seen::Starting(_));
         let silent: Vec<&Place> = places.iter().filter(is_silent).collect();
         let is_one = self.has_a_name_for_each() && are_of_one_machine(places);
@@ -300,7 +300,7 @@ mod tests {
     fn founders_that_change_begin_the_quiet_anew() {
         let start = clock::monotonic();
         let after = |ms| start + Duration::from_millis(ms);
-        let mut quiet = Quiet { since: start, founders: Vec::new() };
+        let mut quiet = StablePeriod { since: start, founders: Vec::new() };
         assert!(quiet.is_broken_by(&["a", "b", "c"], after(500)));
         assert!(!quiet.is_broken_by(&["a", "b", "c"], after(2_400)));
         assert_eq!(quiet.left(after(2_400)), Duration::from_millis(100));
@@ -342,7 +342,7 @@ mod tests {
     fn a_founder_is_there_when_it_answers_at_one_address_of_its_name() {
         let forming = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
         let missing = |places: &[Place]| {
-            let mut look = Look::default();
+            let mut look = DiscoveryRound::default();
             forming.note_missing("n2:7401", places, &mut look);
             look.missing
         };
@@ -364,7 +364,7 @@ mod tests {
             (1, "engage:7401", &pods, "engage:7401 at 10.0.0.3:7401, which may be another machine"),
             (1, "engage:7401", &beside_this_one, "engage:7401 at [fd00::3]:7401, which may be another machine"),
         ] {
-            let mut look = Look::default();
+            let mut look = DiscoveryRound::default();
             forming(expect, &[name], "10.0.0.1:7401").note_missing(name, places, &mut look);
             let [said] = &look.missing[..] else { panic!("{:?}", look.missing) };
             assert_eq!(said.split(" (hint").next(), Some(missing));
@@ -375,7 +375,7 @@ mod tests {
     fn a_node_that_does_not_reach_itself_by_its_name_is_there_all_the_same() {
         let (debian, outside) = (place("127.0.1.1:7401", true, false), place("192.0.2.1:7401", false, false));
         let is_there = |forming: &Forming, name: &str, place: &Place| {
-            let mut look = Look::default();
+            let mut look = DiscoveryRound::default();
             forming.note_missing(name, std::slice::from_ref(place), &mut look);
             assert_ne!(look.is_founder, look.missing == [name]);
             look.is_founder

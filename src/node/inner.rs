@@ -11,11 +11,11 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::error;
 
-use super::clustered::{Clustered, Ground};
+use super::clustered::{ClusterParts, Clustered};
 use super::disk_notes::DiskNotes;
 use super::heard::HeardPeers;
-use super::joining::Applicant;
-pub use super::joining::{Guest, Joining};
+use super::joining::JoiningNode;
+pub use super::joining::{JoinTransport, Joining};
 use super::reload::Reloaded;
 use super::{NodeError, late_effects, parts};
 use crate::campaigns::Campaigns;
@@ -43,10 +43,10 @@ use crate::owner::limits::Limits;
 use crate::owner::registry::ActorThread;
 use crate::owner::registry::Registry;
 use crate::ports::calls::Users;
-use crate::ports::network::{Network, Unheard};
+use crate::ports::network::{IdentityRejection, Network};
 use crate::ports::peers::NodeId;
 use crate::shard::config::Tuning;
-use crate::shard::{Home, Identity, Seams, Shards};
+use crate::shard::{Home, Identity, ShardPorts, Shards};
 
 /// Makes the links of a node that knows who it is, and how far the disks of all nodes are.
 pub type MakeNetwork<'a> = &'a mut dyn FnMut(&Identity, &Arc<KnownDisks>) -> Result<Arc<dyn Network>, NodeError>;
@@ -102,7 +102,7 @@ impl Inner {
     pub async fn start(foundation: Foundation<'_>, joining: Option<&Joining>) -> Result<Inner, NodeError> {
         let Foundation { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
         let (keys, secrets) = (parts::token_keys(config)?, parts::cluster_secrets(config)?);
-        let applicant = Applicant { config, run, http, cluster };
+        let applicant = JoiningNode { config, run, http, cluster };
         let (identity, others) = who_it_is(&applicant, &home, joining).await?;
         let disks = DiskNotes::of(config).read(run);
         let links = network(&identity, &disks)?;
@@ -121,11 +121,11 @@ impl Inner {
 
     fn assemble(
         config: &Config,
-        (ground, limits, keys): (Ground, Arc<Limits>, TokenKeys),
+        (ground, limits, keys): (ClusterParts, Arc<Limits>, TokenKeys),
         clustered: Clustered,
         hooks: Arc<Hooks>,
     ) -> Inner {
-        let Ground { shards, registry, sessions, connections, runtime, .. } = ground;
+        let ClusterParts { shards, registry, sessions, connections, runtime, .. } = ground;
         let edge = Arc::new(Edge { sessions, connections, keys, limits });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
@@ -220,7 +220,7 @@ impl Inner {
 
     /// Becomes something when the other members do not hear this process.
     #[must_use]
-    pub fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
+    pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.clustered.links.unheard()
     }
 
@@ -259,7 +259,7 @@ impl Inner {
 
 /// A member as before, a new member, or the founder of a cluster. With a new member come the addresses of the others.
 async fn who_it_is(
-    applicant: &Applicant<'_>,
+    applicant: &JoiningNode<'_>,
     home: &Home,
     joining: Option<&Joining>,
 ) -> Result<(Identity, Vec<(NodeId, String)>), NodeError> {
@@ -277,15 +277,15 @@ async fn who_it_is(
 
 /// Brings the shards up, and the actors around them.
 async fn lay_ground(
-    applicant: &Applicant<'_>,
+    applicant: &JoiningNode<'_>,
     (home, identity, tune): (Home, &Identity, Tune<'_>),
     (links, disks, runtime): (Arc<dyn Network>, Arc<KnownDisks>, Handle),
-) -> Result<(Ground, Arc<Limits>), NodeError> {
+) -> Result<(ClusterParts, Arc<Limits>), NodeError> {
     let config = applicant.config;
     let meta = Arc::new(Meta::default());
     let directory = Arc::new(Directory::new(parts::directory(applicant, identity, Arc::clone(&meta))));
     let effects = Arc::new(late_effects::LateEffects::default());
-    let seams = Seams { peers: Arc::new(HeardPeers(links.clone())), effects: effects.clone(), meta };
+    let seams = ShardPorts { peers: Arc::new(HeardPeers(links.clone())), effects: effects.clone(), meta };
     let mut shards_config = parts::shards_config(config);
     tune(&mut shards_config.tuning);
     let shards = Shards::start(shards_config, home, seams, runtime.clone()).await?;
@@ -306,5 +306,9 @@ async fn lay_ground(
     let connections = Connections::new(applicant.run, limits.clone());
     runtime.spawn(Connections::sweep(Arc::downgrade(&connections)));
     let users: Arc<dyn Users> = registry.clone();
-    Ok((Ground { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))
+    Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::JoinTransport as Guest;

@@ -20,7 +20,7 @@ use crate::cluster::meta::command::Introduction;
 use crate::config::{Cluster, Config};
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::joining::{Progress, Watcher};
-use crate::ports::network::Unheard;
+use crate::ports::network::IdentityRejection;
 use crate::ports::peers::NodeId;
 use crate::shard::{Home, Identity};
 
@@ -31,7 +31,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// The way to a member, for who is none yet.
 #[async_trait]
-pub trait Guest: Send + Sync {
+pub trait JoinTransport: Send + Sync {
     /// Asks to be taken in. `node_uuid` is who asks.
     ///
     /// # Errors
@@ -44,18 +44,18 @@ pub struct Joining {
     /// Who is asked, for people.
     pub peer: String,
     pub progress: Watcher,
-    pub guest: Arc<dyn Guest>,
+    pub guest: Arc<dyn JoinTransport>,
 }
 
 /// What this start says of itself.
-pub(super) struct Applicant<'a> {
+pub(super) struct JoiningNode<'a> {
     pub(super) config: &'a Config,
     pub(super) run: EdgeId,
     pub(super) http: SocketAddr,
     pub(super) cluster: SocketAddr,
 }
 
-impl Applicant<'_> {
+impl JoiningNode<'_> {
     /// How this node presents itself.
     pub(super) fn introduction(&self, uuid: &str) -> Introduction {
         Introduction {
@@ -98,16 +98,16 @@ impl Applicant<'_> {
 }
 
 /// What may become of a node while it catches up, so that it never will.
-pub(super) struct Setbacks {
+pub(super) struct CatchUpFailures {
     /// The cluster has taken it out.
     pub(super) removed: watch::Receiver<bool>,
     /// The others don't hear this process.
-    pub(super) unheard: watch::Receiver<Option<Unheard>>,
+    pub(super) unheard: watch::Receiver<Option<IdentityRejection>>,
     /// A group has failed for good.
     pub(super) failed: watch::Receiver<bool>,
 }
 
-impl Setbacks {
+impl CatchUpFailures {
     fn check(&self, data_dir: &Path) -> Result<(), NodeError> {
         if *self.removed.borrow() {
             return Err(NodeError::Removed { data_dir: data_dir.to_owned() });
@@ -121,7 +121,7 @@ impl Setbacks {
 
 /// A node serves, and has yet to get what it is to hold.
 pub(super) struct CatchingUp {
-    pub(super) setbacks: Setbacks,
+    pub(super) setbacks: CatchUpFailures,
     pub(super) progress: Watcher,
 }
 
@@ -129,7 +129,7 @@ impl CatchingUp {
     /// Waits until the node holds all that it is to hold.
     ///
     /// # Errors
-    /// Any of the [`Setbacks`].
+    /// Any of the [`CatchUpFailures`].
     pub(super) async fn run(&self, clustered: &Clustered, data_dir: &Path) -> Result<(), NodeError> {
         let mut told = None;
         loop {

@@ -7,8 +7,8 @@ use rand::RngExt as _;
 
 use super::NodeError;
 use super::clustered::Clustered;
-use super::files::Room;
-use super::joining::Applicant;
+use super::files::SocketBudget;
+use super::joining::JoiningNode;
 use super::key_address::KeyAddress;
 use crate::campaigns::{self, Campaigns};
 use crate::cluster::directory::DirectoryParts;
@@ -21,7 +21,7 @@ use crate::edge::token_keys::TokenKeys;
 use crate::hooks::{self, Addresses, Hooks, HttpPost, Post, Sealer, SystemLookup};
 use crate::http::api::outcomes;
 use crate::http::middleware::auth::ApiKeys;
-use crate::http::middleware::exchange::Manners;
+use crate::http::middleware::exchange::ExchangeSettings;
 use crate::http::middleware::limits::Bounds;
 use crate::http::server;
 use crate::http::server::tls;
@@ -32,17 +32,17 @@ use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
 use crate::merges::Merges;
 use crate::owner;
-use crate::owner::registry::{Everyone, OwnedShards, Shared};
+use crate::owner::registry::{ClusterUsers, OwnedShards, Shared};
 use crate::ports::Read as _;
 use crate::ports::owners::Owners;
 use crate::protocol::token::{KeyError, Rules, Verifier};
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::{Home, Identity, Shards, hash};
 
 /// A number for this run of the node that no other run has.
 pub(super) fn draw_edge() -> EdgeId {
-    EdgeId(dice().random())
+    EdgeId(rng().random())
 }
 
 /// The keys of clients' tokens, as they are at the start.
@@ -89,7 +89,7 @@ fn read(key: &'static str, path: &Path) -> Result<String, NodeError> {
     std::fs::read_to_string(path).map_err(|error| NodeError::TokenKeyFile { key, path: path.display().to_string(), error })
 }
 
-pub(super) fn server_settings(config: &Config, room: Room) -> Result<server::Settings, NodeError> {
+pub(super) fn server_settings(config: &Config, room: SocketBudget) -> Result<server::Settings, NodeError> {
     let http = &config.http;
     let tls = match (&http.tls_cert, &http.tls_key) {
         (Some(cert), Some(key)) => Some(tls::Certificate::read(cert, key)?),
@@ -103,7 +103,7 @@ pub(super) fn server_settings(config: &Config, room: Room) -> Result<server::Set
         header_timeout: http.header_timeout.duration(),
         body_timeout: http.body_timeout.duration(),
         keep_alive: http.keep_alive.duration(),
-        manners: Manners { trusted_proxies: http.trusted_proxies.clone(), access_log: http.access_log },
+        manners: ExchangeSettings { trusted_proxies: http.trusted_proxies.clone(), access_log: http.access_log },
     })
 }
 
@@ -188,7 +188,7 @@ pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
 
 pub(super) fn shared(shards: Arc<Shards>, owners: Arc<dyn Owners>, limits: Arc<owner::limits::Limits>) -> Shared {
     let terms = OwnedShards::new(shards.shard_count());
-    Shared { propose: shards.clone(), read: shards, owners, limits, terms, everyone: Everyone::default() }
+    Shared { propose: shards.clone(), read: shards, owners, limits, terms, everyone: ClusterUsers::default() }
 }
 
 pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
@@ -280,7 +280,7 @@ pub(super) fn cluster_secrets(config: &Config) -> Result<Vec<Secret>, NodeError>
     config.cluster.secrets().map_err(|what| NodeError::SecretFile { key: "cluster.secret_file", what })
 }
 
-pub(super) fn link_config(applicant: &Applicant<'_>, keys: LinkKeys, (identity, disks): (&Identity, Arc<KnownDisks>)) -> LinkConfig {
+pub(super) fn link_config(applicant: &JoiningNode<'_>, keys: LinkKeys, (identity, disks): (&Identity, Arc<KnownDisks>)) -> LinkConfig {
     let config = applicant.config;
     LinkConfig {
         cluster_id: identity.cluster_id.clone(),
@@ -296,7 +296,7 @@ pub(super) fn link_config(applicant: &Applicant<'_>, keys: LinkKeys, (identity, 
     }
 }
 
-pub(super) fn directory(applicant: &Applicant<'_>, identity: &Identity, meta: Arc<Meta>) -> DirectoryParts {
+pub(super) fn directory(applicant: &JoiningNode<'_>, identity: &Identity, meta: Arc<Meta>) -> DirectoryParts {
     let about = applicant.introduction(&identity.node_uuid);
     DirectoryParts {
         me: identity.node_id,

@@ -47,16 +47,16 @@ pub(super) async fn run(all: Vec<Reloaded>, known: Marks) {
         Err(error) => return warn!(%error, "SIGHUP can't be waited for; files are not read again"),
     };
     let mut all: Vec<Watched> = all.into_iter().map(|reloaded| Watched::new(reloaded, &known)).collect();
-    let mut wish = Wish::IfChanged;
+    let mut wish = ReloadTrigger::IfChanged;
     loop {
         for watched in &mut all {
             watched.look(wish).await;
         }
         wish = tokio::select! {
-            Some(()) = hang_up.recv() => Wish::Anyway,
-            () = tokio::time::sleep(LOOK_EVERY) => Wish::IfChanged,
+            Some(()) = hang_up.recv() => ReloadTrigger::Anyway,
+            () = tokio::time::sleep(LOOK_EVERY) => ReloadTrigger::IfChanged,
         };
-        if wish == Wish::Anyway && known.is_empty() {
+        if wish == ReloadTrigger::Anyway && known.is_empty() {
             info!("SIGHUP: no file is configured that could be read again");
         }
     }
@@ -64,7 +64,7 @@ pub(super) async fn run(all: Vec<Reloaded>, known: Marks) {
 
 /// When files are to be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Wish {
+enum ReloadTrigger {
     IfChanged,
     Anyway,
 }
@@ -83,11 +83,11 @@ impl Watched {
         Watched { reloaded: Arc::new(reloaded), marks, failed: None }
     }
 
-    async fn look(&mut self, wish: Wish) {
+    async fn look(&mut self, wish: ReloadTrigger) {
         let reloaded = Arc::clone(&self.reloaded);
         // What can't be looked at now is looked at the next time.
         let Ok(marks) = blocking::run(move || marks_of(&reloaded.files)).await else { return };
-        let is_new = wish == Wish::Anyway || marks != self.marks;
+        let is_new = wish == ReloadTrigger::Anyway || marks != self.marks;
         // What could not be used may be by now, though it is the same: a certificate whose time has come.
         if !is_new && self.failed.is_none() {
             return;
@@ -127,11 +127,11 @@ mod tests {
             }
         };
         let mut watched = Watched::new(Reloaded { what: "a secret", files: vec![file.clone()], read: Box::new(read) }, &known);
-        watched.look(Wish::IfChanged).await;
+        watched.look(ReloadTrigger::IfChanged).await;
         assert_eq!(count.load(Ordering::Relaxed), 0);
         std::fs::write(&file, "after").unwrap();
         for _ in 0..2 {
-            watched.look(Wish::IfChanged).await;
+            watched.look(ReloadTrigger::IfChanged).await;
             assert_eq!(count.load(Ordering::Relaxed), 1);
         }
     }

@@ -15,7 +15,7 @@ use tracing::error;
 
 use super::NodeError;
 use super::forming::Forming;
-use super::inner::Guest;
+use super::joining::JoinTransport;
 use super::parts::LinkKeys;
 use super::roster::LinkRoster;
 use crate::cluster::directory::Directory;
@@ -179,7 +179,7 @@ fn note_stranger(strangers: &mut BTreeMap<String, String>, stranger: Host, own_c
 }
 
 #[async_trait]
-impl Guest for Seeds {
+impl JoinTransport for Seeds {
     /// The first that answers counts. One after the other: who doesn't know the secret that it is proven has the next one proven another. Where nobody answers, it tells what can't
     /// be helped by waiting, if there is such a thing.
     async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, GuestError> {

@@ -9,7 +9,7 @@ use tracing::info;
 use super::clustered::Clustered;
 use super::forming::Formed;
 use super::inner::{Foundation, Inner, Joining};
-use super::joining::{self, Applicant, CatchingUp, Setbacks};
+use super::joining::{self, CatchUpFailures, CatchingUp, JoiningNode};
 use super::parts::LinkKeys;
 use super::reload::{self, Reloaded};
 use super::roster::LinkRoster;
@@ -23,7 +23,7 @@ use crate::http::server::socket;
 use crate::http::server::tls::Certificate;
 use crate::http::server::{self, Server, ServerError, Site};
 use crate::ports::joining::Watcher;
-use crate::ports::network::{Network as _, Unheard};
+use crate::ports::network::{IdentityRejection, Network as _};
 use crate::shard::Home;
 use crate::shard::data_dir::set_aside;
 use crate::traces;
@@ -77,12 +77,12 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
     let cluster_address = base.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
     let has_made_cluster = wish.is_none() && home.identity().is_none();
-    let Met { seeds, joining, answering } = match wish {
-        None => Met::default(),
+    let SeedOutcome { seeds, joining, answering } = match wish {
+        None => SeedOutcome::default(),
         Some(target) => meet(target, &home, (&config, &keys), (&base.cluster_listener, &base.threads.handle())).await?,
     };
     let http_address = base.listener.local_addr().map_err(ServerError::Start)?;
-    let applicant = Applicant { config: &config, run, http: http_address, cluster: cluster_address };
+    let applicant = JoiningNode { config: &config, run, http: http_address, cluster: cluster_address };
     let mut links = None;
     let started = Inner::start(
         Foundation {
@@ -144,7 +144,7 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
     }
     let failed = watch::over(&threads, &inner.shards, &links, &inner.clustered.is_misfit);
     let catching_up = joining.map(|Joining { progress, .. }| {
-        let setbacks = Setbacks { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
+        let setbacks = CatchUpFailures { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
         CatchingUp { setbacks, progress }
     });
     let removed = inner.obey(&config.limits);
@@ -153,7 +153,7 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
 
 /// What a look at the seeds has led to.
 #[derive(Default)]
-struct Met {
+struct SeedOutcome {
     seeds: Option<Arc<Seeds>>,
     joining: Option<Joining>,
     /// Says who this node is until its links do.
@@ -166,7 +166,7 @@ async fn meet(
     home: &Home,
     (config, keys): (&Config, &LinkKeys),
     (listener, runtime): (&TcpListener, &Handle),
-) -> Result<Met, NodeError> {
+) -> Result<SeedOutcome, NodeError> {
     let mut seeds = Seeds::new(peers, config, keys.clone(), listener.local_addr().map_err(ServerError::Start)?);
     let data_dir = &config.node.data_dir;
     let (mut answering, mut joins) = (None, true);
@@ -192,7 +192,7 @@ async fn meet(
     }
     let seeds = Arc::new(seeds);
     let joining = Joining { peer: seeds.names(), progress, guest: Arc::clone(&seeds) as _ };
-    Ok(Met { seeds: Some(seeds), joining: joins.then_some(joining), answering })
+    Ok(SeedOutcome { seeds: Some(seeds), joining: joins.then_some(joining), answering })
 }
 
 /// The certificate of the HTTP port, read again when it changes.
@@ -244,7 +244,7 @@ const HEARD_TIMEOUT: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Waits until another member has let this process in, since one that they do not hear must not serve.
-async fn until_heard(links: &Links) -> Result<(), Unheard> {
+async fn until_heard(links: &Links) -> Result<(), IdentityRejection> {
     let (unheard, started) = (links.unheard(), clock::monotonic());
     loop {
         if let Some(why) = unheard.borrow().clone() {

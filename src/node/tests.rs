@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 
-use super::inner::Guest as _;
+use super::joining::JoinTransport as _;
 use super::parts::LinkKeys;
 use super::seeds::Seeds;
 use super::*;

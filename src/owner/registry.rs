@@ -28,7 +28,7 @@ use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
 use crate::ports::peers::NodeId;
-use crate::ports::session::{Item, Said, ToOwner};
+use crate::ports::session::{DeviceMessage, Item, ToOwner};
 use crate::ports::{CarryOut, Propose, Read};
 use crate::telemetry::names;
 
@@ -46,14 +46,14 @@ pub struct Shared {
     /// What this node owns.
     pub terms: OwnedShards,
     /// The way to all users, whoever owns them: for what is led on to another id.
-    pub everyone: Everyone,
+    pub everyone: ClusterUsers,
 }
 
 /// The way to the users of the whole cluster. It is made after the actors; weak, since it leads to them too.
 #[derive(Default)]
-pub struct Everyone(OnceLock<Weak<dyn Users>>);
+pub struct ClusterUsers(OnceLock<Weak<dyn Users>>);
 
-impl Everyone {
+impl ClusterUsers {
     /// From now on it is this one.
     pub fn lead_to(&self, users: &Arc<dyn Users>) {
         // A second one would be the same.
@@ -101,7 +101,7 @@ impl Registry {
         self.shared.everyone.lead_to(everyone);
     }
 
-    /// The way to all users, whoever owns them; see [`Everyone::users`].
+    /// The way to all users, whoever owns them; see [`ClusterUsers::users`].
     #[must_use]
     pub fn everyone(&self) -> Option<Arc<dyn Users>> {
         self.shared.everyone.users()
@@ -338,12 +338,12 @@ fn void(message: &ToOwner) -> Result<(), Vec<Item>> {
 }
 
 /// What to say where too much waits. Whether a device can be seen must not get lost: then its edge tells all anew.
-fn not_taken(said: &[Said]) -> Vec<Item> {
+fn not_taken(said: &[DeviceMessage]) -> Vec<Item> {
     let mut items = Vec::new();
     for said in said {
         items.extend(said.number().map(|number| Item::NotTaken { number }));
     }
-    if said.iter().any(|said| matches!(said, Said::Visible(_))) {
+    if said.iter().any(|said| matches!(said, DeviceMessage::Visible(_))) {
         items.push(Item::NotNow);
     }
     items
@@ -419,6 +419,10 @@ impl OwnedShards {
         }
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::ClusterUsers as Everyone;
 
 #[cfg(test)]
 mod tests;

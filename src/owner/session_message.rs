@@ -55,7 +55,7 @@ mod tests {
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::ShardId;
     use crate::ledger::model::time::LedgerTime;
-    use crate::ports::session::{Attempt, Item, Said};
+    use crate::ports::session::{Attempt, DeviceMessage, Item};
 
     #[test]
     fn a_letter_is_read_as_it_was_written_and_nothing_else_is() {
@@ -66,7 +66,7 @@ mod tests {
             user: user("u1"),
             attempt,
             attach: Box::new(attach("d", 1)),
-            said: vec![Said::Ack { ack: with_data, number: 7 }],
+            said: vec![DeviceMessage::Ack { ack: with_data, number: 7 }],
         };
         let items = vec![
             Item::Welcome { window: session(), at: LedgerTime(9), acks: Vec::new() },

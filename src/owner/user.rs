@@ -20,7 +20,7 @@ use super::recent::RecentlySettled;
 use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
 use super::work::Step;
-use super::work::{Asker, Errand, ToUser, Work};
+use super::work::{ReplyGuard, ReplyTo, ToUser, Work};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
@@ -131,7 +131,7 @@ impl User {
                 return;
             };
             self.in_flight += 1;
-            let errand = Errand::new(Arc::clone(&self.mailbox), self.reign, asker);
+            let errand = ReplyGuard::new(Arc::clone(&self.mailbox), self.reign, asker);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
                 if let (Some(commit), Ok(applied)) = (commit, &result) {
@@ -146,7 +146,7 @@ impl User {
     /// Tells the ledger that a connection ended.
     fn tell_gone(&mut self, device: DeviceId, connection: ConnectionId, departure: Departure, tries: u32) {
         let command = Command::Detach { user: self.user.clone(), device: device.clone(), connection, departure };
-        self.queue.push_back(Work { command, asker: Asker::Gone { device, connection, departure, tries } });
+        self.queue.push_back(Work { command, asker: ReplyTo::Gone { device, connection, departure, tries } });
     }
 
     /// Tells the ledger what a device last said of itself.
@@ -154,20 +154,20 @@ impl User {
         let Some(attached) = self.attached.get(connection) else { return };
         let visibility = attached.visibility;
         let command = Command::Visible { user: self.user.clone(), device: attached.device.clone(), connection, visibility };
-        self.queue.push_back(Work { command, asker: Asker::Visible { connection, visibility, tries } });
+        self.queue.push_back(Work { command, asker: ReplyTo::Visible { connection, visibility, tries } });
     }
 
     /// Tells it again after a while.
-    fn tell_again(&mut self, asker: Asker, context: &mut Context<Self>) {
+    fn tell_again(&mut self, asker: ReplyTo, context: &mut Context<Self>) {
         let tries = match &asker {
-            Asker::Gone { tries, .. } | Asker::Visible { tries, .. } => *tries,
+            ReplyTo::Gone { tries, .. } | ReplyTo::Visible { tries, .. } => *tries,
             _ => return,
         };
         self.later(tries, context, move |user| match asker {
             // Attached again meanwhile, it is not lost: the ledger has heard of it since.
-            Asker::Gone { connection, departure: Departure::Lost, .. } if user.attached.get(connection).is_some() => {}
-            Asker::Gone { device, connection, departure, tries } => user.tell_gone(device, connection, departure, tries + 1),
-            Asker::Visible { connection, tries, .. } => user.tell_visible(connection, tries + 1),
+            ReplyTo::Gone { connection, departure: Departure::Lost, .. } if user.attached.get(connection).is_some() => {}
+            ReplyTo::Gone { device, connection, departure, tries } => user.tell_gone(device, connection, departure, tries + 1),
+            ReplyTo::Visible { connection, tries, .. } => user.tell_visible(connection, tries + 1),
             _ => {}
         });
     }

@@ -14,7 +14,7 @@ use crate::ledger::{Applied, Command};
 use crate::ports::ProposeError;
 use crate::ports::calls::CallError;
 use crate::ports::peers::NodeId;
-use crate::ports::session::{Attempt, Item, Said};
+use crate::ports::session::{Attempt, DeviceMessage, Item};
 
 /// A message to a user's actor.
 #[derive(Debug, Message)]
@@ -23,7 +23,7 @@ pub enum ToUser {
     /// An edge asks to attach a connection.
     Attach(Box<AttachRequest>),
     /// A connected device said these things, in one frame.
-    Said { attempt: Attempt, said: Vec<Said> },
+    Said { attempt: Attempt, said: Vec<DeviceMessage> },
     /// A connection ended.
     Gone { device: DeviceId, attempt: Attempt, departure: Departure },
     /// A caller has a command for this user.
@@ -35,7 +35,7 @@ pub enum ToUser {
     /// A fire-and-forget engagement.
     Notice(Box<Notice>),
     /// A device said these things without its connection.
-    Posted { device: DeviceId, said: Vec<Said> },
+    Posted { device: DeviceId, said: Vec<DeviceMessage> },
     /// A device renewed its token without its connection, which is to be told this.
     Renew { device: DeviceId, item: Item },
     /// This node does not own the shard any more.
@@ -54,7 +54,7 @@ pub struct AttachRequest {
     /// Which attach of the connection it is.
     pub attempt: u32,
     pub attach: Attach,
-    pub said: Vec<Said>,
+    pub said: Vec<DeviceMessage>,
 }
 
 impl std::fmt::Debug for AttachRequest {
@@ -84,7 +84,7 @@ pub struct Notice {
 #[derive(Debug)]
 pub struct Work {
     pub command: Command,
-    pub asker: Asker,
+    pub asker: ReplyTo,
 }
 
 /// The ledger's answer to a command.
@@ -92,16 +92,16 @@ pub struct Work {
 pub struct Decided {
     /// In which reign over the shard it was proposed, as the actor counts them.
     pub reign: u32,
-    pub asker: Asker,
+    pub asker: ReplyTo,
     pub result: Result<Applied, ProposeError>,
 }
 
 /// Who asked, and how to answer.
 #[derive(Debug)]
-pub enum Asker {
+pub enum ReplyTo {
     Attach {
         attempt: Attempt,
-        word: AttachWord,
+        word: AttachNotice,
     },
     /// A connected device that waits for the answer to what it numbered so.
     Device {
@@ -131,7 +131,7 @@ pub enum Asker {
 
 /// What an edge is told when its attach was taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttachWord {
+pub enum AttachNotice {
     Welcome,
     Resumed,
 }
@@ -144,16 +144,16 @@ pub struct Poster {
 }
 
 /// Brings one answer of the ledger back to the actor, whatever happens: dropped unanswered, the result is not known.
-pub struct Errand {
+pub struct ReplyGuard {
     mailbox: Arc<Mailbox>,
     reign: u32,
-    asker: Option<Asker>,
+    asker: Option<ReplyTo>,
 }
 
-impl Errand {
+impl ReplyGuard {
     /// For a command that is proposed now.
-    pub fn new(mailbox: Arc<Mailbox>, reign: u32, asker: Asker) -> Errand {
-        Errand { mailbox, reign, asker: Some(asker) }
+    pub fn new(mailbox: Arc<Mailbox>, reign: u32, asker: ReplyTo) -> ReplyGuard {
+        ReplyGuard { mailbox, reign, asker: Some(asker) }
     }
 
     /// Hands the result on. Called on any thread.
@@ -168,7 +168,7 @@ impl Errand {
     }
 }
 
-impl Drop for Errand {
+impl Drop for ReplyGuard {
     fn drop(&mut self) {
         self.report(Err(ProposeError::Unknown));
     }
@@ -213,3 +213,7 @@ impl Step {
 fn is_end(item: &Item) -> bool {
     matches!(item, Item::Refused { .. } | Item::NotNow | Item::Do(Action::Close(_)))
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::{AttachNotice as AttachWord, ReplyGuard as Errand, ReplyTo as Asker};

@@ -22,7 +22,7 @@ pub struct LinkUp {
 
 /// Why the other members do not hear a process that claims to be one of them.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unheard {
+pub enum IdentityRejection {
     /// Another process has the same identity, and they hear that one.
     #[error("another process with this node's identity runs at {address}")]
     RunsElsewhere { address: String },
@@ -73,10 +73,14 @@ pub trait Network: Peers {
     }
 
     /// Becomes something when members have proven themselves and do not hear this process, for good. Never, where everybody is heard.
-    fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
+    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         watch::channel(None).1
     }
 
     /// Takes and makes no link any more, and waits until all are down.
     async fn stop(&self);
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::IdentityRejection as Unheard;

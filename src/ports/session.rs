@@ -25,7 +25,7 @@ pub struct Attempt {
 
 /// What a device says after its hello.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Said {
+pub enum DeviceMessage {
     /// Wants an answer with this number, which the edge counts up over a connection.
     Ack {
         ack: Ack,
@@ -46,13 +46,13 @@ pub enum Said {
     },
 }
 
-impl Said {
+impl DeviceMessage {
     /// A dismiss, not numbered yet.
     #[must_use]
-    pub fn dismiss(key: Key, data: Option<Payload>) -> Said {
+    pub fn dismiss(key: Key, data: Option<Payload>) -> DeviceMessage {
         match data {
-            Some(data) => Said::DismissWithData { key, data, number: 0 },
-            None => Said::Dismiss { key, number: 0 },
+            Some(data) => DeviceMessage::DismissWithData { key, data, number: 0 },
+            None => DeviceMessage::Dismiss { key, number: 0 },
         }
     }
 
@@ -60,14 +60,18 @@ impl Said {
     #[must_use]
     pub fn number(&self) -> Option<u64> {
         match self {
-            Said::Ack { number, .. } | Said::Dismiss { number, .. } | Said::DismissWithData { number, .. } => Some(*number),
-            Said::Visible(_) | Said::Seen(_) => None,
+            DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } => {
+                Some(*number)
+            }
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => None,
         }
     }
 
     /// Sets its number, where it has one.
     pub fn set_number(&mut self, new: u64) {
-        if let Said::Ack { number, .. } | Said::Dismiss { number, .. } | Said::DismissWithData { number, .. } = self {
+        if let DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } =
+            self
+        {
             *number = new;
         }
     }
@@ -76,9 +80,9 @@ impl Said {
     #[must_use]
     pub fn key(&self) -> Option<Key> {
         match self {
-            Said::Ack { ack, .. } => Some(Key { id: ack.id.clone(), window: ack.window }),
-            Said::Dismiss { key, .. } | Said::DismissWithData { key, .. } => Some(key.clone()),
-            Said::Visible(_) | Said::Seen(_) => None,
+            DeviceMessage::Ack { ack, .. } => Some(Key { id: ack.id.clone(), window: ack.window }),
+            DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => None,
         }
     }
 
@@ -86,10 +90,10 @@ impl Said {
     #[must_use]
     pub fn command(self, user: UserId, by: By) -> Option<Command> {
         Some(match self {
-            Said::Ack { ack, .. } => Command::Ack { user, by, ack },
-            Said::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
-            Said::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
-            Said::Visible(_) | Said::Seen(_) => return None,
+            DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
+            DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
+            DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => return None,
         })
     }
 
@@ -97,9 +101,9 @@ impl Said {
     #[must_use]
     pub fn data_bytes(&self) -> usize {
         match self {
-            Said::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
-            Said::DismissWithData { data, .. } => data.0.len(),
-            Said::Dismiss { .. } | Said::Visible(_) | Said::Seen(_) => 0,
+            DeviceMessage::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
+            DeviceMessage::DismissWithData { data, .. } => data.0.len(),
+            DeviceMessage::Dismiss { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => 0,
         }
     }
 }
@@ -108,13 +112,13 @@ impl Said {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ToOwner {
     /// A connection wants to be attached. What was said and is not answered yet comes along: behind a first hello, before a later attach, so that acks come first (G9).
-    Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<Said> },
+    Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<DeviceMessage> },
     /// A connected device said these things, in this order.
-    Said { user: UserId, attempt: Attempt, said: Vec<Said> },
+    Said { user: UserId, attempt: Attempt, said: Vec<DeviceMessage> },
     /// A connection ended. Names its device, because the owner may have let go of this connection before, and the ledger not.
     Gone { user: UserId, device: DeviceId, attempt: Attempt, departure: Departure },
     /// A device said these things without its connection; none of them wants an answer.
-    Posted { user: UserId, device: DeviceId, said: Vec<Said> },
+    Posted { user: UserId, device: DeviceId, said: Vec<DeviceMessage> },
     /// A device brought a new token without its connection: its connection, if it has one, is good until then. Of a node that can't say more of the token.
     Renew { user: UserId, device: DeviceId, expires_at_ms: u64 },
     /// The same, with all that the token says.
@@ -163,8 +167,8 @@ impl ToOwner {
         }
         if let ToOwner::Attach { said, .. } | ToOwner::Said { said, .. } | ToOwner::Posted { said, .. } = &mut self {
             for said in said {
-                if let Said::DismissWithData { key, number, .. } = said {
-                    *said = Said::Dismiss { key: key.clone(), number: *number };
+                if let DeviceMessage::DismissWithData { key, number, .. } = said {
+                    *said = DeviceMessage::Dismiss { key: key.clone(), number: *number };
                 }
             }
         }
@@ -247,3 +251,7 @@ pub enum AttachRefused {
     /// The person goes by another id. The acks were taken for that one.
     Merged,
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::DeviceMessage as Said;

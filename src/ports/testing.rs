@@ -7,7 +7,7 @@ use tokio::sync::watch;
 
 use super::calls::{CallError, Users};
 use super::{Read, ReadError, ShardStatus};
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -89,7 +89,7 @@ impl Read for LoneLedger {
         Ok(self.ledger().feed_state())
     }
 
-    async fn campaigns(&self, _: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, _: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         Ok(self.ledger().campaigns(which))
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use super::shards::Seams;
+use super::shards::ShardPorts;
 use super::state::replicated::{Replicated, SavedStateError};
 use crate::ports::CarryOut;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
@@ -44,10 +44,10 @@ impl Replicated for Nothing {
     }
 }
 
-impl Seams {
+impl ShardPorts {
     /// Of a node without peers.
     #[must_use]
-    pub fn alone(effects: Arc<dyn CarryOut>) -> Seams {
-        Seams { peers: Arc::new(NoPeers), effects, meta: Arc::new(Nothing) }
+    pub fn alone(effects: Arc<dyn CarryOut>) -> ShardPorts {
+        ShardPorts { peers: Arc::new(NoPeers), effects, meta: Arc::new(Nothing) }
     }
 }

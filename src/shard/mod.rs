@@ -44,7 +44,7 @@ pub use log::ram_disk::RamDisk;
 pub use replication::changes::ChangeError;
 pub use replication::members::{Follower, Members};
 pub use replication::wipe::Leave;
-pub use shards::{Seams, Shards};
+pub use shards::{ShardPorts, Shards};
 pub use state::replicated::{Replicated, SavedStateError};
 
 // Module paths of version 0.1.0.
@@ -58,5 +58,7 @@ pub use self::group::meta_group;
 pub use self::log::slow_disk;
 #[doc(hidden)]
 pub use self::replication::members;
+#[doc(hidden)]
+pub use self::shards::ShardPorts as Seams;
 #[doc(hidden)]
 pub use self::state::replicated;

@@ -13,7 +13,7 @@ use openraft::async_runtime::{AsyncRuntime, Instant as _};
 use openraft_rt_tokio::TokioRuntime;
 
 use crate::clock;
-use crate::rng::{Dice, dice};
+use crate::rng::{SharedRng, rng};
 
 /// What is as near as that is no tick, and does not wait for one.
 const NOW: Duration = Duration::from_micros(10);
@@ -56,7 +56,7 @@ impl AsyncRuntime for Runtime {
     type Instant = Moment;
     type TimeoutError = <Tokio as AsyncRuntime>::TimeoutError;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = <Tokio as AsyncRuntime>::Timeout<R, T>;
-    type ThreadLocalRng = Dice;
+    type ThreadLocalRng = SharedRng;
     type Mpsc = <Tokio as AsyncRuntime>::Mpsc;
     type Watch = <Tokio as AsyncRuntime>::Watch;
     type Oneshot = <Tokio as AsyncRuntime>::Oneshot;
@@ -99,7 +99,7 @@ impl AsyncRuntime for Runtime {
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
-        dice()
+        rng()
     }
 
     fn new(threads: usize) -> Self {

@@ -17,7 +17,7 @@ use super::error::ShardError;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
 use super::group::raft_group::{Common, raft_config};
-use super::group::shard_group::{Group, Life};
+use super::group::shard_group::{Group, StartState};
 use super::hash;
 use super::replication::service::RaftService;
 use super::state::replicated::Replicated;
@@ -31,7 +31,7 @@ use crate::ports::peers::{NodeId, Peers, Serve};
 use crate::ports::{CarryOut, Done, Propose, ProposeError};
 
 /// What the shards are plugged into.
-pub struct Seams {
+pub struct ShardPorts {
     /// The way to the other nodes.
     pub peers: Arc<dyn Peers>,
     /// Carries out what the ledgers decide, where this node owns them.
@@ -61,7 +61,7 @@ impl Shards {
     ///
     /// # Errors
     /// [`ShardError`], when what is on disk can't be used. Nothing of it runs on then.
-    pub async fn start(config: ShardsConfig, home: Home, seams: Seams, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+    pub async fn start(config: ShardsConfig, home: Home, seams: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
         let starting = runtime.clone();
         let started = runtime.spawn(async move { start(config, home, seams, starting).await }).await;
         started.map_err(|error| ShardError::Raft { shard: ShardId(0), reason: error.to_string() })?
@@ -178,7 +178,7 @@ fn stop_timeout(config: &ShardsConfig) -> Duration {
     Duration::from_millis(config.tuning.stop_timeout_ms)
 }
 
-async fn start(config: ShardsConfig, home: Home, seams: Seams, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+async fn start(config: ShardsConfig, home: Home, seams: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
     config.validate()?;
     let identity = home.identity().ok_or(ShardError::NoCluster)?;
     let timeout = stop_timeout(&config);
@@ -199,7 +199,7 @@ struct OpenedGroups {
     ownership_changed: watch::Receiver<u64>,
 }
 
-async fn open(config: ShardsConfig, home: &Home, seams: Seams, identity: &Identity) -> Result<OpenedGroups, ShardError> {
+async fn open(config: ShardsConfig, home: &Home, seams: ShardPorts, identity: &Identity) -> Result<OpenedGroups, ShardError> {
     let started_at = clock::monotonic();
     if identity.shards != config.shard_count {
         let path = config.data_dir.clone().unwrap_or_default();
@@ -207,7 +207,7 @@ async fn open(config: ShardsConfig, home: &Home, seams: Seams, identity: &Identi
     }
     let (outcomes_sender, outcomes_changed) = watch::channel(0);
     let (ownership_sender, ownership_changed) = watch::channel(0);
-    let Seams { peers, effects, meta } = seams;
+    let ShardPorts { peers, effects, meta } = seams;
     let common = Arc::new(Common {
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
@@ -231,7 +231,7 @@ async fn open(config: ShardsConfig, home: &Home, seams: Seams, identity: &Identi
 async fn start_groups(meta: Arc<dyn Replicated>, common: &Arc<Common>) -> Result<Groups, ShardError> {
     let timeout = stop_timeout(&common.config);
     let meta = MetaGroup::start(meta, common).await?;
-    let starts = (0..common.config.shard_count).map(|shard| Group::start(ShardId(shard), Life::First, common.clone()));
+    let starts = (0..common.config.shard_count).map(|shard| Group::start(ShardId(shard), StartState::First, common.clone()));
     let (mut started, mut first_error) = (Vec::new(), None);
     for result in join_all(starts).await {
         match result {
@@ -300,3 +300,7 @@ async fn note_founded(shards: std::sync::Weak<Shards>) {
         tokio::time::sleep(LOOK).await;
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::ShardPorts as Seams;

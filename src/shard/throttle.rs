@@ -8,12 +8,12 @@ const INTERVAL_MS: u64 = 10_000;
 
 /// At most once in ten seconds.
 #[derive(Debug, Default)]
-pub struct Seldom {
+pub struct LogThrottle {
     /// Monotonic ms; 0: never.
     next_ms: AtomicU64,
 }
 
-impl Seldom {
+impl LogThrottle {
     /// Whether to say it now; who gets a yes must.
     pub fn is_due(&self) -> bool {
         let now_ms = clock::monotonic_ms();
@@ -28,7 +28,7 @@ mod tests {
 
     #[test]
     fn it_is_said_at_once_and_then_seldom() {
-        let seldom = Seldom::default();
+        let seldom = LogThrottle::default();
         assert!(seldom.is_due());
         assert!(!seldom.is_due());
     }

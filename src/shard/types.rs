@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::ledger::campaign::{Audience, Change, Wanted};
+use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::time::LedgerTime;
@@ -160,7 +160,7 @@ pub fn command_bytes(command: &Command) -> u64 {
     (8 + user + rest) as u64
 }
 
-fn campaign_bytes(wanted: &Wanted) -> usize {
+fn campaign_bytes(wanted: &CampaignSpec) -> usize {
     let words = match &wanted.audience {
         Audience::Tags(tags) => tags.iter().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum(),
         Audience::Everyone | Audience::Listed => 0,

@@ -5,7 +5,7 @@ use rand::RngExt as _;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
-use crate::rng::dice;
+use crate::rng::rng;
 
 /// The trace of one delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,12 +45,12 @@ impl DeliveryTrace {
 
 /// A new trace, if it is one of so many in a hundred.
 pub(super) fn draw(percent: u8) -> Option<SpanContext> {
-    let trace = TraceId::from(dice().random::<u128>().max(1));
+    let trace = TraceId::from(rng().random::<u128>().max(1));
     is_among(trace, percent).then(|| sampled(trace, draw_span()))
 }
 
 pub(super) fn draw_span() -> SpanId {
-    SpanId::from(dice().random::<u64>().max(1))
+    SpanId::from(rng().random::<u64>().max(1))
 }
 
 fn is_among(trace: TraceId, percent: u8) -> bool {

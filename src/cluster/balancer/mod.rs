@@ -15,11 +15,11 @@ use tracing::{debug, info, warn};
 
 use self::ops::{Group, GroupMembers, Leaders, OpError};
 use self::placement::{Nodes, Size};
-use self::step::{Live, Next, Wanted, next_step};
+use self::step::{GroupTarget, Live, Next, next_step};
 use super::directory::Directory;
 use super::meta::command::{Command, MetaRefusal, Reply};
 use super::meta::group::{MetaLog, propose};
-use super::meta::{Member, MetaState, Standing};
+use super::meta::{Member, MemberStatus, MetaState};
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::members::NodeState;
@@ -43,8 +43,8 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// See the file's head.
 pub struct Balancer {
-    desk: Arc<Desk>,
-    working: JoinSet<Stretch>,
+    desk: Arc<PassContext>,
+    working: JoinSet<PassResult>,
     /// Groups that are being worked on.
     busy: BTreeSet<Group>,
     /// Until when each group is left alone.
@@ -58,7 +58,7 @@ pub struct Balancer {
 }
 
 /// What came of a stretch of work.
-struct Stretch {
+struct PassResult {
     group: Group,
     /// Its leader was moved, or could not be.
     moved_leader: bool,
@@ -66,7 +66,7 @@ struct Stretch {
 }
 
 /// What a stretch of work needs.
-struct Desk {
+struct PassContext {
     directory: Arc<Directory>,
     log: Arc<dyn MetaLog>,
     leaders: Leaders,
@@ -76,7 +76,7 @@ impl Balancer {
     /// Nothing happens before [`Balancer::run`].
     #[must_use]
     pub fn new(directory: Arc<Directory>, log: Arc<dyn MetaLog>, leaders: Leaders) -> Balancer {
-        let desk = Arc::new(Desk { directory, log, leaders });
+        let desk = Arc::new(PassContext { directory, log, leaders });
         Balancer {
             desk,
             working: JoinSet::new(),
@@ -114,9 +114,9 @@ impl Balancer {
         }
     }
 
-    fn note_end(&mut self, ended: Option<Stretch>) {
+    fn note_end(&mut self, ended: Option<PassResult>) {
         match ended {
-            Some(Stretch { group, moved_leader, step_count }) => {
+            Some(PassResult { group, moved_leader, step_count }) => {
                 let now = clock::monotonic();
                 self.step_count += step_count;
                 self.busy.remove(&group);
@@ -164,7 +164,7 @@ impl Balancer {
     }
 }
 
-impl Desk {
+impl PassContext {
     fn leads(&self) -> bool {
         self.log.leader() == Some(self.directory.node())
     }
@@ -196,7 +196,7 @@ impl Desk {
 
     /// Lets nodes go that hold nothing any more. True while some still do.
     async fn take_leave(&self, state: &MetaState, meta: Option<&GroupMembers>) -> bool {
-        let leaving: Vec<(NodeId, &Member)> = state.members().filter(|(_, member)| member.standing == Standing::Leaving).collect();
+        let leaving: Vec<(NodeId, &Member)> = state.members().filter(|(_, member)| member.standing == MemberStatus::Leaving).collect();
         for (node, member) in &leaving {
             if !state.is_placed(*node) && self.is_nowhere(*node, meta) {
                 info!(node = node.0, name = member.name, "the node holds nothing any more and is removed");
@@ -220,7 +220,7 @@ impl Desk {
     }
 
     fn live(&self, state: &MetaState) -> Live {
-        let is_ready = |(node, member): &(NodeId, &Member)| member.standing == Standing::Ready && !self.is_going_away(*node);
+        let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_going_away(*node);
         let may_lead = state.members().filter(is_ready).map(|(node, _)| node).collect();
         let names = state.members().map(|(node, member)| (node, member.name.clone())).collect();
         Live { reachable: self.directory.reachable(), may_lead, names }
@@ -245,8 +245,8 @@ impl Desk {
     }
 
     /// Works on one group until it is as it should be, or its turn is over. Until `leader_stays` its leader is not moved.
-    async fn stretch(self: Arc<Self>, group: Group, leader_stays: Option<Instant>) -> Stretch {
-        let mut stretch = Stretch { group, moved_leader: false, step_count: 0 };
+    async fn stretch(self: Arc<Self>, group: Group, leader_stays: Option<Instant>) -> PassResult {
+        let mut stretch = PassResult { group, moved_leader: false, step_count: 0 };
         let end = clock::monotonic() + STRETCH;
         while clock::monotonic() < end && self.leads() {
             match self.step(&mut stretch, leader_stays).await {
@@ -262,7 +262,7 @@ impl Desk {
         stretch
     }
 
-    async fn step(&self, stretch: &mut Stretch, leader_stays: Option<Instant>) -> Result<Pace, OpError> {
+    async fn step(&self, stretch: &mut PassResult, leader_stays: Option<Instant>) -> Result<Pace, OpError> {
         let group = stretch.group;
         let state = self.directory.meta().state();
         let leader = match group {
@@ -295,16 +295,16 @@ enum Pace {
 }
 
 /// How a group should be; none for a shard that is placed nowhere yet.
-fn wanted(group: Group, state: &MetaState) -> Option<Wanted> {
+fn wanted(group: Group, state: &MetaState) -> Option<GroupTarget> {
     match group {
         Group::Shard(shard) => {
             let placed = state.placement.get(&shard)?;
-            Some(Wanted { voters: placed.voters.clone(), learners: BTreeSet::new(), leader: placed.leader })
+            Some(GroupTarget { voters: placed.voters.clone(), learners: BTreeSet::new(), leader: placed.leader })
         }
         Group::Meta => {
-            let stays = state.members().filter(|(_, member)| member.standing != Standing::Leaving).map(|(node, _)| node);
+            let stays = state.members().filter(|(_, member)| member.standing != MemberStatus::Leaving).map(|(node, _)| node);
             let learners = stays.filter(|node| !state.meta_voters.contains(node)).collect();
-            Some(Wanted { voters: state.meta_voters.clone(), learners, leader: None })
+            Some(GroupTarget { voters: state.meta_voters.clone(), learners, leader: None })
         }
     }
 }

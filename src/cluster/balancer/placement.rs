@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::leaders;
-use crate::cluster::meta::{MetaState, Placed, Standing};
+use crate::cluster::meta::{MemberStatus, MetaState, Placed};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -38,7 +38,7 @@ impl Nodes {
     #[must_use]
     pub fn of(state: &MetaState) -> Nodes {
         let with = |standing| state.members().filter(|(_, member)| member.standing == standing).map(|(id, _)| id).collect();
-        Nodes { ready: with(Standing::Ready), draining: with(Standing::Draining) }
+        Nodes { ready: with(MemberStatus::Ready), draining: with(MemberStatus::Draining) }
     }
 
     fn may_hold(&self, node: NodeId) -> bool {
@@ -52,7 +52,7 @@ pub fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
     if nodes.ready.is_empty() {
         return current.clone();
     }
-    let mut board = Board::keep(nodes, size, current);
+    let mut board = PlacementBuilder::keep(nodes, size, current);
     board.fill(usize::from(size.replication.max(1)));
     board.even();
     let voters: BTreeMap<ShardId, Vec<NodeId>> = board.voters;
@@ -79,7 +79,7 @@ pub fn meta_voters(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
 }
 
 /// A placement in the making.
-struct Board<'a> {
+struct PlacementBuilder<'a> {
     nodes: &'a Nodes,
     voters: BTreeMap<ShardId, Vec<NodeId>>,
     /// Which replicas lead; they are moved last.
@@ -88,11 +88,11 @@ struct Board<'a> {
     loads: BTreeMap<NodeId, usize>,
 }
 
-impl<'a> Board<'a> {
+impl<'a> PlacementBuilder<'a> {
     /// What of the current placement can stay.
-    fn keep(nodes: &'a Nodes, size: Size, current: &Placement) -> Board<'a> {
+    fn keep(nodes: &'a Nodes, size: Size, current: &Placement) -> PlacementBuilder<'a> {
         let loads = nodes.ready.iter().chain(&nodes.draining).map(|node| (*node, 0)).collect();
-        let mut board = Board { nodes, voters: BTreeMap::new(), leaders: BTreeMap::new(), loads };
+        let mut board = PlacementBuilder { nodes, voters: BTreeMap::new(), leaders: BTreeMap::new(), loads };
         for shard in (0..size.shards).map(ShardId) {
             let placed = current.get(&shard);
             let mut kept: Vec<NodeId> = Vec::new();

@@ -11,7 +11,7 @@ use crate::ports::peers::NodeId;
 
 /// How a group should be.
 #[derive(Clone, Debug, Default)]
-pub struct Wanted {
+pub struct GroupTarget {
     pub voters: Vec<NodeId>,
     /// Who follows without a vote.
     pub learners: BTreeSet<NodeId>,
@@ -48,7 +48,7 @@ pub enum Next {
 
 /// What comes next.
 #[must_use]
-pub fn next_step(wanted: &Wanted, leader: NodeId, members: &GroupMembers, live: &Live) -> Next {
+pub fn next_step(wanted: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &Live) -> Next {
     let view = View { wanted, leader, members, live };
     if let Some(node) = view.to_add() {
         return Next::Do(Step::AddLearner { node, name: live.names.get(&node).cloned().unwrap_or_default() });
@@ -66,7 +66,7 @@ pub fn next_step(wanted: &Wanted, leader: NodeId, members: &GroupMembers, live: 
 }
 
 struct View<'a> {
-    wanted: &'a Wanted,
+    wanted: &'a GroupTarget,
     leader: NodeId,
     members: &'a GroupMembers,
     live: &'a Live,
@@ -184,6 +184,10 @@ fn same(one: &[NodeId], other: &[NodeId]) -> bool {
     let set = |nodes: &[NodeId]| nodes.iter().copied().collect::<BTreeSet<_>>();
     set(one) == set(other)
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::GroupTarget as Wanted;
 
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 use super::*;
 use crate::cluster::balancer::ops::{ServeSteps, Step};
-use crate::cluster::directory::heartbeat::{Oneself, Owned, Pulses};
+use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::testing::{FakeGroups, FakeMetaLog, FakeOneself, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
@@ -20,7 +20,7 @@ struct Owns {
     changed: Arc<FakeOneself>,
 }
 
-impl Oneself for Owns {
+impl LocalReport for Owns {
     fn owned(&self) -> BTreeMap<ShardId, Owned> {
         self.groups.owned_by(self.node)
     }
@@ -65,7 +65,7 @@ impl Cluster {
             cluster.net.serve(node, Service::Shard, Arc::new(ServeSteps::new(ops, Handle::current())));
             let changed = FakeOneself::owning([]);
             let owns = Owns { node, groups: cluster.groups.clone(), changed: changed.clone() };
-            let pulses = Arc::new(Pulses::new(directory, Arc::new(owns), cluster.net.peers_of(node)));
+            let pulses = Arc::new(Heartbeats::new(directory, Arc::new(owns), cluster.net.peers_of(node)));
             cluster.net.serve(node, Service::Pulse, pulses.clone());
             cluster.tasks.push(tokio::spawn(pulses.run()));
             cluster.tasks.push(tokio::spawn(async move {
@@ -151,7 +151,7 @@ async fn a_node_that_drains_leads_nothing_and_one_that_leaves_holds_nothing() {
     until("it leads nothing", || cluster.leads(2) == 0 && cluster.is_settled()).await;
     assert!(cluster.holds(2) > 0);
     let _ = do_to(&cluster.meta, Command::Remove { node: NodeId(2), reach: Reach::Reachable });
-    until("it is removed", || cluster.meta.state().standing(NodeId(2)) == Some(Standing::Removed)).await;
+    until("it is removed", || cluster.meta.state().standing(NodeId(2)) == Some(MemberStatus::Removed)).await;
     assert_eq!(cluster.holds(2), 0);
     assert!(cluster.is_settled());
     let groups = cluster.groups.groups.lock().unwrap();
@@ -179,7 +179,7 @@ async fn a_dead_node_keeps_its_place_until_it_is_removed() {
     until("another node is drained", || cluster.leads(3) == 0).await;
     assert_eq!(cluster.holds(4), held);
     let _ = do_to(&cluster.meta, Command::Remove { node: NodeId(4), reach: Reach::Unreachable });
-    until("it is removed", || cluster.meta.state().standing(NodeId(4)) == Some(Standing::Removed)).await;
+    until("it is removed", || cluster.meta.state().standing(NodeId(4)) == Some(MemberStatus::Removed)).await;
     assert_eq!(cluster.holds(4), 0);
 }
 

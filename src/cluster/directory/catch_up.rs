@@ -5,7 +5,7 @@ pub(crate) const CAUGHT_UP_LAG: u64 = 128;
 
 /// How a replica follows its owner since this node has started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Pursuit {
+pub(crate) enum CatchUp {
     /// The owner has said nothing yet.
     #[default]
     Begun,
@@ -15,17 +15,17 @@ pub(crate) enum Pursuit {
     Over,
 }
 
-impl Pursuit {
+impl CatchUp {
     /// Takes what the owner says: what it has applied, and how many entries the replica lacks. It is over when those are next to none. Under a load that the replica can't keep up
     /// with, they never are: then it is over when the replica has all of a while ago, and lacks no less than it did then.
     #[must_use]
-    pub(crate) fn goes_on(self, applied_index: u64, lag: u64) -> Pursuit {
+    pub(crate) fn goes_on(self, applied_index: u64, lag: u64) -> CatchUp {
         match self {
-            Pursuit::Over => Pursuit::Over,
-            _ if lag <= CAUGHT_UP_LAG => Pursuit::Over,
-            Pursuit::Under { way_to, .. } if applied_index.saturating_sub(lag) < way_to => self,
-            Pursuit::Under { lacking, .. } if lag >= lacking => Pursuit::Over,
-            Pursuit::Begun | Pursuit::Under { .. } => Pursuit::Under { way_to: applied_index, lacking: lag },
+            CatchUp::Over => CatchUp::Over,
+            _ if lag <= CAUGHT_UP_LAG => CatchUp::Over,
+            CatchUp::Under { way_to, .. } if applied_index.saturating_sub(lag) < way_to => self,
+            CatchUp::Under { lacking, .. } if lag >= lacking => CatchUp::Over,
+            CatchUp::Begun | CatchUp::Under { .. } => CatchUp::Under { way_to: applied_index, lacking: lag },
         }
     }
 }
@@ -36,10 +36,10 @@ mod tests {
 
     /// A replica that lacks a million entries of two, and gets 1,000 a tick while `load` come; how many it lacks when it counts as caught up.
     fn lag_at_the_end(load: u64) -> u64 {
-        let (mut pursuit, mut applied_index, mut has) = (Pursuit::default(), 2_000_000, 1_000_000);
+        let (mut pursuit, mut applied_index, mut has) = (CatchUp::default(), 2_000_000, 1_000_000);
         for _ in 0..1_000_000 {
             pursuit = pursuit.goes_on(applied_index, applied_index - has);
-            if pursuit == Pursuit::Over {
+            if pursuit == CatchUp::Over {
                 return applied_index - has;
             }
             applied_index += load;

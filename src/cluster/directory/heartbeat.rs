@@ -28,13 +28,13 @@ const LONGEST_INTERVAL_MS: u64 = 1_000;
 
 /// What a node says of itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pulse {
+pub struct Heartbeat {
     /// The sender's own monotonic time when it made this.
     pub sent_at_ms: u64,
     /// The last such time that it had from the receiver before it looked at what it owns.
     pub echo: Option<Echo>,
     /// What is the same for all receivers.
-    pub about: About,
+    pub about: NodeReport,
 }
 
 /// A time of the receiver, as it comes back to it.
@@ -47,7 +47,7 @@ pub struct Echo {
 
 /// How a node is, and what it owns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct NodeReport {
     pub run: EdgeId,
     pub http: String,
     pub cluster: String,
@@ -58,10 +58,10 @@ pub struct About {
     pub owned: BTreeMap<ShardId, Owned>,
 }
 
-impl Default for About {
+impl Default for NodeReport {
     fn default() -> Self {
         let (run, state) = (EdgeId(0), NodeState::NotReady);
-        About { run, http: String::new(), cluster: String::new(), state, connection_count: 0, owned: BTreeMap::new() }
+        NodeReport { run, http: String::new(), cluster: String::new(), state, connection_count: 0, owned: BTreeMap::new() }
     }
 }
 
@@ -78,7 +78,7 @@ pub struct Owned {
 }
 
 /// What a node knows of itself, gathered from its rooms.
-pub trait Oneself: Send + Sync {
+pub trait LocalReport: Send + Sync {
     /// The shards that this node owns, as they are now.
     fn owned(&self) -> BTreeMap<ShardId, Owned>;
     /// Changes when this node takes a shard over, or loses one.
@@ -94,17 +94,17 @@ pub fn interval(lease_ms: u64) -> Duration {
 }
 
 /// Sends this node's pulse, and takes those of the others.
-pub struct Pulses {
+pub struct Heartbeats {
     directory: Arc<Directory>,
-    oneself: Arc<dyn Oneself>,
+    oneself: Arc<dyn LocalReport>,
     peers: Arc<dyn Peers>,
 }
 
-impl Pulses {
-    /// Nothing is sent before [`Pulses::run`].
+impl Heartbeats {
+    /// Nothing is sent before [`Heartbeats::run`].
     #[must_use]
-    pub fn new(directory: Arc<Directory>, oneself: Arc<dyn Oneself>, peers: Arc<dyn Peers>) -> Pulses {
-        Pulses { directory, oneself, peers }
+    pub fn new(directory: Arc<Directory>, oneself: Arc<dyn LocalReport>, peers: Arc<dyn Peers>) -> Heartbeats {
+        Heartbeats { directory, oneself, peers }
     }
 
     /// Sends pulses for as long as it is polled.
@@ -143,16 +143,16 @@ impl Pulses {
         let owned = self.oneself.owned();
         let about = directory.take_own(owned, self.oneself.connection_count(), now_ms);
         for (node, echo) in echoes {
-            let pulse = Pulse { sent_at_ms: clock::monotonic_ms(), echo, about: about.clone() };
+            let pulse = Heartbeat { sent_at_ms: clock::monotonic_ms(), echo, about: about.clone() };
             // Who can't be told now is told as soon as there is a link again.
             let _ = self.peers.tell(node, Lane::Raft, Service::Pulse, format::encode(&pulse));
         }
     }
 }
 
-impl Serve for Pulses {
+impl Serve for Heartbeats {
     fn told(&self, from: NodeId, body: Bytes) {
-        match format::decode::<Pulse>(&body) {
+        match format::decode::<Heartbeat>(&body) {
             Ok(pulse) => self.directory.take(from, pulse, clock::monotonic_ms()),
             Err(error) => debug!(node = from.0, %error, "a pulse is not understood"),
         }
@@ -162,3 +162,7 @@ impl Serve for Pulses {
         debug!(node = from.0, "a pulse wants no answer");
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::{Heartbeat as Pulse, Heartbeats as Pulses, LocalReport as Oneself, NodeReport as About};

@@ -8,7 +8,7 @@ use crate::ports::peers::NodeId;
 
 /// The reign of an owner over a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reign {
+pub struct OwnerTerm {
     pub node: NodeId,
     pub term: u64,
     /// The link over which it was told; 0 for this node itself.
@@ -43,7 +43,7 @@ impl ProvenAt {
 
 /// The newest reign over each shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Reigns {
+pub struct OwnerTerms {
     /// A little less than `cluster.lease`: clocks of two machines don't run equally fast, and times are whole ms.
     lease_ms: u64,
     shards: Vec<Newest>,
@@ -53,7 +53,7 @@ pub struct Reigns {
 struct Newest {
     term: u64,
     /// None: the owner in this term is not known, or has said that it owns the shard no more.
-    reign: Option<Reign>,
+    reign: Option<OwnerTerm>,
     /// The last reign that is over: its term, and until when its lease goes.
     last: Option<(u64, u64)>,
 }
@@ -65,12 +65,12 @@ impl Newest {
     }
 }
 
-impl Reigns {
+impl OwnerTerms {
     /// Nobody is known to own anything.
     #[must_use]
-    pub fn new(shard_count: u16, lease_ms: u64) -> Reigns {
+    pub fn new(shard_count: u16, lease_ms: u64) -> OwnerTerms {
         let margin_ms = (lease_ms / 100).max(5);
-        Reigns { lease_ms: lease_ms.saturating_sub(margin_ms), shards: vec![Newest::default(); usize::from(shard_count)] }
+        OwnerTerms { lease_ms: lease_ms.saturating_sub(margin_ms), shards: vec![Newest::default(); usize::from(shard_count)] }
     }
 
     /// Takes an owner's word. A newer term ends every older one at once; an older one is not heard.
@@ -92,7 +92,7 @@ impl Reigns {
             until_ms = until_ms.max(before.until_ms);
         }
         let last = if newest.term == term { newest.last } else { newest.ended() };
-        *newest = Newest { term, reign: Some(Reign { node, term, link, until_ms }), last };
+        *newest = Newest { term, reign: Some(OwnerTerm { node, term, link, until_ms }), last };
     }
 
     /// A newer term is known, whoever owns the shard in it.
@@ -112,7 +112,7 @@ impl Reigns {
 
     /// The reign over a shard that may be believed now.
     #[must_use]
-    pub fn owner(&self, shard: ShardId, now_ms: u64) -> Option<Reign> {
+    pub fn owner(&self, shard: ShardId, now_ms: u64) -> Option<OwnerTerm> {
         self.shards.get(usize::from(shard.0))?.reign.filter(|reign| now_ms < reign.until_ms)
     }
 
@@ -132,10 +132,14 @@ impl Reigns {
     }
 
     /// Over each shard, in order.
-    pub fn owners(&self, now_ms: u64) -> impl Iterator<Item = Option<Reign>> {
+    pub fn owners(&self, now_ms: u64) -> impl Iterator<Item = Option<OwnerTerm>> {
         self.shards.iter().map(move |newest| newest.reign.filter(|reign| now_ms < reign.until_ms))
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::{OwnerTerm as Reign, OwnerTerms as Reigns};
 
 #[cfg(test)]
 mod tests {
@@ -152,7 +156,7 @@ mod tests {
 
     #[test]
     fn a_lease_goes_on_when_its_owner_hands_over_and_ends_when_it_would_have() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 200));
         reigns.disown(S, NodeId(1));
         assert!(!reigns.is_valid(S, 3, 50_001));
@@ -169,7 +173,7 @@ mod tests {
 
     #[test]
     fn a_lease_ends_a_little_before_it_would_in_truth() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 200));
         assert!(reigns.is_valid(S, 3, 59_699));
         assert!(!reigns.is_valid(S, 3, 59_700));
@@ -178,7 +182,7 @@ mod tests {
 
     #[test]
     fn a_newer_term_ends_an_older_one_at_once_and_for_ever() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 0));
         // It is newer although its own lease has run out already.
         reigns.claim(S, claim(2, 4, 10_000, 0));
@@ -193,7 +197,7 @@ mod tests {
 
     #[test]
     fn an_owner_that_says_so_owns_no_more_and_nobody_else_can_say_it() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 0));
         reigns.disown(S, NodeId(2));
         assert!(reigns.is_valid(S, 3, 50_001));
@@ -203,7 +207,7 @@ mod tests {
 
     #[test]
     fn two_owners_of_one_term_are_not_believed() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 0));
         reigns.claim(S, claim(2, 3, 50_000, 0));
         assert_eq!(reigns.owner(S, 50_001).map(|reign| reign.node), Some(NodeId(1)));
@@ -211,21 +215,21 @@ mod tests {
 
     #[test]
     fn a_later_word_never_shortens_what_was_true_and_an_unknown_shard_is_nobodys() {
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 50_000, 0));
         reigns.claim(S, claim(1, 3, 50_100, 5_000));
         assert!(reigns.is_valid(S, 3, 59_899));
         reigns.claim(ShardId(9), claim(1, 3, 50_000, 0));
         assert_eq!(reigns.owner(ShardId(9), 50_001), None);
         // At the very start of a process, times lie before its clock's zero.
-        let mut reigns = Reigns::new(1, 10_000);
+        let mut reigns = OwnerTerms::new(1, 10_000);
         reigns.claim(S, claim(1, 3, 100, 20_000));
         assert_eq!(reigns.owner(S, 100), None);
     }
 
     #[test]
     fn lease_ends_when_a_late_claim_reports_an_old_quorum() {
-        let mut reigns = Reigns::new(1, 1_000);
+        let mut reigns = OwnerTerms::new(1, 1_000);
         reigns.claim(S, claim(1, 1, 0, 5_998));
         assert!(!reigns.is_valid(S, 1, 296));
     }
@@ -239,7 +243,7 @@ mod tests {
             heard in 0_u64..100_000, wait in 0_u64..5_000, age in 0_u64..12_000, late in 0_u64..5_000, lease in 1_000_u64..20_000,
         ) {
             let said_at = heard + wait;
-            let mut reigns = Reigns::new(1, lease);
+            let mut reigns = OwnerTerms::new(1, lease);
             reigns.claim(S, claim(1, 1, heard, age));
             let now = said_at + late;
             let true_end = (said_at + lease).saturating_sub(age);

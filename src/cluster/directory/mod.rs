@@ -16,11 +16,11 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
-use self::catch_up::Pursuit;
-use self::heartbeat::{About, Echo, Owned, Pulse};
-use self::lease::{Claim, ProvenAt, Reigns};
+use self::catch_up::CatchUp;
+use self::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
+use self::lease::{Claim, OwnerTerms, ProvenAt};
 use self::names::EdgeNames;
-use self::transit::Way;
+use self::transit::TransitEstimate;
 use super::meta::MetaState;
 use super::meta::group::Meta;
 use crate::clock;
@@ -47,7 +47,7 @@ pub struct Directory {
     pub(super) parts: DirectoryParts,
     /// Read at every sending; changed at every pulse, under the lock of `heard`.
     known: ArcSwap<OwnerTable>,
-    heard: Mutex<Heard>,
+    heard: Mutex<PeerReports>,
     /// Counts changes of owners.
     changed: watch::Sender<u64>,
     /// Counts what all others should hear of at once, apart from what this node owns.
@@ -57,7 +57,7 @@ pub struct Directory {
     pub(super) owned_at_ms: Box<[AtomicU64]>,
     pub(super) has_joined: AtomicBool,
     /// How the replicas of this node catch up, while it has not joined.
-    pub(super) pursuits: Mutex<BTreeMap<ShardId, Pursuit>>,
+    pub(super) pursuits: Mutex<BTreeMap<ShardId, CatchUp>>,
     pub(super) own_vote: OnceLock<OwnVote>,
 }
 
@@ -67,16 +67,16 @@ type OwnVote = Box<dyn Fn() -> bool + Send + Sync>;
 /// What is asked for at every sending.
 #[derive(Clone)]
 pub(super) struct OwnerTable {
-    reigns: Reigns,
+    reigns: OwnerTerms,
     /// The links that stand.
     pub links: BTreeMap<NodeId, u64>,
 }
 
 /// What was heard of other nodes, and what this one said last.
-pub(super) struct Heard {
+pub(super) struct PeerReports {
     pub nodes: BTreeMap<NodeId, Neighbour>,
     /// With the state that the others were told of last.
-    pub own: About,
+    pub own: NodeReport,
     /// The owners that were told of last.
     owners: Vec<Option<Owner>>,
     names: EdgeNames,
@@ -87,8 +87,8 @@ pub(super) struct Heard {
 pub struct Neighbour {
     /// The sender's time in it.
     sent_at_ms: u64,
-    pub about: About,
-    way: Way,
+    pub about: NodeReport,
+    way: TransitEstimate,
 }
 
 impl Directory {
@@ -96,12 +96,12 @@ impl Directory {
     #[must_use]
     pub fn new(parts: DirectoryParts) -> Directory {
         let DirectoryParts { run, shard_count, lease_ms, .. } = parts;
-        let own = About { run, http: parts.http.clone(), cluster: parts.cluster.clone(), ..About::default() };
+        let own = NodeReport { run, http: parts.http.clone(), cluster: parts.cluster.clone(), ..NodeReport::default() };
         let owners = vec![None; usize::from(shard_count)];
         let owned_at_ms = (0..shard_count).map(|_| AtomicU64::new(0)).collect();
-        let heard = Heard { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default() };
+        let heard = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default() };
         Directory {
-            known: ArcSwap::from_pointee(OwnerTable { reigns: Reigns::new(shard_count, lease_ms), links: BTreeMap::new() }),
+            known: ArcSwap::from_pointee(OwnerTable { reigns: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
             heard: Mutex::new(heard),
             changed: watch::Sender::new(0),
             news: watch::Sender::new(0),
@@ -221,7 +221,7 @@ impl Directory {
     }
 
     /// Takes what this node owns, and gives what it says of itself.
-    pub(super) fn take_own(&self, owned: BTreeMap<ShardId, Owned>, connection_count: u64, now_ms: u64) -> About {
+    pub(super) fn take_own(&self, owned: BTreeMap<ShardId, Owned>, connection_count: u64, now_ms: u64) -> NodeReport {
         let me = self.parts.me;
         let mut heard = self.heard();
         self.change_reigns(me, &heard.own.owned, &owned, |owned| {
@@ -237,9 +237,9 @@ impl Directory {
     }
 
     /// Takes what another node says.
-    pub(super) fn take(&self, from: NodeId, pulse: Pulse, now_ms: u64) {
+    pub(super) fn take(&self, from: NodeId, pulse: Heartbeat, now_ms: u64) {
         let Some(link) = self.known.load().links.get(&from).copied() else { return };
-        let Pulse { sent_at_ms, echo, about } = pulse;
+        let Heartbeat { sent_at_ms, echo, about } = pulse;
         let mut heard = self.heard();
         let before = heard.nodes.get(&from);
         if before.is_some_and(|before| before.about.run == about.run && sent_at_ms < before.sent_at_ms) {
@@ -249,7 +249,7 @@ impl Directory {
         let echo = echo.filter(|echo| echo.run == self.parts.run && echo.sent_at_ms <= now_ms);
         let way = before
             .filter(|before| before.about.run == about.run)
-            .map_or_else(|| Way::new(link, sent_at_ms, now_ms), |before| before.way.heard(link, sent_at_ms, now_ms));
+            .map_or_else(|| TransitEstimate::new(link, sent_at_ms, now_ms), |before| before.way.heard(link, sent_at_ms, now_ms));
         let owned_before = before.map(|before| before.about.owned.clone()).unwrap_or_default();
         self.change_reigns(from, &owned_before, &about.owned, |owned| {
             // Rounded up: it was counted in whole ms.
@@ -285,7 +285,7 @@ impl Directory {
     }
 
     /// Tells of owners that are others than those told of last.
-    fn refresh(&self, heard: &mut Heard, now_ms: u64) {
+    fn refresh(&self, heard: &mut PeerReports, now_ms: u64) {
         let owners: Vec<Option<Owner>> = (0..self.parts.shard_count).map(|shard| self.owner_at(ShardId(shard), now_ms)).collect();
         if owners != heard.owners {
             heard.owners = owners;
@@ -308,7 +308,7 @@ impl Directory {
         }
     }
 
-    pub(super) fn heard(&self) -> MutexGuard<'_, Heard> {
+    pub(super) fn heard(&self) -> MutexGuard<'_, PeerReports> {
         self.heard.lock().expect("no holder panics")
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
-use crate::cluster::directory::heartbeat::Pulses;
+use crate::cluster::directory::heartbeat::Heartbeats;
 use crate::cluster::meta::Placed;
 use crate::cluster::meta::command::Command;
 use crate::cluster::testing::{FakeOneself, LEASE_MS, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
@@ -15,10 +15,10 @@ const S: ShardId = ShardId(0);
 const N2: NodeId = NodeId(2);
 
 /// A pulse of node 2 that owns shard 0 in a term.
-fn pulse(sent_at_ms: u64, echo: Option<u64>, term: u64) -> Pulse {
+fn pulse(sent_at_ms: u64, echo: Option<u64>, term: u64) -> Heartbeat {
     let owned = BTreeMap::from([(S, Owned { term, ..Owned::default() })]);
     let echo = echo.map(|sent_at_ms| Echo { run: EdgeId(1), sent_at_ms });
-    Pulse { sent_at_ms, echo, about: About { run: EdgeId(2), owned, ..About::default() } }
+    Heartbeat { sent_at_ms, echo, about: NodeReport { run: EdgeId(2), owned, ..NodeReport::default() } }
 }
 
 fn owner(term: u64, link: u64) -> Option<Owner> {
@@ -255,7 +255,7 @@ async fn nodes_learn_within_moments_who_owns_what_and_that_it_changed() {
     let mut tasks = Vec::new();
     for (directory, oneself) in directories.iter().zip(&owning) {
         let node = directory.node().0;
-        let pulses = Arc::new(Pulses::new(directory.clone(), oneself.clone(), net.peers_of(node)));
+        let pulses = Arc::new(Heartbeats::new(directory.clone(), oneself.clone(), net.peers_of(node)));
         net.serve(node, Service::Pulse, pulses.clone());
         tasks.push(tokio::spawn(pulses.run()));
     }

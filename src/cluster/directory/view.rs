@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
-use super::catch_up::Pursuit;
-use super::heartbeat::{About, Owned};
+use super::catch_up::CatchUp;
+use super::heartbeat::{NodeReport, Owned};
 use super::{Directory, Neighbour};
 use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
-use crate::cluster::meta::Standing;
+use crate::cluster::meta::MemberStatus;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::members::NodeState;
 use crate::ports::owners::{Owner, Owners};
@@ -20,9 +20,9 @@ const HANDED_OVER_WITHIN_MS: u64 = 2_000;
 impl Directory {
     /// What this node says of itself.
     #[must_use]
-    pub fn own(&self) -> About {
+    pub fn own(&self) -> NodeReport {
         let state = self.own_state();
-        About { state, ..self.heard().own.clone() }
+        NodeReport { state, ..self.heard().own.clone() }
     }
 
     /// The last word of another node that can be reached; none if it has not said any.
@@ -81,11 +81,11 @@ impl Directory {
 
     /// What this run of the node is in the cluster. A drain is over with the run that was drained, also while the cluster has not heard of the next one.
     #[must_use]
-    pub fn own_standing(&self) -> Option<Standing> {
+    pub fn own_standing(&self) -> Option<MemberStatus> {
         let state = self.parts.meta.state();
         let member = state.nodes.get(&self.parts.me)?;
-        let is_over = member.standing == Standing::Draining && member.run != self.parts.run;
-        Some(if is_over { Standing::Ready } else { member.standing })
+        let is_over = member.standing == MemberStatus::Draining && member.run != self.parts.run;
+        Some(if is_over { MemberStatus::Ready } else { member.standing })
     }
 
     /// Whether the cluster knows of the run that a node is in. One that has just started may not have said so yet.
@@ -117,10 +117,10 @@ impl Directory {
     fn reasons_with(&self, ownerless: &[u16]) -> Vec<String> {
         let standing = self.own_standing();
         let joined = match standing {
-            Some(Standing::Ready) => None,
-            Some(Standing::Draining) => Some("the node is draining"),
-            Some(Standing::Leaving | Standing::Removed) => Some("the node is being removed from the cluster"),
-            Some(Standing::Joining) | None => Some("the node has not joined yet"),
+            Some(MemberStatus::Ready) => None,
+            Some(MemberStatus::Draining) => Some("the node is draining"),
+            Some(MemberStatus::Leaving | MemberStatus::Removed) => Some("the node is being removed from the cluster"),
+            Some(MemberStatus::Joining) | None => Some("the node has not joined yet"),
         };
         let stopping = self.is_stopping().then_some("the node is going away");
         let reasons = stopping.into_iter().chain(joined).map(str::to_owned);
@@ -160,7 +160,7 @@ impl Directory {
         let mut pursuits = self.pursuits.lock().expect("no holder panics");
         let pursuit = pursuits.entry(shard).or_default();
         *pursuit = pursuit.goes_on(applied_index, lag.unwrap_or(0));
-        Some(*pursuit == Pursuit::Over)
+        Some(*pursuit == CatchUp::Over)
     }
 
     /// Whether it holds, or has held, all that it is to hold.
@@ -174,10 +174,10 @@ impl Directory {
     pub(crate) fn own_state(&self) -> NodeState {
         let standing = self.own_standing();
         match standing {
-            Some(Standing::Leaving | Standing::Removed) => return NodeState::Leaving,
-            Some(Standing::Draining) => return NodeState::Draining,
+            Some(MemberStatus::Leaving | MemberStatus::Removed) => return NodeState::Leaving,
+            Some(MemberStatus::Draining) => return NodeState::Draining,
             _ if self.is_stopping() => return NodeState::Draining,
-            Some(Standing::Joining | Standing::Ready) | None => {}
+            Some(MemberStatus::Joining | MemberStatus::Ready) | None => {}
         }
         if !self.has_caught_up() {
             return NodeState::Joining;
@@ -227,7 +227,7 @@ impl Directory {
     #[must_use]
     pub fn catching_up(&self) -> CatchingUp {
         let (state, me) = (self.parts.meta.state(), self.parts.me);
-        let is_planned = state.standing(me) == Some(Standing::Ready) && state.placement_revision == state.nodes_revision;
+        let is_planned = state.standing(me) == Some(MemberStatus::Ready) && state.placement_revision == state.nodes_revision;
         let mut count = CatchingUp { is_planned, has_vote: self.has_own_vote(), ..CatchingUp::default() };
         for (shard, _) in state.placement.iter().filter(|(_, placed)| placed.voters.contains(&me)) {
             count.all += 1;

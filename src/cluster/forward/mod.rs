@@ -15,7 +15,7 @@ use self::wire::{Call, DELIVERIES_MAX, Found, OUTCOMES_MAX, OutcomesOrOldest, Qu
 use super::format;
 use crate::backoff::Backoff;
 use crate::clock;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::{PublishReply, Reply};
@@ -59,7 +59,7 @@ pub struct Router {
 
 /// After which errors a call is made again, while it has time left.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Again {
+enum RetryPolicy {
     /// All: a second time changes nothing, since commands are idempotent by their key while that is known.
     Always,
     /// All but a full queue, which is answered at once: whoever asks keeps what it asked for.
@@ -70,26 +70,26 @@ enum Again {
     IfNotDone,
 }
 
-impl Again {
+impl RetryPolicy {
     /// For a command whose call may take that long.
-    fn of(command: &Command, longest: Duration) -> Again {
+    fn of(command: &Command, longest: Duration) -> RetryPolicy {
         match command {
             // Its key is known for as long as it lives. Later, the second one would be another delivery.
             Command::Publish { engagement, .. } if engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) => {
-                Again::UnlessUnknown
+                RetryPolicy::UnlessUnknown
             }
-            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => Again::UnlessFull,
+            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => RetryPolicy::UnlessFull,
             // Told twice, the second one finds its own change, and takes it for another's.
-            Command::Note { .. } => Again::IfNotDone,
-            _ => Again::Always,
+            Command::Note { .. } => RetryPolicy::IfNotDone,
+            _ => RetryPolicy::Always,
         }
     }
 
     fn is_due_after(self, error: CallError) -> bool {
         match error {
             CallError::Unavailable => true,
-            CallError::Unknown => matches!(self, Again::Always | Again::UnlessFull) || mutant!(UnknownIsAskedAgain),
-            CallError::Overloaded => matches!(self, Again::Always | Again::UnlessUnknown),
+            CallError::Unknown => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessFull) || mutant!(UnknownIsAskedAgain),
+            CallError::Overloaded => matches!(self, RetryPolicy::Always | RetryPolicy::UnlessUnknown),
             CallError::TooNew => false,
         }
     }
@@ -121,21 +121,21 @@ impl Router {
     async fn call_one(&self, command: &Command) -> Result<Applied, CallError> {
         // The shards' own commands are theirs to propose.
         let Some(user) = command.user() else { return Err(CallError::Unavailable) };
-        let errand = Errand {
+        let errand = ForwardedRequest {
             shard: self.shard_of(user),
             question: &|| Question::Command(command.clone()),
-            again: Again::of(command, self.parts.timeout),
+            again: RetryPolicy::of(command, self.parts.timeout),
             open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
         };
         self.route(errand, || self.parts.users.call(command.clone())).await
     }
 
     /// Has the owner of a shard answer: this node by `here`, another one by what it sends back.
-    async fn route<T, Here>(&self, errand: Errand<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
+    async fn route<T, Here>(&self, errand: ForwardedRequest<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
     where
         Here: Future<Output = Result<T, CallError>>,
     {
-        let Errand { shard, question, again, open } = errand;
+        let ForwardedRequest { shard, question, again, open } = errand;
         let owners = self.parts.owners.as_ref();
         let deadline = clock::monotonic() + self.parts.timeout;
         // Made when it is needed: most calls are answered here.
@@ -205,7 +205,7 @@ impl Router {
     where
         Here: Future<Output = Result<T, ReadError>>,
     {
-        let errand = Errand { shard, question, again: Again::UnlessFull, open };
+        let errand = ForwardedRequest { shard, question, again: RetryPolicy::UnlessFull, open };
         let read = self.route(errand, || async { here().await.map_err(|ReadError| CallError::Unavailable) });
         read.await.map_err(|_| ReadError)
     }
@@ -224,10 +224,10 @@ impl Router {
 }
 
 /// A question on its way.
-struct Errand<'a, T> {
+struct ForwardedRequest<'a, T> {
     shard: ShardId,
     question: &'a (dyn Fn() -> Question + Sync),
-    again: Again,
+    again: RetryPolicy,
     /// What the answer holds; none if it is one to another question.
     open: fn(Found) -> Option<T>,
 }
@@ -249,20 +249,20 @@ impl Users for Router {
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
-        let errand = Errand {
+        let errand = ForwardedRequest {
             shard,
             question: &|| Question::OfShard(shard, command.clone()),
-            again: Again::of(&command, self.parts.timeout),
+            again: RetryPolicy::of(&command, self.parts.timeout),
             open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
         };
         self.route(errand, || self.parts.users.call_shard(shard, command.clone())).await
     }
 
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
-        let errand = Errand {
+        let errand = ForwardedRequest {
             shard: self.shard_of(&user),
             question: &|| Question::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
-            again: Again::IfNotDone,
+            again: RetryPolicy::IfNotDone,
             open: |found| if let Found::Sent(count) = found { Some(count) } else { None },
         };
         self.route(errand, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
@@ -357,7 +357,7 @@ impl Read for Router {
         self.read((shard, &|| Question::FeedState(shard)), open, || self.parts.read.feed_state(shard)).await
     }
 
-    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         let open = |found| if let Found::Campaigns(views) = found { Some(views) } else { None };
         self.read((shard, &|| Question::Campaigns(shard, which.clone())), open, || self.parts.read.campaigns(shard, which)).await
     }

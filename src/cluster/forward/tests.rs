@@ -10,7 +10,7 @@ use super::*;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::testing::{Net, shard_of, until};
 use crate::ledger::Ledger;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
@@ -127,7 +127,7 @@ impl Read for FakeOwner {
         Ok(self.ledger.lock().unwrap().feed_state())
     }
 
-    async fn campaigns(&self, _: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, _: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         self.check()?;
         Ok(self.ledger.lock().unwrap().campaigns(which))
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -57,7 +57,7 @@ pub(crate) enum Question {
     TryPublish { user: UserId, engagement: Arc<Engagement> },
     OfShard(ShardId, Command),
     FeedState(ShardId),
-    Campaigns(ShardId, Which),
+    Campaigns(ShardId, CampaignFilter),
     Merges(ShardId),
     MergedInto(UserId),
     UsersWith { shard: ShardId, part: String, limit: usize },
@@ -117,7 +117,7 @@ pub(crate) fn encode_answer(mut answer: Result<Found, CallError>) -> Bytes {
 mod tests {
     use super::*;
     use crate::ledger::model::time::LedgerTime;
-    use crate::ledger::outcomes::outcome::What;
+    use crate::ledger::outcomes::outcome::OutcomeKind;
 
     #[test]
     fn a_long_timeline_loses_its_old_end() {
@@ -125,7 +125,7 @@ mod tests {
         let user = UserId::parse(&"u".repeat(128)).unwrap();
         let outcome = |at| Outcome {
             at: LedgerTime(at),
-            what: What::Offered,
+            what: OutcomeKind::Offered,
             user: user.clone(),
             device: None,
             id: id.clone(),

@@ -11,7 +11,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tracing::{error, warn};
 
 use super::guest_service::GuestCall;
-use super::handshake::{self, HandshakeError, Judged, Peer, Proven};
+use super::handshake::{self, HandshakeError, Peer, Proven, RejectedDialer};
 use super::hello::{Hello, Role};
 use super::refusal::LinkRefusal;
 use super::shared::LinkState;
@@ -93,7 +93,7 @@ async fn shake_hands(shared: &LinkState, stream: TcpStream) -> Result<Admitted, 
     }
 }
 
-fn judge(shared: &LinkState, hello: &Hello<'_>, guest_place: &mut Option<OwnedSemaphorePermit>) -> Result<(), Judged> {
+fn judge(shared: &LinkState, hello: &Hello<'_>, guest_place: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
     if hello.role == Role::Guest {
         *guest_place = Some(Arc::clone(&shared.guests).try_acquire_owned().map_err(|_| LinkRefusal::Busy)?);
         return Ok(());

@@ -13,7 +13,7 @@ use crate::ports::network::LinkUp;
 #[derive(Debug)]
 pub enum Ending {
     /// This node closed it.
-    Wanted,
+    Requested,
     /// The other node closed it, and said why, if there is more to say than that it stops.
     Goodbye(Option<LinkRefusal>),
     /// Nothing was heard for too long.
@@ -36,7 +36,7 @@ impl Ending {
     pub fn report(&self, up: &LinkUp, shared: &LinkState) {
         let (node, name, link) = (up.node, &up.name, up.link);
         match self {
-            Ending::Wanted => info!(%node, name, link, "link closed"),
+            Ending::Requested => info!(%node, name, link, "link closed"),
             Ending::Goodbye(None) => info!(%node, name, link, "link closed by the other node"),
             Ending::Goodbye(Some(refusal)) => warn!(%node, name, link, reason = refusal.word(), "link ended by the other node"),
             Ending::Silent => warn!(%node, name, link, "link down: the other node is silent"),

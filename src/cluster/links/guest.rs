@@ -12,7 +12,7 @@ use super::config::{LinkSecret, LinkTuning};
 use super::frame::{FrameError, Kind};
 use super::guest_frame::{read, write};
 use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
-use super::hello::{Identity, Postscript, Role};
+use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
 use super::refusal::LinkRefusal;
 use super::socket::{Duplex, comes_home, connect, is_here, secure_dialed, tune};
@@ -241,7 +241,7 @@ async fn shake_hands(stream: TcpStream, address: &str, config: &GuestConfig) -> 
         uuid: &config.node_uuid,
         run: EdgeId(0),
         name: &config.name,
-        postscript: Postscript::default(),
+        postscript: HelloExtension::default(),
     };
     let me = Me { identity, secret: &config.secret };
     let wish = DialRequest { role: Role::Guest, to: NodeId(0) };

@@ -16,7 +16,7 @@ use super::proof::{PROOF_BYTES, Proof, Side, holds, prove, shared};
 use super::refusal::LinkRefusal;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
-use crate::rng::dice;
+use crate::rng::rng;
 
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;
@@ -29,7 +29,7 @@ pub enum HandshakeError {
     Refused(LinkRefusal),
     /// The other node refuses. Without its proof, anybody may have said so.
     #[error("the peer refuses this node: {refusal}")]
-    RefusedBy { refusal: LinkRefusal, proof: Proven, by: Refuser },
+    RefusedBy { refusal: LinkRefusal, proof: Proven, by: RejectingPeer },
     /// The dialer has said who it is, and went before this node had let it in.
     #[error("the dialer has given up")]
     GivenUp,
@@ -46,7 +46,7 @@ pub enum Proven {
 
 /// What is known of a node that refuses this one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Refuser {
+pub struct RejectingPeer {
     /// Its run; none where it did not say.
     pub run: Option<EdgeId>,
     /// Where the process runs that it hears instead; else empty.
@@ -75,15 +75,15 @@ impl Peer {
 
 /// A dialer that has proven the secret is not let in.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Judged {
+pub struct RejectedDialer {
     pub refusal: LinkRefusal,
     /// Where the process runs that is heard instead; else empty.
     pub other: String,
 }
 
-impl From<LinkRefusal> for Judged {
-    fn from(refusal: LinkRefusal) -> Judged {
-        Judged { refusal, other: String::new() }
+impl From<LinkRefusal> for RejectedDialer {
+    fn from(refusal: LinkRefusal) -> RejectedDialer {
+        RejectedDialer { refusal, other: String::new() }
     }
 }
 
@@ -116,7 +116,7 @@ pub async fn dial<S: Wire>(
     judge: impl FnOnce(&Identity<'_>) -> Result<(), LinkRefusal> + Send,
 ) -> Result<Peer, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
-    let hello = Hello { role: wish.role, to: wish.to, from: me.identity, nonce: dice().random::<Nonce>() };
+    let hello = Hello { role: wish.role, to: wish.to, from: me.identity, nonce: rng().random::<Nonce>() };
     let len = hello.write(&mut buffer).map_err(HandshakeError::Refused)?;
     let hello = &buffer[..len];
     stream.write_all(hello).await?;
@@ -127,7 +127,7 @@ pub async fn dial<S: Wire>(
     let version = read_challenge(&challenge).map_err(HandshakeError::Refused)?.map_err(|refusal| HandshakeError::RefusedBy {
         refusal,
         proof: Proven::No,
-        by: Refuser::default(),
+        by: RejectingPeer::default(),
     })?;
     stream.write_all(&prove(me.secret, Side::Dialer, &[hello, &challenge])).await?;
     stream.flush().await?;
@@ -167,9 +167,11 @@ async fn read_verdict<'b, S: Wire>(
     let is_proven = holds(me.secret, Side::Acceptor, &[said[0], said[1], &head, body], &proof);
     if head[0] != 0 {
         let (proof, by) = match read_identity(body) {
-            Ok(identity) if is_proven => (Proven::Yes, Refuser { run: Some(identity.run), other: identity.postscript.other.to_owned() }),
-            _ if is_proven => (Proven::Yes, Refuser::default()),
-            _ => (Proven::No, Refuser::default()),
+            Ok(identity) if is_proven => {
+                (Proven::Yes, RejectingPeer { run: Some(identity.run), other: identity.postscript.other.to_owned() })
+            }
+            _ if is_proven => (Proven::Yes, RejectingPeer::default()),
+            _ => (Proven::No, RejectingPeer::default()),
         };
         return Err(HandshakeError::RefusedBy { refusal: LinkRefusal::of(head[0]), proof, by });
     }
@@ -186,7 +188,7 @@ async fn read_verdict<'b, S: Wire>(
 pub async fn accept<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    judge: impl FnOnce(&Hello<'_>) -> Result<(), Judged> + Send,
+    judge: impl FnOnce(&Hello<'_>) -> Result<(), RejectedDialer> + Send,
 ) -> Result<(Role, Peer), HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
     let (version, len) = match read_hello(stream, &mut buffer).await? {
@@ -199,7 +201,7 @@ pub async fn accept<S: Wire>(
         Err(refusal) => return refuse_hello(stream, refusal).await,
     };
 
-    let challenge = write_challenge(version, Ok(&dice().random::<Nonce>()));
+    let challenge = write_challenge(version, Ok(&rng().random::<Nonce>()));
     let mut proof: Proof = [0; PROOF_BYTES];
     let answered = async {
         stream.write_all(&challenge).await?;
@@ -219,7 +221,7 @@ pub async fn accept<S: Wire>(
 
     let judged = judge(&hello).err();
     write_verdict(stream, &Me { identity: me.identity, secret: &secret }, &[said, &challenge], judged.as_ref()).await?;
-    if let Some(Judged { refusal, .. }) = judged {
+    if let Some(RejectedDialer { refusal, .. }) = judged {
         return Err(HandshakeError::Refused(refusal));
     }
     if hello.role == Role::Member {
@@ -228,7 +230,7 @@ pub async fn accept<S: Wire>(
             READY => {}
             number => {
                 let refusal = LinkRefusal::of(number);
-                let by = Refuser { run: Some(hello.from.run), other: String::new() };
+                let by = RejectingPeer { run: Some(hello.from.run), other: String::new() };
                 return Err(HandshakeError::RefusedBy { refusal, proof: Proven::Yes, by });
             }
         }
@@ -270,7 +272,12 @@ async fn refuse_hello<S: Wire, T>(stream: &mut S, refusal: LinkRefusal) -> Resul
     Err(HandshakeError::Refused(refusal))
 }
 
-async fn write_verdict<S: Wire>(stream: &mut S, me: &Me<'_>, said: &[&[u8]; 2], judged: Option<&Judged>) -> Result<(), HandshakeError> {
+async fn write_verdict<S: Wire>(
+    stream: &mut S,
+    me: &Me<'_>,
+    said: &[&[u8]; 2],
+    judged: Option<&RejectedDialer>,
+) -> Result<(), HandshakeError> {
     let mut buffer = [0; BODY_MAX_BYTES];
     let mut identity = me.identity;
     identity.postscript.other = judged.map_or("", |judged| &judged.other);

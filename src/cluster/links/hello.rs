@@ -51,7 +51,7 @@ pub struct Identity<'a> {
     pub name: &'a str,
     /// Stands behind all else that a node says.
     #[serde(skip)]
-    pub postscript: Postscript<'a>,
+    pub postscript: HelloExtension<'a>,
 }
 
 impl Identity<'_> {
@@ -78,7 +78,7 @@ pub struct Hello<'a> {
 
 /// What a node says behind its hello, and behind its verdict. An earlier version passes over it and says nothing there; a later one may say more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Postscript<'a> {
+pub struct HelloExtension<'a> {
     /// How far its disk was when this run began; 0 where it counts nothing.
     pub began_at: u64,
     /// How far it is now; 0 while the process takes part in no group.
@@ -89,10 +89,10 @@ pub struct Postscript<'a> {
     pub other: &'a str,
 }
 
-impl Postscript<'_> {
+impl HelloExtension<'_> {
     /// Writes it behind what stands in the buffer already; without the addresses where there is no room for them.
     fn write(&self, buffer: &mut [u8], len: usize) -> usize {
-        let bare = Postscript { address: "", other: "", ..*self };
+        let bare = HelloExtension { address: "", other: "", ..*self };
         let written = [self, &bare].into_iter().find_map(|postscript| {
             let written = postcard::to_slice(postscript, &mut buffer[len..]).ok()?;
             Some(written.len())
@@ -102,10 +102,10 @@ impl Postscript<'_> {
 }
 
 /// Reads a body, and what stands behind it.
-fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, Postscript<'a>), LinkRefusal> {
+fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtension<'a>), LinkRefusal> {
     let (read, rest) = postcard::take_from_bytes(body).map_err(|_| LinkRefusal::Broken)?;
     if rest.is_empty() {
-        return Ok((read, Postscript::default()));
+        return Ok((read, HelloExtension::default()));
     }
     Ok((read, postcard::from_bytes(rest).map_err(|_| LinkRefusal::Broken)?))
 }
@@ -218,14 +218,14 @@ mod tests {
     use super::*;
 
     fn identity(name: &str) -> Identity<'_> {
-        let postscript = Postscript { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "" };
+        let postscript = HelloExtension { began_at: 7, sync_count: u64::MAX, address: "10.0.0.1:7401", other: "" };
         Identity { cluster_id: "c", node: NodeId(2), uuid: "u", run: EdgeId(u64::MAX), name, postscript }
     }
 
     #[test]
     fn what_an_earlier_version_says_is_read_without_a_postscript() {
         let hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
-        let earlier = Hello { from: Identity { postscript: Postscript::default(), ..hello.from }, ..hello };
+        let earlier = Hello { from: Identity { postscript: HelloExtension::default(), ..hello.from }, ..hello };
         let bytes = postcard::to_stdvec(&hello).unwrap();
         assert_eq!(Hello::read(&bytes), Ok(earlier));
     }
@@ -238,7 +238,7 @@ mod tests {
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
         let len = Hello { role: Role::Member, to: NodeId(1), from, nonce: [255; 32] }.write(&mut buffer).unwrap();
         let read = Hello::read(&buffer[PREFIX_BYTES..len]).unwrap();
-        assert_eq!(read.from.postscript, Postscript { began_at: 7, sync_count: u64::MAX, address: "", other: "" });
+        assert_eq!(read.from.postscript, HelloExtension { began_at: 7, sync_count: u64::MAX, address: "", other: "" });
     }
 
     #[test]

@@ -36,14 +36,14 @@ pub struct Outgoing {
 }
 
 /// A fragment of a message on its way out.
-pub struct Piece {
+pub struct Fragment {
     pub header: Header,
     pub bytes: Bytes,
 }
 
 /// The lane holds as much as it may, or the link ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NoRoom;
+pub struct LaneFull;
 
 struct Queue {
     waiting: VecDeque<Outgoing>,
@@ -70,13 +70,13 @@ impl Window {
     }
 
     /// Counts a fragment; now and then, a mark has to follow it.
-    fn sent(&mut self, bytes: usize) -> Option<Piece> {
+    fn sent(&mut self, bytes: usize) -> Option<Fragment> {
         self.sent_bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
         if self.sent_bytes - self.marked_bytes < MARK_EVERY_BYTES {
             return None;
         }
         self.marked_bytes = self.sent_bytes;
-        Some(Piece { header: Header::bare(Kind::Mark, self.sent_bytes), bytes: Bytes::new() })
+        Some(Fragment { header: Header::bare(Kind::Mark, self.sent_bytes), bytes: Bytes::new() })
     }
 }
 
@@ -109,11 +109,11 @@ impl Lanes {
     /// Queues a message.
     ///
     /// # Errors
-    /// [`NoRoom`]: it was not queued.
-    pub fn push(&self, lane: Lane, message: Outgoing) -> Result<(), NoRoom> {
+    /// [`LaneFull`]: it was not queued.
+    pub fn push(&self, lane: Lane, message: Outgoing) -> Result<(), LaneFull> {
         let mut state = self.lock();
         if state.is_closed {
-            return Err(NoRoom);
+            return Err(LaneFull);
         }
         state.queues[index_of(lane)].push(message)?;
         drop(state);
@@ -180,7 +180,7 @@ impl Lanes {
 
     /// Waits for something to send, and puts the fragments of the next write into `write`, which must be empty. False when there will be nothing more.
     /// For one caller at a time.
-    pub async fn next_write(&self, write: &mut Vec<Piece>) -> bool {
+    pub async fn next_write(&self, write: &mut Vec<Fragment>) -> bool {
         loop {
             let is_drained = {
                 let mut state = self.lock();
@@ -205,8 +205,8 @@ impl Lanes {
 }
 
 impl LaneState {
-    fn fill(&mut self, write: &mut Vec<Piece>) {
-        write.extend(self.control.drain(..).map(|header| Piece { header, bytes: Bytes::new() }));
+    fn fill(&mut self, write: &mut Vec<Fragment>) {
+        write.extend(self.control.drain(..).map(|header| Fragment { header, bytes: Bytes::new() }));
         let mut filling = Filling { write, room: WRITE_BYTES, window: &mut self.window };
         for (lane, queue) in LANES.into_iter().zip(&mut self.queues) {
             if queue.starved_writes >= STARVED_WRITES {
@@ -217,7 +217,7 @@ impl LaneState {
             queue.take(lane, usize::MAX, &mut filling);
         }
         if write.is_empty() && self.queues.iter().all(|queue| queue.waiting.is_empty()) {
-            write.extend(self.last.take().map(|header| Piece { header, bytes: Bytes::new() }));
+            write.extend(self.last.take().map(|header| Fragment { header, bytes: Bytes::new() }));
         }
     }
 
@@ -228,13 +228,13 @@ impl LaneState {
 
 /// A write that is being put together.
 struct Filling<'a> {
-    write: &'a mut Vec<Piece>,
+    write: &'a mut Vec<Fragment>,
     room: usize,
     window: &'a mut Window,
 }
 
 impl Filling<'_> {
-    fn add(&mut self, piece: Piece) {
+    fn add(&mut self, piece: Fragment) {
         self.room = self.room.saturating_sub(piece.bytes.len() + HEADER_BYTES);
         let mark = if piece.header.lane == Lane::Snapshot { self.window.sent(piece.bytes.len() + HEADER_BYTES) } else { None };
         self.write.push(piece);
@@ -243,11 +243,11 @@ impl Filling<'_> {
 }
 
 impl Queue {
-    fn push(&mut self, message: Outgoing) -> Result<(), NoRoom> {
+    fn push(&mut self, message: Outgoing) -> Result<(), LaneFull> {
         let cost = message.body.len() + HEADER_BYTES;
         let is_full = self.waiting.len() >= self.bound.frames || self.bytes + cost > self.bound.bytes;
         if is_full && !self.waiting.is_empty() {
-            return Err(NoRoom);
+            return Err(LaneFull);
         }
         self.bytes += cost;
         self.waiting.push_back(message);
@@ -267,7 +267,7 @@ impl Queue {
         }
     }
 
-    fn next_piece(&mut self, lane: Lane) -> Option<Piece> {
+    fn next_piece(&mut self, lane: Lane) -> Option<Fragment> {
         let first = self.waiting.front()?;
         let end = first.body.len().min(self.sent_bytes + FRAGMENT_MAX_BYTES);
         let bytes = first.body.slice(self.sent_bytes..end);
@@ -281,7 +281,7 @@ impl Queue {
             self.waiting.pop_front();
         }
         debug_assert!(!self.waiting.is_empty() || self.bytes == 0, "the bytes of a lane don't add up");
-        Some(Piece { header, bytes })
+        Some(Fragment { header, bytes })
     }
 }
 

@@ -15,7 +15,7 @@ use super::asks::{Ask, Asks};
 use super::ending::Ending;
 use super::frame::{Header, Kind, Rest, index_of};
 use super::inbox::Inbox;
-use super::lanes::{Lanes, Outgoing, Piece, WRITE_BYTES};
+use super::lanes::{Fragment, Lanes, Outgoing, WRITE_BYTES};
 use super::meters::Meters;
 use super::refusal::LinkRefusal;
 use super::serving::take;
@@ -140,7 +140,7 @@ impl Link {
             () = until_true(self.closing.subscribe()) => {
                 let flush = Duration::from_millis(shared.config.tuning.flush_ms);
                 let _ = tokio::time::timeout(flush, tasks.join_next()).await;
-                Ending::Wanted
+                Ending::Requested
             }
         };
         // From here on nothing is taken or handed on, and who waits for an answer learns that there is none.
@@ -197,7 +197,7 @@ async fn read(link: Arc<Link>, shared: Arc<LinkState>, reading: Reading) -> Endi
 }
 
 async fn write(link: Arc<Link>, mut writing: Writing) -> Ending {
-    let mut pieces: Vec<Piece> = Vec::new();
+    let mut pieces: Vec<Fragment> = Vec::new();
     let mut bytes = Vec::with_capacity(WRITE_BYTES);
     while link.lanes.next_write(&mut pieces).await {
         for piece in pieces.drain(..) {
@@ -211,7 +211,7 @@ async fn write(link: Arc<Link>, mut writing: Writing) -> Ending {
     }
     // The other side may have gone first.
     let _ = writing.shutdown().await;
-    Ending::Wanted
+    Ending::Requested
 }
 
 async fn send(writing: &mut Writing, bytes: &[u8]) -> std::io::Result<()> {
@@ -219,7 +219,7 @@ async fn send(writing: &mut Writing, bytes: &[u8]) -> std::io::Result<()> {
     writing.flush().await
 }
 
-fn count(link: &Link, piece: &Piece) {
+fn count(link: &Link, piece: &Fragment) {
     let way = &link.meters.out[index_of(piece.header.lane)];
     way.bytes.increment(u64::try_from(piece.bytes.len()).unwrap_or(u64::MAX));
     if piece.header.rest == Rest::None {

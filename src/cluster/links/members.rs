@@ -178,12 +178,12 @@ impl Members {
 
 #[cfg(test)]
 mod tests {
-    use super::super::hello::Postscript;
+    use super::super::hello::HelloExtension;
     use super::*;
     use crate::ledger::model::ids::EdgeId;
 
     fn judge(members: &mut Members, role: Role, from: u64, uuid: &str) -> Result<(), LinkRefusal> {
-        let from = Identity { cluster_id: "c", node: NodeId(from), uuid, run: EdgeId(1), name: "n", postscript: Postscript::default() };
+        let from = Identity { cluster_id: "c", node: NodeId(from), uuid, run: EdgeId(1), name: "n", postscript: HelloExtension::default() };
         members.judge(&Hello { role, to: NodeId(5), from, nonce: [0; 32] })
     }
 

@@ -7,8 +7,8 @@ use crate::telemetry::names;
 
 /// Metrics of the links to one node.
 pub struct Meters {
-    pub out: [Way; 3],
-    pub r#in: [Way; 3],
+    pub out: [DirectionMeters; 3],
+    pub r#in: [DirectionMeters; 3],
     pub queue_bytes: [Gauge; 3],
     pub not_sent: [Counter; 3],
     pub round_trip: Histogram,
@@ -17,7 +17,7 @@ pub struct Meters {
 }
 
 /// One direction of one lane.
-pub struct Way {
+pub struct DirectionMeters {
     pub bytes: Counter,
     pub messages: Counter,
 }
@@ -27,7 +27,7 @@ impl Meters {
     #[must_use]
     pub fn new(node: &str) -> Meters {
         let way = |direction: &'static str| {
-            LANES.map(|lane| Way {
+            LANES.map(|lane| DirectionMeters {
                 bytes: counter!(names::LINK_BYTES_TOTAL, "node" => node.to_owned(), "lane" => word_of(lane), "direction" => direction),
                 messages: counter!(names::LINK_MESSAGES_TOTAL, "node" => node.to_owned(), "lane" => word_of(lane), "direction" => direction),
             })

@@ -57,7 +57,7 @@ pub use tls::{LinkTls, LinkTlsError, LinkTlsFiles};
 pub use unformed::Unformed;
 
 use crate::ledger::model::version::Version;
-use crate::ports::network::{LinkUp, LinkWatch, Network, Unheard};
+use crate::ports::network::{IdentityRejection, LinkUp, LinkWatch, Network};
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use dialing::Dialer;
 use shared::LinkState;
@@ -220,7 +220,7 @@ impl Network for Links {
         self.shared.is_heard()
     }
 
-    fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
+    fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.shared.unheard()
     }
 

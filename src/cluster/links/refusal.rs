@@ -104,9 +104,9 @@ const QUIET: Duration = Duration::from_secs(60);
 
 /// What was said of which node, and when. Bounded by the members that there were.
 #[derive(Debug, Default)]
-struct Said(BTreeMap<(NodeId, LinkRefusal), Instant>);
+struct LoggedRejections(BTreeMap<(NodeId, LinkRefusal), Instant>);
 
-impl Said {
+impl LoggedRejections {
     fn is_news(&mut self, node: NodeId, refusal: LinkRefusal, now: Instant) -> bool {
         self.0.retain(|_, said_at| now.saturating_duration_since(*said_at) < QUIET);
         match self.0.entry((node, refusal)) {
@@ -128,7 +128,7 @@ pub struct Refusals {
     unsaid_count: AtomicU64,
     /// In the order of [`LinkRefusal::ALL`].
     counts: [AtomicU64; LinkRefusal::ALL.len()],
-    said: Mutex<Said>,
+    said: Mutex<LoggedRejections>,
 }
 
 impl Refusals {
@@ -183,7 +183,7 @@ mod tests {
 
     #[test]
     fn what_is_the_matter_with_a_node_is_said_once_and_again_after_a_while() {
-        let (mut said, start) = (Said::default(), clock::monotonic());
+        let (mut said, start) = (LoggedRejections::default(), clock::monotonic());
         let mut is_news = |node, refusal, after| said.is_news(NodeId(node), refusal, start + after);
         assert!(is_news(1, LinkRefusal::Removed, Duration::ZERO));
         assert!(!is_news(1, LinkRefusal::Removed, QUIET / 2));

@@ -11,8 +11,8 @@ use tracing::{error, warn};
 
 use super::super::known_disks::DiskState;
 use super::config::LinkConfig;
-use super::handshake::{Judged, Me, Peer, Refuser};
-use super::hello::{Identity, Postscript};
+use super::handshake::{Me, Peer, RejectedDialer, RejectingPeer};
+use super::hello::{HelloExtension, Identity};
 use super::link::Link;
 use super::members::Members;
 use super::refusal::{LinkRefusal, Refusals};
@@ -20,7 +20,7 @@ use super::serving::Services;
 use super::socket::Duplex;
 use crate::clock;
 use crate::ledger::model::ids::EdgeId;
-use crate::ports::network::{LinkUp, LinkWatch, Unheard};
+use crate::ports::network::{IdentityRejection, LinkUp, LinkWatch};
 use crate::ports::peers::NodeId;
 
 type Standing = BTreeMap<NodeId, Arc<Link>>;
@@ -44,13 +44,13 @@ pub struct LinkState {
     /// Every member has let this process in, or could not be asked, since it had a link last.
     is_heard: AtomicBool,
     /// Members hear another process in this one's place.
-    doubt: Mutex<Option<Doubt>>,
-    unheard: watch::Sender<Option<Unheard>>,
+    doubt: Mutex<Option<IdentityConflict>>,
+    unheard: watch::Sender<Option<IdentityRejection>>,
 }
 
 /// That members hear another process in this one's place, or did a moment ago.
 #[derive(Debug)]
-struct Doubt {
+struct IdentityConflict {
     /// The first and the last time, of those without a pause.
     first: Instant,
     last: Instant,
@@ -95,7 +95,7 @@ impl LinkState {
         let postscript = {
             let own = disks.own();
             let DiskState { began_at, sync_count, .. } = if self.is_heard() { own } else { own.without_a_part() };
-            Postscript { began_at, sync_count, address, other: "" }
+            HelloExtension { began_at, sync_count, address, other: "" }
         };
         Me { identity: Identity { cluster_id, node: *me, uuid: node_uuid, run: *run, name, postscript }, secret }
     }
@@ -144,7 +144,7 @@ impl LinkState {
     ///
     /// # Errors
     /// [`LinkRefusal::RunsElsewhere`], [`LinkRefusal::DiskWentBack`].
-    pub fn judge_run(&self, from: &Identity<'_>) -> Result<(), Judged> {
+    pub fn judge_run(&self, from: &Identity<'_>) -> Result<(), RejectedDialer> {
         let (node, name) = (from.node, from.name);
         // One that was heard instead, and a member that has just started and does not know it: that one comes first. (The simulation found a copy that was quicker, seed 829589480793.)
         if self.gives_way_at(from.run) {
@@ -157,7 +157,7 @@ impl LinkState {
                 warn!(%node, name, other, newcomer = from.postscript.address, "a second process claims to be this member");
             }
             self.config.disks.refused_second_run();
-            return Err(Judged { refusal: LinkRefusal::RunsElsewhere, other });
+            return Err(RejectedDialer { refusal: LinkRefusal::RunsElsewhere, other });
         }
         let said = DiskState { run: from.run, began_at: from.postscript.began_at, sync_count: from.postscript.sync_count };
         self.config.disks.judge(node, said).map_err(|why| {
@@ -195,20 +195,20 @@ impl LinkState {
     }
 
     /// Becomes something when members do not hear this process in the place that it claims.
-    pub fn unheard(&self) -> watch::Receiver<Option<Unheard>> {
+    pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.unheard.subscribe()
     }
 
     /// A member has proven itself, and refuses this node.
-    pub fn was_refused(&self, refusal: LinkRefusal, by: Refuser) {
+    pub fn was_refused(&self, refusal: LinkRefusal, by: RejectingPeer) {
         let why = match refusal {
             LinkRefusal::Removed => return self.was_removed(),
-            LinkRefusal::DiskWentBack => Unheard::DiskWentBack,
-            LinkRefusal::RunsElsewhere if self.runs_elsewhere_for_long(by.run) => Unheard::RunsElsewhere { address: by.other },
+            LinkRefusal::DiskWentBack => IdentityRejection::DiskWentBack,
+            LinkRefusal::RunsElsewhere if self.runs_elsewhere_for_long(by.run) => IdentityRejection::RunsElsewhere { address: by.other },
             _ => return,
         };
         // Who was heard goes on while anybody hears it: of two with one identity, the newcomer ends. Unless the newcomer has gone on for it.
-        if why == Unheard::DiskWentBack || !self.is_heard() || self.links().is_empty() {
+        if why == IdentityRejection::DiskWentBack || !self.is_heard() || self.links().is_empty() {
             self.unheard.send_if_modified(|unheard| unheard.is_none() && unheard.replace(why).is_none());
         }
     }
@@ -217,7 +217,7 @@ impl LinkState {
     fn runs_elsewhere_for_long(&self, by: Option<EdgeId>) -> bool {
         let now = clock::monotonic();
         let mut doubt = self.doubt(now);
-        let doubt = doubt.get_or_insert_with(|| Doubt { first: now, last: now, by: BTreeSet::new() });
+        let doubt = doubt.get_or_insert_with(|| IdentityConflict { first: now, last: now, by: BTreeSet::new() });
         doubt.last = now;
         doubt.by.extend(by);
         let tuning = &self.config.tuning;
@@ -235,7 +235,7 @@ impl LinkState {
     }
 
     /// Refusals that are further apart than two tries have nothing to do with each other.
-    fn doubt(&self, now: Instant) -> MutexGuard<'_, Option<Doubt>> {
+    fn doubt(&self, now: Instant) -> MutexGuard<'_, Option<IdentityConflict>> {
         let tuning = &self.config.tuning;
         let pause = Duration::from_millis(2 * (tuning.backoff_max_ms + tuning.connect_timeout_ms));
         let mut doubt = self.doubt.lock().unwrap_or_else(PoisonError::into_inner);

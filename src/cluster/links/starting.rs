@@ -10,8 +10,8 @@ use tokio::task::{JoinHandle, JoinSet};
 
 use super::config::{LinkSecret, LinkTuning};
 use super::guest_frame::read;
-use super::handshake::{self, Judged, Me};
-use super::hello::{Hello, Identity, Postscript, Role};
+use super::handshake::{self, Me, RejectedDialer};
+use super::hello::{Hello, HelloExtension, Identity, Role};
 use super::refusal::LinkRefusal;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
@@ -77,9 +77,9 @@ impl Starting {
         tune(&stream, &LinkTuning::default());
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let Starting { cluster_id, node, uuid, name, .. } = self;
-        let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, postscript: Postscript::default() };
+        let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, postscript: HelloExtension::default() };
         // A member comes again, and then finds the links.
-        let judge = |hello: &Hello<'_>| if hello.role == Role::Guest { Ok(()) } else { Err(Judged::from(LinkRefusal::Busy)) };
+        let judge = |hello: &Hello<'_>| if hello.role == Role::Guest { Ok(()) } else { Err(RejectedDialer::from(LinkRefusal::Busy)) };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, judge).await.ok()?;
         // To close with a question unread would take along what was said before.
         read(&mut stream).await.ok().map(drop)

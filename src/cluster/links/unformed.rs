@@ -12,8 +12,8 @@ use tokio::task::JoinSet;
 use super::config::{LinkSecret, LinkTuning};
 use super::frame::Kind;
 use super::guest_frame::{read, write};
-use super::handshake::{self, Judged, Me};
-use super::hello::{Identity, Postscript, Role};
+use super::handshake::{self, Me, RejectedDialer};
+use super::hello::{HelloExtension, Identity, Role};
 use super::refusal::LinkRefusal;
 use super::socket::{secure_accepted, tune};
 use super::tls::LinkTls;
@@ -56,12 +56,12 @@ impl Unformed {
         tune(&stream, &LinkTuning::default());
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let (uuid, name) = (self.uuid.as_str(), self.name.as_str());
-        let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, postscript: Postscript::default() };
+        let identity = Identity { cluster_id: "", node: NodeId(0), uuid, run: EdgeId(0), name, postscript: HelloExtension::default() };
         let judge = |hello: &super::hello::Hello<'_>| match hello.role {
             Role::Guest => Ok(()),
             Role::Member | Role::Knock => {
                 self.is_looked_for.store(true, Ordering::Release);
-                Err(Judged::from(LinkRefusal::WrongCluster))
+                Err(RejectedDialer::from(LinkRefusal::WrongCluster))
             }
         };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, judge).await.ok()?;

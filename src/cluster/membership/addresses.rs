@@ -13,10 +13,10 @@ use tracing::{debug, info};
 use super::wire::Request;
 use super::{Membership, Roster};
 use crate::cluster::directory::Directory;
-use crate::cluster::directory::heartbeat::About;
+use crate::cluster::directory::heartbeat::NodeReport;
 use crate::cluster::format;
 use crate::cluster::meta::command::Introduction;
-use crate::cluster::meta::{Member, Standing};
+use crate::cluster::meta::{Member, MemberStatus};
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
 /// How often it is looked whether there is something to tell.
@@ -70,8 +70,8 @@ pub async fn speak_up(membership: Arc<Membership>) {
         let state = directory.meta().state();
         let Some(settings) = state.settings.clone() else { continue };
         let moved = |(node, member): (NodeId, &Member)| {
-            let About { run, http, cluster, .. } = directory.neighbour(node)?.about;
-            let is_other = member.standing != Standing::Joining && !cluster.is_empty() && member.cluster != cluster;
+            let NodeReport { run, http, cluster, .. } = directory.neighbour(node)?.about;
+            let is_other = member.standing != MemberStatus::Joining && !cluster.is_empty() && member.cluster != cluster;
             is_other.then(|| (node, Introduction { uuid: member.uuid.clone(), name: member.name.clone(), http, cluster, run }))
         };
         let now: Vec<(NodeId, Introduction)> = state.members().filter_map(moved).collect();
@@ -106,7 +106,7 @@ mod tests {
 
     use super::*;
     use crate::clock;
-    use crate::cluster::directory::heartbeat::{About, Pulse};
+    use crate::cluster::directory::heartbeat::{Heartbeat, NodeReport};
     use crate::cluster::testing::{Net, directory, meta_of};
 
     /// Keeps where members were seen.
@@ -131,8 +131,8 @@ mod tests {
         other.link_up(NodeId(1), 1);
         for (node, address) in [(2, "moved:1"), (3, "n3:7401")] {
             hub.link_up(NodeId(node), 1);
-            let about = About { cluster: address.to_owned(), ..About::default() };
-            hub.take(NodeId(node), Pulse { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
+            let about = NodeReport { cluster: address.to_owned(), ..NodeReport::default() };
+            hub.take(NodeId(node), Heartbeat { sent_at_ms: 1, echo: None, about }, clock::monotonic_ms());
         }
         let telling = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
         tokio::time::sleep(LOOK_EVERY * 4).await;

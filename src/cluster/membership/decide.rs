@@ -6,7 +6,7 @@ use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::Directory;
 use crate::cluster::meta::command::{Command, Reach, Reply};
 use crate::cluster::meta::group::{MetaLog, propose};
-use crate::cluster::meta::{MetaState, Standing};
+use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -25,7 +25,7 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
             let Ok(node) = named(&state, &name) else { return was_removed(&state, &name) };
             let reach = if directory.is_reachable(node) { Reach::Reachable } else { Reach::Unreachable };
             // One that is to be drained first is told so.
-            let is_going = reach == Reach::Unreachable || state.standing(node) == Some(Standing::Draining);
+            let is_going = reach == Reach::Unreachable || state.standing(node) == Some(MemberStatus::Draining);
             if is_going
                 && !mutant!(RemovalRisksMajority)
                 && let Some(shard) = loses_majority(directory, &state, node)
@@ -43,13 +43,14 @@ fn named(state: &MetaState, name: &str) -> Result<NodeId, NotDecided> {
 }
 
 fn was_removed(state: &MetaState, name: &str) -> Decision {
-    let is_removed = state.nodes.values().any(|member| member.name == name && member.standing == Standing::Removed);
+    let is_removed = state.nodes.values().any(|member| member.name == name && member.standing == MemberStatus::Removed);
     if is_removed { Ok(Reply::Done) } else { Err(NotDecided::UnknownName) }
 }
 
 /// The first shard that could not do without a node.
 fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Option<ShardId> {
-    let fits = |(id, member): &(NodeId, &crate::cluster::meta::Member)| member.standing == Standing::Ready && directory.is_reachable(*id);
+    let fits =
+        |(id, member): &(NodeId, &crate::cluster::meta::Member)| member.standing == MemberStatus::Ready && directory.is_reachable(*id);
     let spare: Vec<NodeId> = state.members().filter(fits).map(|(id, _)| id).collect();
     let held = state.placement.iter().filter(|(_, placed)| placed.voters.contains(&node)).map(|(shard, _)| *shard);
     held.into_iter().find(|shard| match directory.members_of(*shard) {

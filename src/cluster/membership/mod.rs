@@ -22,7 +22,7 @@ use super::directory::Directory;
 use super::format;
 use super::meta::command::{Introduction, MetaRefusal, Reply};
 use super::meta::group::MetaLog;
-use super::meta::{Settings, Standing};
+use super::meta::{MemberStatus, Settings};
 use crate::clock;
 use crate::ports::members::MembershipError;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
@@ -62,7 +62,7 @@ pub struct MembershipParts {
 pub struct Membership {
     pub(super) parts: MembershipParts,
     places: Arc<Semaphore>,
-    standing: watch::Sender<Option<Standing>>,
+    standing: watch::Sender<Option<MemberStatus>>,
 }
 
 impl Membership {
@@ -75,7 +75,7 @@ impl Membership {
 
     /// What this node is in the cluster, as [`Membership::follow`] sees it. A node that drains closes its connections by itself.
     #[must_use]
-    pub fn standing(&self) -> watch::Receiver<Option<Standing>> {
+    pub fn standing(&self) -> watch::Receiver<Option<MemberStatus>> {
         self.standing.subscribe()
     }
 
@@ -88,7 +88,7 @@ impl Membership {
             let state = states.borrow_and_update().clone();
             for (node, member) in state.nodes.iter().filter(|(node, _)| **node != me) {
                 match member.standing {
-                    Standing::Removed => roster.forget(*node),
+                    MemberStatus::Removed => roster.forget(*node),
                     _ => roster.know(*node, member.cluster.clone()),
                 }
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::cluster::links::Meters;
-use crate::cluster::meta::{MetaState, Standing};
+use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::ports::peers::NodeId;
 use crate::telemetry;
 
@@ -14,7 +14,7 @@ pub(crate) struct Series(BTreeSet<String>);
 impl Series {
     /// Goes by the members as they are now.
     pub(crate) fn follow(&mut self, state: &MetaState, me: NodeId) {
-        let others = state.nodes.iter().filter(|(node, member)| **node != me && member.standing != Standing::Removed);
+        let others = state.nodes.iter().filter(|(node, member)| **node != me && member.standing != MemberStatus::Removed);
         let others: BTreeSet<String> = others.map(|(_, member)| member.name.clone()).collect();
         for name in others.difference(&self.0) {
             telemetry::show_node(name);
@@ -35,7 +35,7 @@ mod tests {
 
     const ME: NodeId = NodeId(1);
 
-    fn state(nodes: &[(u64, &str, Standing)]) -> MetaState {
+    fn state(nodes: &[(u64, &str, MemberStatus)]) -> MetaState {
         let member = |name: &str, standing| Member {
             uuid: name.to_owned(),
             name: name.to_owned(),
@@ -56,12 +56,12 @@ mod tests {
     fn a_member_has_series_before_it_was_linked_and_none_once_it_is_gone() {
         install_metrics().unwrap();
         let mut series = Series::default();
-        series.follow(&state(&[(1, "series-me", Standing::Ready), (2, "series-two", Standing::Ready)]), ME);
+        series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Ready)]), ME);
         assert!(has_link_series("series-two") && !has_link_series("series-me"));
-        series.follow(&state(&[(1, "series-me", Standing::Ready), (2, "series-two", Standing::Removed)]), ME);
+        series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Removed)]), ME);
         assert!(!telemetry::render().contains("series-two"));
         // Another node may have the name of one that was removed.
-        series.follow(&state(&[(2, "series-two", Standing::Removed), (3, "series-two", Standing::Joining)]), ME);
+        series.follow(&state(&[(2, "series-two", MemberStatus::Removed), (3, "series-two", MemberStatus::Joining)]), ME);
         assert!(has_link_series("series-two"));
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use super::*;
 use crate::cluster::balancer::ops::GroupMembers;
-use crate::cluster::directory::heartbeat::{About, Owned, Pulse, Pulses};
+use crate::cluster::directory::heartbeat::{Heartbeat, Heartbeats, NodeReport, Owned};
 use crate::cluster::membership::addresses::speak_up;
 use crate::cluster::membership::wire::{JoinError, read_answer};
 use crate::cluster::meta::command::Command;
@@ -102,7 +102,7 @@ async fn a_guest_that_does_not_fit_is_told_why() {
     // Once that node is gone, its name and its place are free.
     cluster.lose(2);
     assert_eq!(cluster.join_at(1, &same_name).await.unwrap().node, NodeId(3));
-    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Leaving));
+    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Leaving));
     let mut huge = request("n5");
     huge.introduction.name = "n".repeat(100_000);
     assert_eq!(cluster.join_at(1, &huge).await.unwrap_err(), JoinError::Refused(MetaRefusal::NotUnderstood));
@@ -121,7 +121,7 @@ async fn a_node_that_follows_nothing_yet_finds_the_leader_through_any_member() {
     let peers = cluster.net.peers_of(node.0);
     let parts = MembershipParts { cluster_id: "c1".to_owned(), directory, log, peers, runtime: Handle::current() };
     Membership::new(parts).announce(introduction("n4", 1), settings()).await.unwrap();
-    assert_eq!(cluster.meta.state().standing(node), Some(Standing::Ready));
+    assert_eq!(cluster.meta.state().standing(node), Some(MemberStatus::Ready));
 }
 
 #[tokio::test(start_paused = true)]
@@ -163,7 +163,7 @@ async fn drain_and_remove_work_at_any_node_and_say_what_is_wrong() {
     at(4).drain_named("n3").await.unwrap();
     at(3).remove_named("n3").await.unwrap();
     at(1).remove_named("n3").await.unwrap();
-    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(Standing::Leaving));
+    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Leaving));
     cluster.place(&[1, 2, 4]);
     let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
     at(2).remove_named("n3").await.unwrap();
@@ -189,10 +189,10 @@ async fn a_dead_node_without_whose_vote_the_shards_can_not_let_it_go_stays_until
     cluster.lose(2);
     let refused = cluster.nodes[0].remove_named("n2").await;
     assert_eq!(refused, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
-    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Draining));
+    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
     cluster.nodes.iter().for_each(|node| node.parts.directory.link_up(NodeId(2), 2));
     cluster.nodes[0].remove_named("n2").await.unwrap();
-    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Leaving));
+    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Leaving));
 }
 
 #[tokio::test(start_paused = true)]
@@ -218,11 +218,11 @@ async fn a_request_waits_for_a_leader_of_the_meta_group() {
 async fn a_neighbour_says_where_a_member_is_that_can_reach_nobody_who_decides() {
     let cluster = cluster(3);
     let neighbour = cluster.nodes[1].clone();
-    let moved = About { run: EdgeId(3), http: "n3:7400".to_owned(), cluster: "moved:1".to_owned(), ..About::default() };
-    neighbour.parts.directory.take(NodeId(3), Pulse { sent_at_ms: 1, echo: None, about: moved }, clock::monotonic_ms());
+    let moved = NodeReport { run: EdgeId(3), http: "n3:7400".to_owned(), cluster: "moved:1".to_owned(), ..NodeReport::default() };
+    neighbour.parts.directory.take(NodeId(3), Heartbeat { sent_at_ms: 1, echo: None, about: moved }, clock::monotonic_ms());
     let speaking = tokio::spawn(speak_up(neighbour));
     until("the cluster has its address", || cluster.meta.state().nodes[&NodeId(3)].cluster == "moved:1").await;
-    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(Standing::Ready), "it is the member that it was");
+    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Ready), "it is the member that it was");
     speaking.abort();
 }
 
@@ -251,14 +251,14 @@ async fn links_and_the_own_standing_follow_the_members() {
     let known = |node: u64| roster.0.lock().unwrap().get(&NodeId(node)).cloned();
     until("n3 is known", || known(3) == Some(Some("n3:7401".to_owned()))).await;
     assert_eq!(known(2), None, "a node has no link to itself");
-    until("it is ready", || *node.standing().borrow() == Some(Standing::Ready)).await;
+    until("it is ready", || *node.standing().borrow() == Some(MemberStatus::Ready)).await;
     cluster.lose(3);
     cluster.place(&[1, 2]);
     node.remove_named("n3").await.unwrap();
     let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
     until("n3 is forgotten", || known(3) == Some(None)).await;
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
-    until("it drains", || *node.standing().borrow() == Some(Standing::Draining)).await;
+    until("it drains", || *node.standing().borrow() == Some(MemberStatus::Draining)).await;
     following.abort();
 }
 
@@ -270,11 +270,11 @@ async fn a_drain_is_over_when_the_node_starts_again() {
     for command in [drained_run(), Command::Drain { node: NodeId(2) }] {
         let _ = do_to(&cluster.meta, command);
     }
-    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Draining));
-    assert_eq!(restarted.own_standing(), Some(Standing::Ready), "its next run reads this before the others hear of it");
+    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
+    assert_eq!(restarted.own_standing(), Some(MemberStatus::Ready), "its next run reads this before the others hear of it");
     cluster.nodes[1].announce(introduction("n2", 2), settings()).await.unwrap();
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
-    assert_eq!(restarted.own_standing(), Some(Standing::Draining));
+    assert_eq!(restarted.own_standing(), Some(MemberStatus::Draining));
 }
 
 #[tokio::test(start_paused = true)]
@@ -287,7 +287,7 @@ async fn a_drain_that_is_wanted_right_after_a_start_outlives_it() {
     tokio::time::sleep(Duration::from_millis(20)).await;
     cluster.nodes[1].announce(introduction("n2", 2), settings()).await.unwrap();
     draining.await.unwrap().unwrap();
-    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(Standing::Draining));
+    assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
 }
 
 #[tokio::test(start_paused = true)]
@@ -297,7 +297,7 @@ async fn a_node_joins_until_it_votes_wherever_it_should() {
     assert!(!directory.catching_up().is_planned);
     cluster.place(&[1, 2]);
     let pulses = |node: u64, owning: Arc<FakeOneself>| {
-        let pulses = Pulses::new(cluster.nodes[node as usize - 1].parts.directory.clone(), owning, cluster.net.peers_of(node));
+        let pulses = Heartbeats::new(cluster.nodes[node as usize - 1].parts.directory.clone(), owning, cluster.net.peers_of(node));
         let pulses = Arc::new(pulses);
         cluster.net.serve(node, Service::Pulse, pulses.clone());
         tokio::spawn(pulses.run())

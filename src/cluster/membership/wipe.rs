@@ -77,7 +77,7 @@ mod tests {
     use super::*;
     use crate::clock;
     use crate::cluster::balancer::ops::GroupMembers;
-    use crate::cluster::directory::heartbeat::{About, Echo, Owned, Pulse};
+    use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
     use crate::cluster::meta::Placed;
     use crate::cluster::meta::command::Command;
     use crate::cluster::testing::{directory, do_to, meta_of};
@@ -120,9 +120,9 @@ mod tests {
         let owned = [(0, alone.clone()), (1, alone), (2, changing), (3, both)];
         let owned = owned
             .map(|(shard, members)| (ShardId(shard), Owned { term: 1, members, applied_index: 70 + u64::from(shard), ..Owned::default() }));
-        let about = About { run: EdgeId(1), owned: BTreeMap::from(owned), ..About::default() };
+        let about = NodeReport { run: EdgeId(1), owned: BTreeMap::from(owned), ..NodeReport::default() };
         let now_ms = clock::monotonic_ms();
-        let pulse = Pulse { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(2), sent_at_ms: now_ms }), about };
+        let pulse = Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(2), sent_at_ms: now_ms }), about };
         directory.take(NodeId(1), pulse, now_ms);
 
         let held = Held::default();

@@ -1,7 +1,7 @@
 //! What each command does to the state. Pure, and the same on every node.
 
 use super::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use super::{Member, MetaState, NODES_MAX, Settings, Standing, TOMBSTONES_MAX};
+use super::{Member, MemberStatus, MetaState, NODES_MAX, Settings, TOMBSTONES_MAX};
 use crate::ports::peers::NodeId;
 
 impl MetaState {
@@ -32,7 +32,7 @@ impl MetaState {
         self.settings = Some(settings);
         self.last_node = node.0;
         self.meta_voters = vec![node];
-        self.nodes.insert(node, member(introduction, Standing::Ready));
+        self.nodes.insert(node, member(introduction, MemberStatus::Ready));
         self.nodes_revision += 1;
         Ok(Reply::Done)
     }
@@ -40,7 +40,7 @@ impl MetaState {
     fn add(&mut self, introduction: Introduction, settings: &Settings, replaces: Option<NodeId>) -> Result<Reply, MetaRefusal> {
         let agreed = self.settings.as_ref().ok_or(MetaRefusal::NotFounded)?;
         if let Some((node, known)) = self.nodes.iter().find(|(_, member)| member.uuid == introduction.uuid) {
-            let is_removed = known.standing == Standing::Removed || known.standing == Standing::Leaving;
+            let is_removed = known.standing == MemberStatus::Removed || known.standing == MemberStatus::Leaving;
             return if is_removed { Err(MetaRefusal::Removed) } else { Ok(Reply::Added { node: *node }) };
         }
         if let Some(difference) = agreed.difference(settings) {
@@ -52,7 +52,7 @@ impl MetaState {
         self.free_name(&introduction.name, replaces)?;
         self.last_node = if mutant!(NodeIdReused) { self.members().map(|(id, _)| id.0).max().unwrap_or(0) + 1 } else { self.last_node + 1 };
         let node = NodeId(self.last_node);
-        self.nodes.insert(node, member(introduction, Standing::Joining));
+        self.nodes.insert(node, member(introduction, MemberStatus::Joining));
         self.nodes_revision += 1;
         Ok(Reply::Added { node })
     }
@@ -65,8 +65,10 @@ impl MetaState {
         }
         // What never was up holds nothing, so there is nothing to take off it.
         match old.standing {
-            Standing::Joining => self.bury(node),
-            Standing::Ready | Standing::Draining | Standing::Leaving | Standing::Removed => self.set_standing(node, Standing::Leaving),
+            MemberStatus::Joining => self.bury(node),
+            MemberStatus::Ready | MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed => {
+                self.set_standing(node, MemberStatus::Leaving)
+            }
         }
         Ok(())
     }
@@ -81,7 +83,7 @@ impl MetaState {
         }
         let changed = agreed.difference(&settings);
         let is_taken =
-            self.members().any(|(id, other)| id != node && other.name == introduction.name && other.standing != Standing::Leaving);
+            self.members().any(|(id, other)| id != node && other.name == introduction.name && other.standing != MemberStatus::Leaving);
         let known = self.nodes.get(&node).ok_or(MetaRefusal::Unknown { node })?;
         if known.uuid != introduction.uuid {
             return Err(MetaRefusal::Removed);
@@ -90,9 +92,9 @@ impl MetaState {
             return Err(MetaRefusal::NameTaken { name: introduction.name });
         }
         let standing = match known.standing {
-            Standing::Joining => Standing::Ready,
+            MemberStatus::Joining => MemberStatus::Ready,
             // It was restarted: whoever drained it wanted that.
-            Standing::Draining if known.run != introduction.run => Standing::Ready,
+            MemberStatus::Draining if known.run != introduction.run => MemberStatus::Ready,
             other => other,
         };
         let announced = member(introduction, standing);
@@ -107,54 +109,54 @@ impl MetaState {
     fn drain(&mut self, node: NodeId) -> Result<Reply, MetaRefusal> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
-            Standing::Draining | Standing::Leaving | Standing::Removed => Ok(Reply::Done),
-            Standing::Joining | Standing::Ready if self.may_lead_without(node) => {
-                self.set_standing(node, Standing::Draining);
+            MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed => Ok(Reply::Done),
+            MemberStatus::Joining | MemberStatus::Ready if self.may_lead_without(node) => {
+                self.set_standing(node, MemberStatus::Draining);
                 Ok(Reply::Done)
             }
-            Standing::Joining | Standing::Ready => Err(MetaRefusal::LastNode { name }),
+            MemberStatus::Joining | MemberStatus::Ready => Err(MetaRefusal::LastNode { name }),
         }
     }
 
     fn remove(&mut self, node: NodeId, reach: Reach) -> Result<Reply, MetaRefusal> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
-            Standing::Leaving | Standing::Removed => return Ok(Reply::Done),
-            Standing::Joining => {
+            MemberStatus::Leaving | MemberStatus::Removed => return Ok(Reply::Done),
+            MemberStatus::Joining => {
                 self.bury(node);
                 return Ok(Reply::Done);
             }
-            Standing::Ready | Standing::Draining if !self.may_lead_without(node) => return Err(MetaRefusal::LastNode { name }),
-            Standing::Ready if reach == Reach::Reachable => return Err(MetaRefusal::NotDrained { name }),
-            Standing::Ready | Standing::Draining => {}
+            MemberStatus::Ready | MemberStatus::Draining if !self.may_lead_without(node) => return Err(MetaRefusal::LastNode { name }),
+            MemberStatus::Ready if reach == Reach::Reachable => return Err(MetaRefusal::NotDrained { name }),
+            MemberStatus::Ready | MemberStatus::Draining => {}
         }
-        self.set_standing(node, Standing::Leaving);
+        self.set_standing(node, MemberStatus::Leaving);
         Ok(Reply::Done)
     }
 
     fn gone(&mut self, node: NodeId) -> Result<Reply, MetaRefusal> {
         match self.standing(node) {
-            Some(Standing::Leaving) if self.is_placed(node) => Err(MetaRefusal::Stale),
-            Some(Standing::Leaving) => {
+            Some(MemberStatus::Leaving) if self.is_placed(node) => Err(MetaRefusal::Stale),
+            Some(MemberStatus::Leaving) => {
                 self.bury(node);
                 Ok(Reply::Done)
             }
-            Some(Standing::Removed) => Ok(Reply::Done),
+            Some(MemberStatus::Removed) => Ok(Reply::Done),
             None if self.is_removed(node) => Ok(Reply::Done),
             Some(_) | None => Err(MetaRefusal::Unknown { node }),
         }
     }
 
-    fn name_and_standing(&self, node: NodeId) -> Result<(String, Standing), MetaRefusal> {
+    fn name_and_standing(&self, node: NodeId) -> Result<(String, MemberStatus), MetaRefusal> {
         let member = self.nodes.get(&node).ok_or(MetaRefusal::Unknown { node })?;
         Ok((member.name.clone(), member.standing))
     }
 
     fn may_lead_without(&self, node: NodeId) -> bool {
-        self.members().any(|(id, member)| id != node && member.standing == Standing::Ready)
+        self.members().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
     }
 
-    fn set_standing(&mut self, node: NodeId, standing: Standing) {
+    fn set_standing(&mut self, node: NodeId, standing: MemberStatus) {
         let member = self.nodes.get_mut(&node).expect("the caller has looked it up");
         if member.standing != standing {
             member.standing = standing;
@@ -165,11 +167,11 @@ impl MetaState {
     /// Keeps of a node what tells that it was one.
     fn bury(&mut self, node: NodeId) {
         let member = self.nodes.get_mut(&node).expect("the caller has looked it up");
-        member.standing = Standing::Removed;
+        member.standing = MemberStatus::Removed;
         member.http.clear();
         member.cluster.clear();
         self.nodes_revision += 1;
-        let removed = |(id, member): (&NodeId, &Member)| (member.standing == Standing::Removed).then_some(*id);
+        let removed = |(id, member): (&NodeId, &Member)| (member.standing == MemberStatus::Removed).then_some(*id);
         if self.nodes.iter().filter_map(removed).count() > TOMBSTONES_MAX {
             let oldest = self.nodes.iter().find_map(removed).expect("there are many");
             self.nodes.remove(&oldest);
@@ -177,7 +179,7 @@ impl MetaState {
     }
 }
 
-fn member(introduction: Introduction, standing: Standing) -> Member {
+fn member(introduction: Introduction, standing: MemberStatus) -> Member {
     let Introduction { uuid, name, http, cluster, run } = introduction;
     Member { uuid, name, http, cluster, run, standing }
 }

@@ -48,12 +48,12 @@ pub struct Member {
     pub cluster: String,
     /// Its last run that was announced.
     pub run: EdgeId,
-    pub standing: Standing,
+    pub standing: MemberStatus,
 }
 
 /// What a node is in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Standing {
+pub enum MemberStatus {
     /// It has an id, and has not been heard of since. It holds nothing.
     Joining,
     /// It holds replicas and leads.
@@ -130,7 +130,7 @@ impl Settings {
 impl MetaState {
     /// All nodes that are not removed.
     pub fn members(&self) -> impl Iterator<Item = (NodeId, &Member)> {
-        self.nodes.iter().filter(|(_, member)| member.standing != Standing::Removed).map(|(id, member)| (*id, member))
+        self.nodes.iter().filter(|(_, member)| member.standing != MemberStatus::Removed).map(|(id, member)| (*id, member))
     }
 
     /// The member with that name.
@@ -144,14 +144,14 @@ impl MetaState {
     #[must_use]
     pub fn is_removed(&self, node: NodeId) -> bool {
         match self.nodes.get(&node) {
-            Some(member) => member.standing == Standing::Removed,
+            Some(member) => member.standing == MemberStatus::Removed,
             None => node.0 <= self.last_node,
         }
     }
 
     /// What a node is; none for one that is not known.
     #[must_use]
-    pub fn standing(&self, node: NodeId) -> Option<Standing> {
+    pub fn standing(&self, node: NodeId) -> Option<MemberStatus> {
         self.nodes.get(&node).map(|member| member.standing)
     }
 
@@ -161,3 +161,7 @@ impl MetaState {
         self.meta_voters.contains(&node) || self.placement.values().any(|placed| placed.voters.contains(&node))
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::MemberStatus as Standing;

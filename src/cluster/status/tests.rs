@@ -8,13 +8,13 @@ use tokio::sync::watch;
 use super::*;
 use crate::clock;
 use crate::cluster::balancer::ops::GroupMembers;
-use crate::cluster::directory::heartbeat::{About, Echo, Pulse};
+use crate::cluster::directory::heartbeat::{Echo, Heartbeat, NodeReport};
 use crate::cluster::membership::MembershipParts;
 use crate::cluster::meta::Placed;
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::testing::{FakeMetaLog, Net, SHARDS, directory, do_to, meta_of};
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EdgeId, EngagementId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -68,7 +68,7 @@ impl Read for Replicas {
         Err(ReadError)
     }
 
-    async fn campaigns(&self, _: ShardId, _: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, _: ShardId, _: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         Err(ReadError)
     }
 
@@ -142,14 +142,14 @@ async fn nodes_and_shards_are_shown_as_they_say_themselves() {
     let now = clock::monotonic_ms();
     directory.link_up(NodeId(2), 1);
     let _ = directory.take_own(BTreeMap::from([(ShardId(0), owned(4, &[1, 2, 3], &[(2, 1), (3, 8)]))]), 11, now);
-    let about = About {
+    let about = NodeReport {
         run: EdgeId(2),
         state: NodeState::Ready,
         connection_count: 22,
         owned: BTreeMap::from([(ShardId(1), owned(5, &[2, 1], &[])), (ShardId(2), owned(6, &[2], &[]))]),
-        ..About::default()
+        ..NodeReport::default()
     };
-    directory.take(NodeId(2), Pulse { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(1), sent_at_ms: now }), about }, now);
+    directory.take(NodeId(2), Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(1), sent_at_ms: now }), about }, now);
     let placed = Placed { voters: vec![NodeId(3)], leader: Some(NodeId(3)) };
     let nodes_revision = meta.state().nodes_revision;
     let placement = BTreeMap::from([(ShardId(3), placed)]);
@@ -179,7 +179,8 @@ async fn what_drains_or_leaves_is_shown_so_and_a_dead_node_is_unreachable() {
     let status = status_of(1, &meta);
     let state = |name: &str| status.view().nodes.iter().find(|node| node.name == name).map(|node| node.state);
     status.directory.link_up(NodeId(2), 1);
-    let pulse = Pulse { sent_at_ms: 1, echo: None, about: About { run: EdgeId(2), state: NodeState::Ready, ..About::default() } };
+    let pulse =
+        Heartbeat { sent_at_ms: 1, echo: None, about: NodeReport { run: EdgeId(2), state: NodeState::Ready, ..NodeReport::default() } };
     status.directory.take(NodeId(2), pulse, clock::monotonic_ms());
     assert_eq!((state("n2"), state("n3")), (Some(NodeState::Ready), Some(NodeState::Unreachable)));
     let _ = do_to(&meta, Command::Drain { node: NodeId(2) });

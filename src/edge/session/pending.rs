@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use crate::ledger::model::command::{Attach, Greeting, Key};
-use crate::ports::session::Said;
+use crate::ports::session::DeviceMessage;
 
 /// Most bytes of data that wait; with it, an attach fits into one message to an owner.
 const BYTES_MAX: usize = 256 * 1024;
@@ -22,7 +22,7 @@ pub struct Pending {
 pub struct PendingRequest {
     pub number: u64,
     /// Invariant: an ack or a dismiss, with this number.
-    said: Said,
+    said: DeviceMessage,
     /// The client's own number for it.
     pub reference: Option<i64>,
     pub taken_at: Instant,
@@ -36,7 +36,7 @@ impl PendingRequest {
 
     /// Whether it was a dismiss.
     pub fn is_dismiss(&self) -> bool {
-        !matches!(self.said, Said::Ack { .. })
+        !matches!(self.said, DeviceMessage::Ack { .. })
     }
 }
 
@@ -45,7 +45,13 @@ impl Pending {
     ///
     /// # Errors
     /// It, when `most` wait, or too many bytes of data.
-    pub fn ask(&mut self, mut said: Said, reference: Option<i64>, taken_at: Instant, most: usize) -> Result<Said, Said> {
+    pub fn ask(
+        &mut self,
+        mut said: DeviceMessage,
+        reference: Option<i64>,
+        taken_at: Instant,
+        most: usize,
+    ) -> Result<DeviceMessage, DeviceMessage> {
         let data_bytes = said.data_bytes();
         if self.asked.len() >= most || self.data_bytes + data_bytes > BYTES_MAX {
             return Err(said);
@@ -83,12 +89,12 @@ impl Pending {
     }
 
     /// The oldest, as an owner is told.
-    pub fn first(&self) -> Option<Said> {
+    pub fn first(&self) -> Option<DeviceMessage> {
         self.asked.front().map(|asked| asked.said.clone())
     }
 
     /// All of it, as an owner is told.
-    pub fn said(&self) -> Vec<Said> {
+    pub fn said(&self) -> Vec<DeviceMessage> {
         self.asked.iter().map(|asked| asked.said.clone()).collect()
     }
 
@@ -97,7 +103,7 @@ impl Pending {
         let Greeting::Again { steps, .. } = &mut report.greeting else { return report };
         for (key, step) in report.open.iter().zip(steps) {
             let own = self.asked.iter().filter_map(|asked| match &asked.said {
-                Said::Ack { ack, .. } if ack.id == key.id && ack.window == key.window => Some(ack.step),
+                DeviceMessage::Ack { ack, .. } if ack.id == key.id && ack.window == key.window => Some(ack.step),
                 _ => None,
             });
             *step = own.fold(*step, u32::max);

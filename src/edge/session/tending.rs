@@ -24,7 +24,7 @@ const LEASE_POLL: Duration = Duration::from_millis(200);
 
 /// What is known of the session's shard at one moment.
 #[derive(Clone, Copy, Debug)]
-pub struct Sight<'a> {
+pub struct ShardObservation<'a> {
     pub owner: Option<Owner>,
     /// What is left of the lease under the last owner that spoke for it, whatever became of that owner.
     pub lease_left: Duration,
@@ -32,7 +32,7 @@ pub struct Sight<'a> {
     pub limits: &'a Limits,
 }
 
-impl Sight<'_> {
+impl ShardObservation<'_> {
     fn request_timeout(&self) -> Duration {
         Duration::from_millis(self.limits.request_timeout_ms)
     }
@@ -40,7 +40,7 @@ impl Sight<'_> {
 
 impl Session {
     /// Does what is due. Gives back what an owner is to be asked, if one is.
-    pub fn tend(&mut self, sight: &Sight<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
+    pub fn tend(&mut self, sight: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
         if self.is_over() {
             return None;
         }
@@ -111,7 +111,7 @@ impl Session {
         self.drift(now + Duration::from_millis(wait_ms));
     }
 
-    fn give_up_on_acks(&mut self, sight: &Sight<'_>, output: &mut Output) {
+    fn give_up_on_acks(&mut self, sight: &ShardObservation<'_>, output: &mut Output) {
         let Some(taken_before) = sight.now.checked_sub(sight.request_timeout()) else { return };
         while let Some(asked) = self.pending.expired(taken_before) {
             let key = asked.key();
@@ -124,7 +124,7 @@ impl Session {
     }
 
     /// Takes back what the client holds where the ledger may give it to another device.
-    fn keep_lease(&mut self, sight: &Sight<'_>, output: &mut Output) {
+    fn keep_lease(&mut self, sight: &ShardObservation<'_>, output: &mut Output) {
         if !self.is_astray || !self.held.is_holding() {
             return;
         }

@@ -15,7 +15,7 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::reply::{AckReply, State};
 use crate::ledger::model::window::Window;
 use crate::owner::limits::Limits;
-use crate::ports::session::Said;
+use crate::ports::session::DeviceMessage;
 use crate::ports::session::{AttachRefused, Hold, Item, NewToken};
 
 const LEASE_MS: u64 = 10_000;
@@ -62,7 +62,7 @@ impl Scene {
 
     fn tend_with(&mut self, owner: Option<Owner>, lease_left_ms: u64) -> Vec<String> {
         let mut output = Output::default();
-        let sight = Sight { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
+        let sight = ShardObservation { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
         self.to_owner = self.session.tend(&sight, &mut output);
         self.heard(output)
     }
@@ -81,10 +81,10 @@ impl Scene {
     }
 
     fn ack(&mut self, name: &str, reference: i64) -> Option<(Owner, ToOwner)> {
-        self.say(Heard { said: Said::Ack { ack: ack(name), number: 0 }, reference: Some(reference) })
+        self.say(ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) })
     }
 
-    fn say(&mut self, heard: Heard) -> Option<(Owner, ToOwner)> {
+    fn say(&mut self, heard: ClientRequest) -> Option<(Owner, ToOwner)> {
         let spoken = self.session.say(vec![heard], self.now, 3);
         assert!(spoken.refusals.is_empty());
         spoken.to_owner
@@ -122,7 +122,7 @@ fn key(name: &str) -> Key {
     Key { id: engagement(name), window: window("w1") }
 }
 
-fn number(said: &Said) -> u64 {
+fn number(said: &DeviceMessage) -> u64 {
     said.number().expect("it wants an answer")
 }
 
@@ -188,7 +188,7 @@ fn an_owner_that_changes_later_is_told_what_was_written_and_nothing_is_said_to_t
     assert_eq!(scene.take(vec![confirmed(1, "d", State::Completed)]), ["confirm d 8"]);
     let next = Window { id: window("w2"), ..window_of() };
     scene.take(vec![Item::Do(Action::Window(next))]);
-    scene.say(Said::Visible(Visibility::Hidden).into());
+    scene.say(DeviceMessage::Visible(Visibility::Hidden).into());
     assert!(scene.tend(Some(owner(OTHER, 2))).is_empty());
     let (_, attach, _) = scene.asked();
     let held = [("x", 0), ("a", 2), ("b", 1)].map(|(name, step)| (name.to_owned(), step)).to_vec();
@@ -247,7 +247,7 @@ fn nothing_is_offered_twice_without_a_withdraw_between() {
     assert!(scene.take(vec![Item::Resumed, offered("a", 1)]).is_empty());
     assert_eq!(scene.take(vec![withdraw("a", WithdrawReason::Moved), offered("a", 2)]), ["withdraw a moved", "offer a"]);
     // Put off by the client itself, it comes again with its next number.
-    scene.say(Said::dismiss(key("a"), None).into());
+    scene.say(DeviceMessage::dismiss(key("a"), None).into());
     assert_eq!(scene.take(vec![confirmed(0, "a", State::Shown), offered("a", 3)]), ["confirm a", "offer a"]);
 }
 
@@ -336,7 +336,7 @@ fn a_hello_that_nobody_answers_ends_in_time() {
 #[test]
 fn too_many_acks_at_a_time_are_refused_by_name() {
     let mut scene = Scene::welcomed(&[]);
-    let acks = (0..5).map(|at| Heard { said: Said::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
+    let acks = (0..5).map(|at| ClientRequest { said: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
     let spoken = scene.session.say(acks.collect(), scene.now, 3);
     let refused: Vec<_> = spoken.refusals.iter().map(|refusal| (refusal.code, refusal.reference, refusal.id.as_deref())).collect();
     assert_eq!(refused, [(Code::RateLimited, Some(3), Some("a")), (Code::RateLimited, Some(4), Some("a"))]);

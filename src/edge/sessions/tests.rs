@@ -1,11 +1,11 @@
 //! What connections notice of owners that change, and what owners hear of connections, here and over links.
 
 use super::*;
-use crate::edge::session::Heard;
+use crate::edge::session::ClientRequest;
 use crate::edge::testing::fakes::{
     FakeLedger, ack, attach, connection, device, effect, engagement, offer, until, user, window, yes, yes_and,
 };
-use crate::edge::testing::harness::{FakeOutbox, House, ME, OTHER, SHARD, owner};
+use crate::edge::testing::harness::{FakeOutbox, ME, OTHER, SHARD, TestNode, owner};
 use crate::ledger::Command;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Attach, By, Greeting, Key, Visibility};
@@ -19,14 +19,14 @@ use crate::owner::session_message::SessionMessage;
 use crate::ports::calls::CallError;
 use crate::ports::calls::Users;
 use crate::ports::peers::{NodeId, Serve as _};
-use crate::ports::session::{AttachRefused, Attempt, Item, NewToken, Said};
+use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
 use crate::ports::testing::LoneLedger;
 use crate::ports::{CarryOut as _, ProposeError};
 use futures_util::poll;
 use std::time::Duration;
 
 fn say_ack(handle: &Arc<SessionHandle>, name: &str) {
-    let heard = vec![Heard { said: Said::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
+    let heard = vec![ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
     assert!(handle.say(heard).is_empty());
 }
 
@@ -40,7 +40,7 @@ fn offering() -> Arc<FakeLedger> {
     })
 }
 
-impl House {
+impl TestNode {
     async fn welcomed(&self) -> (Arc<FakeOutbox>, Arc<SessionHandle>) {
         let (outbox, handle) = self.connect(attach("phone", 1));
         until("it has its offer", || outbox.kinds() == ["welcome", "offer"]).await;
@@ -109,7 +109,7 @@ fn far_hello(number: u32) -> ToOwner {
 #[actix_web::test]
 async fn a_connection_notices_nothing_of_a_reign_that_ends_and_begins_again() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (outbox, handle) = house.welcomed().await;
     house.owners.set(None);
     house.registry.disowned(SHARD);
@@ -127,7 +127,7 @@ async fn a_connection_notices_nothing_of_a_reign_that_ends_and_begins_again() {
 #[actix_web::test]
 async fn what_an_owner_says_after_its_lease_is_dropped_and_asked_for_again() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (outbox, _) = house.welcomed().await;
     house.owners.valid_from(2);
     house.registry.carry_out(vec![effect(connection(1), offer("b", Scope::User, 5))]);
@@ -145,7 +145,7 @@ async fn what_an_owner_says_after_its_lease_is_dropped_and_asked_for_again() {
 #[actix_web::test]
 async fn what_is_held_is_taken_back_when_the_lease_has_run_out() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (outbox, _) = house.welcomed().await;
     house.owners.leave(Duration::from_millis(300));
     house.owners.set(None);
@@ -160,7 +160,7 @@ async fn what_is_held_is_taken_back_when_the_lease_has_run_out() {
 #[actix_web::test]
 async fn a_connection_goes_on_with_an_owner_on_another_node_and_comes_back() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (outbox, handle) = house.welcomed().await;
     house.registry.disowned(SHARD);
     house.owners.set(Some(owner(OTHER, 2)));
@@ -199,10 +199,10 @@ async fn a_connection_goes_on_with_an_owner_on_another_node_and_comes_back() {
 #[actix_web::test]
 async fn what_is_said_to_an_owner_is_whole_while_another_member_was_never_met() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     house.owners.set(Some(owner(OTHER, 2)));
     let key = Key { id: engagement("a"), window: window("w1") };
-    let said = vec![Said::dismiss(key, Some(Payload("\"later\"".into())))];
+    let said = vec![DeviceMessage::dismiss(key, Some(Payload("\"later\"".into())))];
     let posted = ToOwner::Posted { user: user("u1"), device: device("phone"), said };
     assert!(house.sessions.post(posted.clone()).is_ok());
     assert_eq!(house.peers.take(), [(OTHER, SessionMessage::ToOwner(posted))]);
@@ -211,7 +211,7 @@ async fn what_is_said_to_an_owner_is_whole_while_another_member_was_never_met() 
 #[actix_web::test]
 async fn an_owner_that_can_not_be_reached_is_asked_until_it_can() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (_, handle) = house.welcomed().await;
     house.registry.disowned(SHARD);
     house.peers.go_down();
@@ -229,7 +229,7 @@ async fn an_owner_that_can_not_be_reached_is_asked_until_it_can() {
 #[actix_web::test]
 async fn a_farewell_is_said_as_soon_as_it_can_be_or_not_at_all_to_another_owner() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let (_, handle) = house.welcomed().await;
     house.owners.set(None);
     house.sessions.close(&handle, Departure::Closed);
@@ -250,18 +250,18 @@ async fn a_farewell_is_said_as_soon_as_it_can_be_or_not_at_all_to_another_owner(
 #[actix_web::test]
 async fn a_connection_of_another_node_is_served_like_one_of_this_node() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     house.hear(far_hello(1));
     let welcome = house.next_sent().await;
     assert_eq!((welcome.attempt, welcome.shard, welcome.term), (attempt(1), SHARD, 1));
     assert!(matches!(&welcome.items[..], [Item::Welcome { .. }, Item::Do(Action::Offer(_))]));
-    let said = vec![Said::Ack { ack: ack("a"), number: 5 }];
+    let said = vec![DeviceMessage::Ack { ack: ack("a"), number: 5 }];
     house.hear(ToOwner::Said { user: user("u1"), attempt: attempt(1), said });
     assert!(matches!(&house.next_sent().await.items[..], [Item::Answer { number: 5, .. }]));
     let notice = house.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All);
     assert_eq!(notice.await, Ok(1));
     assert!(matches!(&house.next_sent().await.items[..], [Item::Notice { .. }]));
-    let hide = || ToOwner::Posted { user: user("u1"), device: device("laptop"), said: vec![Said::Visible(Visibility::Hidden)] };
+    let hide = || ToOwner::Posted { user: user("u1"), device: device("laptop"), said: vec![DeviceMessage::Visible(Visibility::Hidden)] };
     house.hear(hide());
     assert_eq!(house.next_sent().await.items, [Item::Visible(Visibility::Hidden)]);
     let token = NewToken { expires_at_ms: 9, tags: Tags::default(), issued_at: 7 };
@@ -289,7 +289,7 @@ async fn a_hello_that_was_long_on_its_way_does_not_replace_a_newer_connection() 
     let (ledger, now_ms) = (Arc::<LoneLedger>::default(), clock::cluster_ms());
     ledger.apply(Command::Attach { user: user("u1"), attach: attach("laptop", 7) }, LedgerTime(now_ms - 2_000));
     let asked = Arc::clone(&ledger);
-    let house = House::new(FakeLedger::new(move |command| Some(Ok(asked.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
+    let house = TestNode::new(FakeLedger::new(move |command| Some(Ok(asked.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
     house.hear_late(Millis(5_000), far_hello(1));
     assert_eq!(house.next_sent().await.items, [Item::Refused { why: AttachRefused::Late, acks: Vec::new() }]);
     let devices = ledger.ledger().user(&user("u1")).unwrap().devices;
@@ -299,7 +299,7 @@ async fn a_hello_that_was_long_on_its_way_does_not_replace_a_newer_connection() 
 #[actix_web::test]
 async fn a_short_delay_says_nothing_and_a_long_one_makes_a_hello_no_older_than_a_lease() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     for (number, delay) in (1..).zip([90, 2_000, 3_600_000].map(Millis)) {
         house.hear_late(delay, far_hello(number));
         house.next_sent().await;
@@ -311,7 +311,7 @@ async fn a_short_delay_says_nothing_and_a_long_one_makes_a_hello_no_older_than_a
 #[actix_web::test]
 async fn an_attach_tells_newer_nodes_when_it_was_sent() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     house.owners.set(Some(owner(OTHER, 2)));
     let _newer = house.connect(attach("phone", 1));
     let sent = house.peers.take_as_sent();
@@ -325,9 +325,13 @@ async fn an_attach_tells_newer_nodes_when_it_was_sent() {
 #[actix_web::test]
 async fn what_is_posted_is_taken_or_its_device_told_that_it_is_not() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let post = || {
-        house.sessions.post(ToOwner::Posted { user: user("u1"), device: device("phone"), said: vec![Said::Visible(Visibility::Hidden)] })
+        house.sessions.post(ToOwner::Posted {
+            user: user("u1"),
+            device: device("phone"),
+            said: vec![DeviceMessage::Visible(Visibility::Hidden)],
+        })
     };
     assert_eq!(post(), Ok(()));
     house.registry.disowned(SHARD);
@@ -348,7 +352,7 @@ async fn a_notice_waits_for_devices_that_a_new_owner_has_not_heard_of_yet() {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes(command))),
     });
-    let house = House::with(ledger, Limits { request_timeout_ms: 600_000, ..Limits::default() });
+    let house = TestNode::with(ledger, Limits { request_timeout_ms: 600_000, ..Limits::default() });
     let send = || house.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All);
     let known = Arc::clone(&house.ledger.readable);
     let report = || known.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
@@ -370,7 +374,7 @@ async fn a_notice_waits_for_devices_that_a_new_owner_has_not_heard_of_yet() {
 #[actix_web::test]
 async fn a_notice_does_not_wait_for_devices_that_do_not_come() {
     tokio::time::pause();
-    let house = House::with(FakeLedger::agreeable(), Limits { request_timeout_ms: 0, ..Limits::default() });
+    let house = TestNode::with(FakeLedger::agreeable(), Limits { request_timeout_ms: 0, ..Limits::default() });
     let known = Arc::clone(&house.ledger.readable);
     known.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
     known.apply(Command::take_over(Settings::default()), LedgerTime(1));
@@ -380,7 +384,7 @@ async fn a_notice_does_not_wait_for_devices_that_do_not_come() {
 #[actix_web::test]
 async fn effects_before_the_answer_to_an_attach_are_left_to_the_ledger_to_tell_again() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes_and(command, vec![effect(far(1), Action::CaughtUp)]))),
     }));
@@ -403,14 +407,14 @@ async fn effects_before_the_answer_to_an_attach_are_left_to_the_ledger_to_tell_a
 #[actix_web::test]
 async fn acks_go_before_an_attach_that_is_done_again_and_after_a_first_one() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
-    let kinds = |house: &House| -> Vec<&str> {
+    let house = TestNode::new(FakeLedger::agreeable());
+    let kinds = |house: &TestNode| -> Vec<&str> {
         let kind = |command: &Command| if matches!(command, Command::Ack { .. }) { "ack" } else { "attach" };
         house.ledger.commands().iter().map(kind).collect()
     };
     let with_ack = |message: ToOwner, greeting: Greeting| match message {
         ToOwner::Attach { user, attempt, attach, .. } => {
-            let said = vec![Said::Ack { ack: ack("a"), number: 0 }];
+            let said = vec![DeviceMessage::Ack { ack: ack("a"), number: 0 }];
             ToOwner::Attach { user, attempt, attach: Box::new(Attach { greeting, ..*attach }), said }
         }
         other => other,
@@ -426,11 +430,11 @@ async fn acks_go_before_an_attach_that_is_done_again_and_after_a_first_one() {
 #[actix_web::test]
 async fn a_shard_that_is_not_owned_is_not_served() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     house.registry.disowned(SHARD);
     house.hear(far_hello(1));
     assert_eq!(house.next_sent().await.items, [Item::NotNow]);
-    house.hear(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: vec![Said::Visible(Visibility::Hidden)] });
+    house.hear(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: vec![DeviceMessage::Visible(Visibility::Hidden)] });
     assert_eq!(house.next_sent().await.items, [Item::NotNow]);
     assert!(house.ledger.commands().is_empty() && house.registry.actor_count() == 0);
 }
@@ -442,7 +446,7 @@ async fn a_shard_that_is_lost_leaves_no_connection_and_no_caller_waiting() {
         Command::Withdraw { .. } => None,
         _ => Some(Ok(yes(command))),
     });
-    let house = House::with(ledger, Limits { user_in_flight_max: 1, ..Limits::default() });
+    let house = TestNode::with(ledger, Limits { user_in_flight_max: 1, ..Limits::default() });
     house.hear(far_hello(1));
     house.next_sent().await;
     let call = || house.registry.call(Command::Withdraw { user: user("u1"), id: engagement("a") });
@@ -464,7 +468,7 @@ async fn a_shard_that_is_lost_leaves_no_connection_and_no_caller_waiting() {
 #[actix_web::test]
 async fn the_connections_of_a_node_whose_link_broke_are_lost_and_no_others() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let (outbox, _) = house.connect(attach("phone", 1));
     house.hear(far_hello(1));
     until("both are welcome", || !outbox.kinds().is_empty() && !house.sent().is_empty()).await;
@@ -478,7 +482,7 @@ async fn the_connections_of_a_node_whose_link_broke_are_lost_and_no_others() {
 #[actix_web::test]
 async fn acks_that_cross_the_end_of_an_old_id_count() {
     tokio::time::pause();
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let everyone: Arc<dyn Users> = house.registry.clone();
     house.registry.lead_to(&everyone);
     let (outbox, handle) = house.welcomed().await;
@@ -499,7 +503,7 @@ async fn acks_that_cross_the_end_of_an_old_id_count() {
 #[actix_web::test]
 async fn an_edge_that_missed_something_is_told_to_ask_anew_when_it_can_be() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     house.hear(far_hello(1));
     house.next_sent().await;
     house.peers.go_down();
@@ -512,7 +516,7 @@ async fn an_edge_that_missed_something_is_told_to_ask_anew_when_it_can_be() {
 
 #[actix_web::test]
 async fn the_connections_of_an_actor_that_dies_are_attached_anew_and_live_on() {
-    let house = House::new(offering());
+    let house = TestNode::new(offering());
     let dying = actix_rt::Arbiter::new();
     house.registry.place(dying.handle());
     let (outbox, handle) = house.welcomed().await;
@@ -527,7 +531,7 @@ async fn the_connections_of_an_actor_that_dies_are_attached_anew_and_live_on() {
 #[actix_web::test]
 async fn a_big_step_goes_over_the_link_in_parts_and_in_order() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => {
             let mut effects: Vec<_> = (0..40).map(|at| effect(far(1), offer(&format!("a{at}"), Scope::User, 16_000))).collect();
             let reason = WithdrawReason::Moved;

@@ -21,7 +21,7 @@ use crate::ledger::model::time::Millis;
 use crate::ledger::model::version::Version;
 use crate::owner::limits::Limits;
 use crate::owner::registry::OwnedShards;
-use crate::owner::registry::{Everyone, Registry, Shared};
+use crate::owner::registry::{ClusterUsers, Registry, Shared};
 use crate::owner::session_message::SessionMessage;
 use crate::ports::CarryOut as _;
 use crate::ports::owners::{Owner, Owners};
@@ -190,7 +190,7 @@ impl Peers for FakePeers {
 }
 
 /// A node of one shard, which it owns.
-pub struct House {
+pub struct TestNode {
     pub ledger: Arc<FakeLedger>,
     pub owners: Arc<FakeOwners>,
     pub peers: Arc<FakePeers>,
@@ -199,19 +199,19 @@ pub struct House {
     pub service: SessionService,
 }
 
-impl House {
-    pub fn new(ledger: Arc<FakeLedger>) -> House {
-        House::with(ledger, Limits::default())
+impl TestNode {
+    pub fn new(ledger: Arc<FakeLedger>) -> TestNode {
+        TestNode::with(ledger, Limits::default())
     }
 
-    pub fn with(ledger: Arc<FakeLedger>, limits: Limits) -> House {
+    pub fn with(ledger: Arc<FakeLedger>, limits: Limits) -> TestNode {
         let (owners, peers) = (FakeOwners::new(), Arc::<FakePeers>::default());
         let registry = registry(ledger.clone(), owners.clone(), limits);
         let sessions = Sessions::new(Routes::new(owners.clone(), peers.clone(), registry.clone(), "n1".to_owned()), 1);
         actix_rt::spawn(Sessions::tend(Arc::downgrade(&sessions)));
         let service =
             SessionService { registry: registry.clone(), sessions: sessions.clone(), peers: peers.clone(), owners: owners.clone() };
-        House { ledger, owners, peers, registry, sessions, service }
+        TestNode { ledger, owners, peers, registry, sessions, service }
     }
 
     /// A connection of the user u1 that said hello.
@@ -238,7 +238,7 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
         owners,
         limits: Arc::new(limits),
         terms: OwnedShards::new(1),
-        everyone: Everyone::default(),
+        everyone: ClusterUsers::default(),
     });
     registry.owned(SHARD, 1);
     registry

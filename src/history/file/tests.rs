@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::super::judge;
 use super::super::order::Order;
-use super::super::record::{Leave, Overflow, What};
+use super::super::record::{Event, Leave, Overflow};
 use super::*;
 use crate::history::tests::samples::Sample;
 
@@ -39,7 +39,7 @@ fn files_are_merged_by_time_and_their_numbers_kept_apart() {
     let seen: Vec<(u64, u16, u64)> = merged
         .iter()
         .filter_map(|entry| match entry.what {
-            What::CaughtUp { session } => Some((entry.t, entry.process, session)),
+            Event::CaughtUp { session } => Some((entry.t, entry.process, session)),
             _ => None,
         })
         .collect();

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, Key, What, is_settled};
+use crate::history::record::{Entry, Event, Key, is_settled};
 
 /// An ack of a hello.
 #[derive(Clone, Copy)]
@@ -33,22 +33,22 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
     let mut found = Vec::new();
     for Entry { t, what, .. } in connection.seen.iter().map(|place| &facts.entries[*place]) {
         match what {
-            What::Welcome { .. } => is_hello = false,
-            What::Ack { key, reference: None, .. } if is_hello => {
+            Event::Welcome { .. } => is_hello = false,
+            Event::Ack { key, reference: None, .. } if is_hello => {
                 acks.insert(key, Answer::Due);
                 due.push_back(key);
             }
-            What::Confirm { key, step, state, reference: None, .. } if acks.contains_key(key) => {
+            Event::Confirm { key, step, state, reference: None, .. } if acks.contains_key(key) => {
                 due.retain(|other| *other != key);
                 acks.insert(key, Answer::Confirmed { step: *step, is_settled: is_settled(state) });
             }
             // An error in the welcome names no key here: it answers the first ack that waits.
-            What::Error { reference: None, .. } if !is_hello => {
+            Event::Error { reference: None, .. } if !is_hello => {
                 if let Some(key) = due.pop_front() {
                     acks.insert(key, Answer::Refused);
                 }
             }
-            What::Offer { session, key, step, .. } => {
+            Event::Offer { session, key, step, .. } => {
                 let why = match acks.get(key) {
                     Some(Answer::Due) => "before the ack of its hello was answered".to_owned(),
                     Some(Answer::Confirmed { is_settled: true, .. }) => "though its hello's ack had settled it".to_owned(),

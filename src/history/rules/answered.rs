@@ -2,7 +2,7 @@
 
 use crate::history::Violation;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, What};
+use crate::history::record::{Entry, Event};
 
 /// So long after a majority is back, a publish may still fail.
 const GRACE_US: u64 = 5_000_000;
@@ -11,7 +11,7 @@ const GRACE_US: u64 = 5_000_000;
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
-        let What::GaveUp { call, why } = what else { continue };
+        let Event::GaveUp { call, why } = what else { continue };
         let began = facts.call_of(*call).map_or(*t, |call| facts.entries[call.place].t);
         let is_excused = facts.faults.without_majority().meets(began, *t, GRACE_US) || facts.faults.slow().meets(began, *t, GRACE_US);
         if !is_excused {
@@ -25,7 +25,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 #[must_use]
 pub fn longest_publish_ms(facts: &Facts<'_>) -> u64 {
     let took = facts.entries.iter().filter_map(|Entry { t, what, .. }| match what {
-        What::Published { call, .. } | What::GaveUp { call, .. } => {
+        Event::Published { call, .. } | Event::GaveUp { call, .. } => {
             Some(t.saturating_sub(facts.entries[facts.call_of(*call)?.place].t) / 1_000)
         }
         _ => None,

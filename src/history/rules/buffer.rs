@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 
 use crate::history::Violation;
 use crate::history::facts::{Facts, Name};
-use crate::history::record::{Entry, Key, Scope, What};
+use crate::history::record::{Entry, Event, Key, Scope};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -29,14 +29,14 @@ fn too_many(facts: &Facts<'_>) -> Vec<Violation> {
     let Some(max) = facts.run.buffer_max.and_then(|max| usize::try_from(max).ok()) else { return Vec::new() };
     let mut id_counts: HashMap<&str, usize> = HashMap::new();
     for entry in facts.entries {
-        if let What::Merge { user, .. } = &entry.what {
+        if let Event::Merge { user, .. } = &entry.what {
             *id_counts.entry(user).or_insert(1) += 1;
         }
     }
     let mut users: HashMap<&str, BufferedOfUser<'_>> = HashMap::new();
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
-        let What::Outcome { key, outcome, state, cursor, .. } = what else { continue };
+        let Event::Outcome { key, outcome, state, cursor, .. } = what else { continue };
         // What a campaign brings takes no place in it.
         if facts.campaigns.contains_key(key.id.as_str()) {
             continue;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::history::Violation;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, What, is_settled};
+use crate::history::record::{Entry, Event, is_settled};
 
 /// States that totals and the feed both tell.
 const SETTLED: [&str; 5] = ["completed", "dismissed", "expired", "withdrawn", "dropped"];
@@ -24,7 +24,7 @@ fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
         let deliveries = name.keys.iter().map(|key| &facts.keys[*key]);
         let offers = deliveries.filter_map(|delivery| {
             let mut seen = delivery.seen.iter().map(|place| &facts.entries[*place]);
-            Some((delivery.key, seen.find(|entry| matches!(entry.what, What::Offer { .. }))?.t))
+            Some((delivery.key, seen.find(|entry| matches!(entry.what, Event::Offer { .. }))?.t))
         });
         for (key, t) in offers.skip(1) {
             let text = format!("{} was offered campaign {} once more, as {key}", name.user, name.id);
@@ -38,7 +38,7 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
     let mut feed: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     for delivery in facts.keys.iter().filter(|delivery| facts.campaigns.contains_key(delivery.key.id.as_str())) {
         let state = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
-            What::Outcome { state: Some(state), .. } if is_settled(state) => Some(state),
+            Event::Outcome { state: Some(state), .. } if is_settled(state) => Some(state),
             _ => None,
         });
         if let Some(state) = state {
@@ -47,7 +47,7 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
     }
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
-        let What::Counted { id, totals } = what else { continue };
+        let Event::Counted { id, totals } = what else { continue };
         for state in SETTLED {
             let told = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
             if let Some(counted) = totals.get(state).filter(|counted| **counted != told) {

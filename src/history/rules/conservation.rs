@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
-use crate::history::record::{What, is_settled};
+use crate::history::record::{Event, is_settled};
 
 /// What the feed and the API say of one delivery.
 #[derive(Default)]
@@ -51,9 +51,9 @@ fn ends<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Ends<'a> {
     let mut ends = Ends::default();
     for place in &delivery.seen {
         match &facts.entries[*place].what {
-            What::Outcome { state: Some(state), reason, .. } => ends.settled = Some((state, reason.as_deref())),
-            What::Outcome { outcome, .. } if outcome == "published" => ends.is_published = true,
-            What::Last { state, .. } if !is_settled(state) => ends.is_open = true,
+            Event::Outcome { state: Some(state), reason, .. } => ends.settled = Some((state, reason.as_deref())),
+            Event::Outcome { outcome, .. } if outcome == "published" => ends.is_published = true,
+            Event::Last { state, .. } if !is_settled(state) => ends.is_open = true,
             _ => {}
         }
     }

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use crate::history::Violation;
 use crate::history::facts::{Call, Delivery, Facts, Name};
 use crate::history::order::Highest;
-use crate::history::record::{Entry, Publish, Scope, What, is_settled};
+use crate::history::record::{Entry, Event, Publish, Scope, is_settled};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -61,7 +61,7 @@ fn created_twice(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
 }
 
 fn created_by(facts: &Facts<'_>, call: &Call<'_>, publish: &Publish) -> Option<Created> {
-    let Entry { t, what: What::Published { status: 201, key, closes_at, .. }, .. } = &facts.entries[call.answered?] else { return None };
+    let Entry { t, what: Event::Published { status: 201, key, closes_at, .. }, .. } = &facts.entries[call.answered?] else { return None };
     let opened_at = publish.window_ms.and_then(|length| closes_at.as_ref()?.checked_sub(length));
     let window = key.as_ref().map(|key| key.window.clone());
     Some(Created { t: *t, call: call.call, window, closes_at: *closes_at, opened_at })
@@ -76,7 +76,7 @@ fn refused_alone(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
         return Vec::new();
     }
     let refused = facts.publishes(name).filter_map(|(call, _)| match &facts.entries[call.answered?] {
-        Entry { t, what: What::Published { status: 409, .. }, .. } => Some((*t, call.call)),
+        Entry { t, what: Event::Published { status: 409, .. }, .. } => Some((*t, call.call)),
         _ => None,
     });
     let say = |(t, call)| {
@@ -89,7 +89,7 @@ fn refused_alone(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
 fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let (mut settled, mut steps) = (Highest::default(), Highest::default());
     for place in &delivery.seen {
-        if let What::Confirm { step, state, .. } = &facts.entries[*place].what {
+        if let Event::Confirm { step, state, .. } = &facts.entries[*place].what {
             let moment = facts.moment(*place);
             steps.push(moment, *step);
             if is_settled(state) {
@@ -100,7 +100,7 @@ fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let key = delivery.key;
     let mut found = Vec::new();
     for place in &delivery.seen {
-        let Entry { t, what: What::Published { call, state: Some(state), step, .. }, .. } = &facts.entries[*place] else { continue };
+        let Entry { t, what: Event::Published { call, state: Some(state), step, .. }, .. } = &facts.entries[*place] else { continue };
         let Some(made) = facts.call_of(*call) else { continue };
         // An engagement for each device is told as its first device has it.
         if !facts.is_delivery(delivery) {
@@ -121,14 +121,14 @@ fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
 /// What is offered is what the publish brought that was answered 201.
 fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let first = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
-        What::Published { call, status: 201, .. } => facts.call_of(*call)?.publish,
+        Event::Published { call, status: 201, .. } => facts.call_of(*call)?.publish,
         _ => None,
     });
     let Some(first) = first else { return Vec::new() };
     let key = delivery.key;
     let mut found = Vec::new();
     for place in &delivery.seen {
-        if let Entry { t, what: What::Offer { session, payload, .. }, .. } = &facts.entries[*place]
+        if let Entry { t, what: Event::Offer { session, payload, .. }, .. } = &facts.entries[*place]
             && *payload != first.payload
         {
             let text = format!(
@@ -150,7 +150,7 @@ fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     let entries = || name.keys.iter().flat_map(|key| facts.keys[*key].seen.iter().map(move |place| (*key, &facts.entries[*place])));
     let mut settled: Vec<(u64, usize)> = entries()
         .filter_map(|(key, entry)| match &entry.what {
-            What::Outcome { at: Some(at), state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") => {
+            Event::Outcome { at: Some(at), state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") => {
                 Some((*at, key))
             }
             _ => None,
@@ -159,7 +159,7 @@ fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     settled.sort_unstable();
     let mut found = Vec::new();
     for (key, Entry { t, what, .. }) in entries() {
-        let What::Offer { session, at, .. } = what else { continue };
+        let Event::Offer { session, at, .. } = what else { continue };
         let Some((settled_at, other)) = settled.partition_point(|(settled, _)| settled < at).checked_sub(1).map(|last| settled[last])
         else {
             continue;

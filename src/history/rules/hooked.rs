@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use crate::history::Violation;
 use crate::history::facts::{Call, Delivery, Facts};
 use crate::history::order::Moment;
-use crate::history::record::What;
+use crate::history::record::Event;
 
 /// What came of the outcomes of one user.
 #[derive(Default)]
@@ -22,7 +22,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         return found;
     }
     for (place, entry) in facts.entries.iter().enumerate() {
-        if let What::Hooked { hook } = &entry.what {
+        if let Event::Hooked { hook } = &entry.what {
             found.extend(violations_of(facts, hook, facts.moment(place)));
         }
     }
@@ -33,7 +33,7 @@ fn violations_of(facts: &Facts<'_>, hook: &str, made: Moment) -> Vec<Violation> 
     let first = first_arrivals(facts, hook);
     let (mut users, mut found) = (HashMap::<&str, Arrivals>::new(), Vec::new());
     for entry in facts.entries {
-        let What::Outcome { key, outcome, cursor, .. } = &entry.what else { continue };
+        let Event::Outcome { key, outcome, cursor, .. } = &entry.what else { continue };
         let of_user = users.entry(key.user.as_str()).or_default();
         of_user.is_due |= facts.delivery(key).is_some_and(|delivery| is_newer(facts, delivery, made));
         let mut say = |text| found.push(Violation::new("webhook", facts.last, text).of(key));
@@ -51,7 +51,7 @@ fn violations_of(facts: &Facts<'_>, hook: &str, made: Moment) -> Vec<Violation> 
 fn first_arrivals<'a>(facts: &Facts<'a>, of: &str) -> HashMap<&'a str, usize> {
     let mut first = HashMap::new();
     for (place, entry) in facts.entries.iter().enumerate() {
-        if let What::Received { hook, cursor } = &entry.what
+        if let Event::Received { hook, cursor } = &entry.what
             && hook == of
         {
             first.entry(name_of(cursor)).or_insert(place);
@@ -65,7 +65,7 @@ fn is_newer(facts: &Facts<'_>, delivery: &Delivery<'_>, made: Moment) -> bool {
     let calls = || facts.names[delivery.name].calls.iter().map(|call| &facts.calls[*call]);
     let is_maker = |call: &Call<'_>| {
         let answer = call.answered.map(|place| &facts.entries[place].what);
-        call.is_unknown || matches!(answer, None | Some(What::Published { status: 201, .. }))
+        call.is_unknown || matches!(answer, None | Some(Event::Published { status: 201, .. }))
     };
     calls().any(is_maker) && calls().all(|call| facts.order.is_before(made, facts.moment(call.place)))
 }

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, Key, Transport, What, is_settled};
+use crate::history::record::{Entry, Event, Key, Transport, is_settled};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -20,7 +20,7 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
     let mut found = Vec::new();
     for Entry { t, what, .. } in connection.seen.iter().map(|place| &facts.entries[*place]) {
         match what {
-            What::Offer { session, key, .. } => {
+            Event::Offer { session, key, .. } => {
                 let mut say = |rule, text| found.push(Violation::new(rule, *t, text).of(key).on(*session));
                 if !holds.insert(key) {
                     say("twice", format!("{key} was offered to session {session}, which holds it"));
@@ -30,10 +30,10 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                     say("in flight", format!("session {session} holds {count} with {key}, more than {max}"));
                 }
             }
-            What::Withdraw { key, .. } => {
+            Event::Withdraw { key, .. } => {
                 holds.remove(key);
             }
-            What::Ack { key, step, .. } => {
+            Event::Ack { key, step, .. } => {
                 acked.insert(key);
                 if step.is_none() {
                     dismissed.insert(key);
@@ -44,7 +44,7 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 }
             }
             // A dismiss that is confirmed and does not settle has put it off.
-            What::Confirm { key, state, .. } => {
+            Event::Confirm { key, state, .. } => {
                 acked.remove(key);
                 if dismissed.remove(key) || is_settled(state) {
                     holds.remove(key);

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-use crate::history::record::{Entry, Publish, What};
+use crate::history::record::{Entry, Event, Publish};
 
 /// The entries, with the ids that people have in the end; none where nobody had two.
 #[must_use]
 pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
     let merges = entries.iter().filter_map(|entry| match &entry.what {
-        What::Merge { user, from } if user != from => Some((from.as_str(), user.as_str())),
+        Event::Merge { user, from } if user != from => Some((from.as_str(), user.as_str())),
         _ => None,
     });
     let later: HashMap<&str, &str> = merges.collect();
@@ -32,19 +32,19 @@ pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
 }
 
 /// The users whom an entry names.
-fn users(what: &mut What) -> Vec<&mut String> {
+fn users(what: &mut Event) -> Vec<&mut String> {
     match what {
-        What::Publish(Publish { user, .. }) | What::TakeBack { user, .. } | What::TakenBack { user, .. } | What::Merge { user, .. } => {
+        Event::Publish(Publish { user, .. }) | Event::TakeBack { user, .. } | Event::TakenBack { user, .. } | Event::Merge { user, .. } => {
             vec![user]
         }
-        What::Hello { user, open, .. } => std::iter::once(user).chain(open.iter_mut().map(|key| &mut key.user)).collect(),
-        What::Published { key, .. } => key.iter_mut().map(|key| &mut key.user).collect(),
-        What::Offer { key, .. }
-        | What::Withdraw { key, .. }
-        | What::Ack { key, .. }
-        | What::Confirm { key, .. }
-        | What::Outcome { key, .. }
-        | What::Last { key, .. } => vec![&mut key.user],
+        Event::Hello { user, open, .. } => std::iter::once(user).chain(open.iter_mut().map(|key| &mut key.user)).collect(),
+        Event::Published { key, .. } => key.iter_mut().map(|key| &mut key.user).collect(),
+        Event::Offer { key, .. }
+        | Event::Withdraw { key, .. }
+        | Event::Ack { key, .. }
+        | Event::Confirm { key, .. }
+        | Event::Outcome { key, .. }
+        | Event::Last { key, .. } => vec![&mut key.user],
         _ => Vec::new(),
     }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
 use crate::history::order::Moment;
-use crate::history::record::{Entry, Session, What, is_settled};
+use crate::history::record::{Entry, Event, Session, is_settled};
 
 /// What the confirms say that settle a key.
 #[derive(Default)]
@@ -31,7 +31,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for place in &delivery.seen {
         let Entry { t, what, .. } = &facts.entries[*place];
-        let What::Confirm { session, state, yours, at, reference, .. } = what else { continue };
+        let Event::Confirm { session, state, yours, at, reference, .. } = what else { continue };
         let Some(connection) = facts.connection(*session).filter(|_| is_settled(state)) else { continue };
         settled.first.get_or_insert(facts.moment(*place));
         settled.at = Some(settled.at.map_or(*at, |earlier| earlier.min(*at)));
@@ -52,7 +52,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
 }
 
 fn offered(facts: &Facts<'_>, delivery: &Delivery<'_>, place: usize, settled: &Settled<'_>) -> Option<Violation> {
-    let Entry { t, what: What::Offer { session, at, .. }, .. } = &facts.entries[place] else { return None };
+    let Entry { t, what: Event::Offer { session, at, .. }, .. } = &facts.entries[place] else { return None };
     let hello = facts.moment(facts.connection(*session)?.place);
     let why = if settled.first.is_some_and(|first| facts.order.is_before(first, hello)) {
         "whose hello came after its confirm".to_owned()

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
-use crate::history::record::{Entry, What, is_settled};
+use crate::history::record::{Entry, Event, is_settled};
 
 /// What is said of a delivery.
 #[derive(Default)]
@@ -54,14 +54,14 @@ fn told<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Statement<'a> {
     for place in &delivery.seen {
         let Entry { t, what, .. } = &facts.entries[*place];
         match what {
-            What::Published { status: 200 | 201, .. } | What::Offer { .. } => told.is_accepted = true,
-            What::Outcome { state: Some(state), cursor, .. } => {
+            Event::Published { status: 200 | 201, .. } | Event::Offer { .. } => told.is_accepted = true,
+            Event::Outcome { state: Some(state), cursor, .. } => {
                 told.feed.insert(cursor, state);
             }
-            What::Confirm { state, .. } | What::Last { state, .. } if is_settled(state) => {
+            Event::Confirm { state, .. } | Event::Last { state, .. } if is_settled(state) => {
                 told.settled.get_or_insert((*t, state));
             }
-            What::Last { .. } => told.is_open = true,
+            Event::Last { .. } => told.is_open = true,
             _ => {}
         }
     }

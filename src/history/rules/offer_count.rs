@@ -3,7 +3,7 @@
 
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
-use crate::history::record::{Entry, Targets, What};
+use crate::history::record::{Entry, Event, Targets};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -19,7 +19,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
         .seen
         .iter()
         .filter_map(|place| match &facts.entries[*place] {
-            Entry { t, what: What::Offer { offer, at, .. }, .. } => Some((*at, *offer, *t)),
+            Entry { t, what: Event::Offer { offer, at, .. }, .. } => Some((*at, *offer, *t)),
             _ => None,
         })
         .collect();

@@ -8,7 +8,7 @@ use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::{Delivery, Facts};
 use crate::history::order::Highest;
-use crate::history::record::{Clocks, Entry, Fault, Key, Leave, Session, Targets, What};
+use crate::history::record::{Clocks, Entry, Event, Fault, Key, Leave, Session, Targets};
 
 /// By how much a wall clock that is read in ms may seem to lag.
 const ROUNDING_US: u64 = 2_000;
@@ -58,7 +58,7 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, usize) {
 /// In the order of ledger time.
 fn offers(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Offer> {
     let read = delivery.seen.iter().filter_map(|place| match &facts.entries[*place] {
-        Entry { t, what: What::Offer { session, at, .. }, .. } => Some(Offer { session: *session, t: *t, at: *at }),
+        Entry { t, what: Event::Offer { session, at, .. }, .. } => Some(Offer { session: *session, t: *t, at: *at }),
         _ => None,
     });
     let mut offers: Vec<Offer> = read.collect();
@@ -71,7 +71,7 @@ fn stamps_of(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Highest {
     let mut stamps = Highest::default();
     for place in &delivery.seen {
         let Entry { t, what, .. } = &facts.entries[*place];
-        if let What::Offer { at, .. } | What::Confirm { at, .. } | What::Withdraw { at, .. } = what {
+        if let Event::Offer { at, .. } | Event::Confirm { at, .. } | Event::Withdraw { at, .. } = what {
             stamps.push(*t, *at);
         }
     }

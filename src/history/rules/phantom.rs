@@ -9,7 +9,7 @@ use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::{Delivery, Facts, Name};
 use crate::history::order::Moment;
-use crate::history::record::{Entry, Key, What};
+use crate::history::record::{Entry, Event, Key};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -43,7 +43,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
         .seen
         .iter()
         .filter_map(|place| match &facts.entries[*place].what {
-            What::Ack { session, .. } => Some(facts.connection(*session)?.device),
+            Event::Ack { session, .. } => Some(facts.connection(*session)?.device),
             _ => None,
         })
         .collect();
@@ -52,7 +52,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
         let Entry { t, what, .. } = &facts.entries[*place];
         let mut say = |text: String| found.push(Violation::new("phantom", *t, text).of(key));
         match what {
-            What::Offer { session, payload, .. } => {
+            Event::Offer { session, payload, .. } => {
                 let was_sent = sent.get(payload).is_some_and(|first| !facts.order.is_before(facts.moment(*place), *first));
                 if !was_sent {
                     say(format!("{key} was offered to session {session} with a payload that nobody had sent: {payload}"));
@@ -61,7 +61,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
                     say(format!("{key} was offered to session {session}, of {} on {}", connection.user, connection.device));
                 }
             }
-            What::Confirm { session, yours, .. } => {
+            Event::Confirm { session, yours, .. } => {
                 let Some(connection) = facts.connection(*session) else { continue };
                 if connection.user != key.user {
                     say(format!("{key} was confirmed to session {session}, of {}", connection.user));
@@ -70,10 +70,10 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
                     say(format!("{} was told on session {session} that its ack settled {key}, and it never sent one", connection.device));
                 }
             }
-            What::Outcome { state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") && acked_by.is_empty() => {
+            Event::Outcome { state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") && acked_by.is_empty() => {
                 say(format!("{key} is {state} by the feed, and nobody acked it"));
             }
-            What::Outcome { outcome, .. } | What::Last { state: outcome, .. } if sent.is_empty() => {
+            Event::Outcome { outcome, .. } | Event::Last { state: outcome, .. } if sent.is_empty() => {
                 say(format!("{key} is {outcome}, and was never published"));
             }
             _ => {}

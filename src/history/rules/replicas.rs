@@ -4,14 +4,14 @@ use std::collections::HashMap;
 
 use crate::history::Violation;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, What};
+use crate::history::record::{Entry, Event};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut known: HashMap<(u16, u64), (&str, &str)> = HashMap::new();
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
-        let What::Replica { node, shard, applied_index, state_hash } = what else { continue };
+        let Event::Replica { node, shard, applied_index, state_hash } = what else { continue };
         let (first, hash) = *known.entry((*shard, *applied_index)).or_insert((node, state_hash));
         if hash != state_hash {
             let text = format!("shard {shard} at entry {applied_index} is {state_hash} on {node}, and {hash} on {first}");

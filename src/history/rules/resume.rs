@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
 use crate::history::order::Highest;
-use crate::history::record::{Session, What, is_settled};
+use crate::history::record::{Event, Session, is_settled};
 
 /// What is known of a key so far.
 #[derive(Default)]
@@ -41,9 +41,9 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         }
         for place in &delivery.seen {
             match &facts.entries[*place].what {
-                What::Ack { .. } => judge.acked(*place),
-                What::Offer { .. } => judge.offered(*place),
-                What::Confirm { .. } => judge.confirmed(*place),
+                Event::Ack { .. } => judge.acked(*place),
+                Event::Offer { .. } => judge.offered(*place),
+                Event::Confirm { .. } => judge.confirmed(*place),
                 _ => {}
             }
         }
@@ -64,14 +64,14 @@ impl Judge<'_, '_> {
     }
 
     fn acked(&mut self, place: usize) {
-        if let What::Ack { step: Some(step), data, .. } = &self.facts.entries[place].what {
+        if let Event::Ack { step: Some(step), data, .. } = &self.facts.entries[place].what {
             self.known.acked = self.known.acked.max(*step);
             self.known.data.entry(*step).or_default().insert(data);
         }
     }
 
     fn offered(&mut self, place: usize) {
-        let What::Offer { session, step, at, data, .. } = &self.facts.entries[place].what else { return };
+        let Event::Offer { session, step, at, data, .. } = &self.facts.entries[place].what else { return };
         let Some(connection) = self.facts.connection(*session) else { return };
         let (key, known) = (self.delivery.key, &mut self.known);
         let before_hello = known.confirmed.before(self.facts.order, self.facts.moment(connection.place)).unwrap_or(0);
@@ -101,7 +101,7 @@ impl Judge<'_, '_> {
 
     fn confirmed(&mut self, place: usize) {
         let facts = self.facts;
-        let What::Confirm { session, step, state, at, reference, .. } = &facts.entries[place].what else { return };
+        let Event::Confirm { session, step, state, at, reference, .. } = &facts.entries[place].what else { return };
         let (key, known) = (self.delivery.key, &mut self.known);
         // Confirms of two connections may cross on the wire: ledger time tells their order.
         let earlier = known.confirmed_at.range(..at).next_back().map_or(0, |(_, step)| *step);

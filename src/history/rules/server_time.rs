@@ -12,7 +12,7 @@ use std::collections::{HashMap, HashSet};
 
 use crate::history::Violation;
 use crate::history::facts::Facts;
-use crate::history::record::{Entry, Key, Session, What, Window};
+use crate::history::record::{Entry, Event, Key, Session, Window};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -41,26 +41,26 @@ fn runs_back(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, process, what } in facts.entries {
         match what {
-            What::Hello { session, user, .. } => {
+            Event::Hello { session, user, .. } => {
                 let by_now = reached.users.get(&(user.as_str(), *process)).copied().unwrap_or(0);
                 reached.sessions.insert(*session, by_now);
             }
-            What::Merge { from, .. } => drop(reached.merged.insert(from)),
-            What::Welcome { session, .. } => drop(reached.posts.insert(*session, false)),
-            What::Ack { session, reference: None, .. } => {
+            Event::Merge { from, .. } => drop(reached.merged.insert(from)),
+            Event::Welcome { session, .. } => drop(reached.posts.insert(*session, false)),
+            Event::Ack { session, reference: None, .. } => {
                 reached.posts.entry(*session).and_modify(|has_posted| *has_posted = true);
             }
-            What::Ack { session, key, reference: Some(reference), .. } => {
+            Event::Ack { session, key, reference: Some(reference), .. } => {
                 let by_now = reached.users.get(&(key.user.as_str(), *process)).copied().unwrap_or(0);
                 reached.acks.insert((*session, *reference), by_now);
             }
-            What::Offer { session, key, at, .. } | What::Confirm { session, key, at, .. } => {
+            Event::Offer { session, key, at, .. } | Event::Confirm { session, key, at, .. } => {
                 let (asked, is_posted) = match what {
-                    What::Confirm { reference: Some(reference), .. } => {
+                    Event::Confirm { reference: Some(reference), .. } => {
                         let asked = reached.acks.get(&(*session, *reference)).copied().unwrap_or(0);
                         (asked, facts.connection(*session).is_some_and(|connection| connection.is_posted(Some(*reference))))
                     }
-                    What::Confirm { reference: None, .. } => (0, reached.posts.get(session) == Some(&true)),
+                    Event::Confirm { reference: None, .. } => (0, reached.posts.get(session) == Some(&true)),
                     _ => (0, false),
                 };
                 // The answer to a post stands in no order with what is streamed, or with other posts'.
@@ -96,7 +96,7 @@ fn windows(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
         match what {
-            What::Welcome { session, window: Some(window) } | What::Window { session, window } => {
+            Event::Welcome { session, window: Some(window) } | Event::Window { session, window } => {
                 let Some(connection) = facts.connection(*session) else { continue };
                 let place = (connection.user, window.id.as_str());
                 let (_, known) = windows.sessions.entry(place).or_insert((*t, window));
@@ -105,7 +105,7 @@ fn windows(facts: &Facts<'_>) -> Vec<Violation> {
                     found.push(Violation::new("G6", *t, text).on(*session));
                 }
             }
-            What::Published { key: Some(key), closes_at: Some(closes_at), .. } => {
+            Event::Published { key: Some(key), closes_at: Some(closes_at), .. } => {
                 let known = windows.ends.entry(place(key)).or_insert(*closes_at);
                 if known != closes_at {
                     found.push(Violation::new("G6", *t, format!("{key} was said to close at {closes_at}, and before at {known}")).of(key));
@@ -145,10 +145,10 @@ fn outlived(facts: &Facts<'_>, windows: &Windows<'_>) -> Vec<Violation> {
             let mut say = |text| found.push(Violation::new("G6", entry.t, text).of(key));
             match &entry.what {
                 // What is on a screen goes on past its time. After its edge had lost the way to the owner, and had taken it off, it is the same offer that is told again.
-                What::Offer { session, offer, at, .. } if told.insert((session, offer)) && at >= closes_at => {
+                Event::Offer { session, offer, at, .. } if told.insert((session, offer)) && at >= closes_at => {
                     say(format!("{key} was offered to session {session} with time {at}, after its time was over at {closes_at}"));
                 }
-                What::Outcome { at: Some(at), reason: Some(reason), .. } if reason == "window_closed" && at < closes_at => {
+                Event::Outcome { at: Some(at), reason: Some(reason), .. } if reason == "window_closed" && at < closes_at => {
                     say(format!("{key} ended by time at {at}, before it was over at {closes_at}"));
                 }
                 _ => {}

@@ -5,7 +5,7 @@
 use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::Facts;
-use crate::history::record::What;
+use crate::history::record::Event;
 
 /// So long after a fault has ended, its traces may be seen; and so much longer than `request_timeout` may an answer take on a busy machine.
 const GRACE_US: u64 = 3_000_000;
@@ -69,8 +69,8 @@ fn errors(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
 
 fn acks_of_other_windows(facts: &Facts<'_>, connection: &Connection<'_>) -> bool {
     let seen = || connection.seen.iter().map(|place| &facts.entries[*place].what);
-    let now = seen().find_map(|what| if let What::Welcome { window: Some(window), .. } = what { Some(&window.id) } else { None });
-    seen().any(|what| matches!(what, What::Ack { key, .. } if Some(&key.window) != now))
+    let now = seen().find_map(|what| if let Event::Welcome { window: Some(window), .. } = what { Some(&window.id) } else { None });
+    seen().any(|what| matches!(what, Event::Ack { key, .. } if Some(&key.window) != now))
 }
 
 fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {

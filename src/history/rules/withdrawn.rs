@@ -4,7 +4,7 @@
 use crate::history::Violation;
 use crate::history::facts::{Call, Facts, Name};
 use crate::history::order::Moment;
-use crate::history::record::{Entry, What, is_settled};
+use crate::history::record::{Entry, Event, is_settled};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
@@ -39,7 +39,7 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
             continue;
         }
         for place in &delivery.seen {
-            let Entry { t, what: What::Offer { session, .. }, .. } = &facts.entries[*place] else { continue };
+            let Entry { t, what: Event::Offer { session, .. }, .. } = &facts.entries[*place] else { continue };
             let Some(connection) = facts.connection(*session) else { continue };
             if facts.order.is_before(answered, facts.moment(connection.place)) {
                 let text = format!("{} was offered to session {session}, whose hello came after it was withdrawn", delivery.key);
@@ -52,7 +52,7 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
 
 /// What the answer says against what the feed says, where only one delivery can be meant.
 fn says_otherwise(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option<Violation> {
-    let Entry { t, what: What::TakenBack { call, state, .. }, .. } = &facts.entries[answered] else { return None };
+    let Entry { t, what: Event::TakenBack { call, state, .. }, .. } = &facts.entries[answered] else { return None };
     let say = |text: String| Some(Violation::new("G10", *t, text));
     if !is_settled(state) {
         return say(format!("call {call} withdrew {}/{} and was told that it is {state}", name.user, name.id));
@@ -60,7 +60,7 @@ fn says_otherwise(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option
     let [only] = name.keys.as_slice() else { return None };
     let delivery = &facts.keys[*only];
     let told = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
-        What::Outcome { state: Some(settled), .. } => Some(settled),
+        Event::Outcome { state: Some(settled), .. } => Some(settled),
         _ => None,
     })?;
     if told == state || !facts.is_delivery(delivery) {

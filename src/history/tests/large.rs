@@ -8,7 +8,7 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use crate::clock;
-use crate::history::record::{Entry, Key, Leave, Publish, Run, Targets, Transport, What};
+use crate::history::record::{Entry, Event, Key, Leave, Publish, Run, Targets, Transport};
 
 const ENTRIES: usize = 480_000;
 const KEYS: usize = 60_000;
@@ -26,7 +26,7 @@ struct Writer {
 }
 
 impl Writer {
-    fn note(&mut self, what: What) {
+    fn note(&mut self, what: Event) {
         let t = self.entries.len() as u64 * 100;
         self.entries.push(Entry::at(t, what));
     }
@@ -40,7 +40,7 @@ impl Writer {
         self.sessions += 1;
         let session = self.sessions;
         let (user, device, node) = (user.to_owned(), device.to_owned(), "n1".to_owned());
-        self.note(What::Hello {
+        self.note(Event::Hello {
             session,
             user,
             device,
@@ -50,14 +50,14 @@ impl Writer {
             open: vec![],
             transport: Transport::Websocket,
         });
-        self.note(What::Welcome { session, window: None });
+        self.note(Event::Welcome { session, window: None });
         session
     }
 
     fn publish(&mut self, call: u64, key: &Key) {
         let (user, id, payload) = (key.user.clone(), key.id.clone(), json!({"for": key.id}));
-        self.note(What::Publish(Publish { call, user, id, targets: Targets::Active, payload, ..Publish::default() }));
-        self.note(What::Published {
+        self.note(Event::Publish(Publish { call, user, id, targets: Targets::Active, payload, ..Publish::default() }));
+        self.note(Event::Published {
             call,
             status: 201,
             key: Some(key.clone()),
@@ -69,19 +69,19 @@ impl Writer {
 
     fn offer(&mut self, session: u64, key: &Key, offer: u64) {
         let at = self.at();
-        self.note(What::Offer { session, key: key.clone(), offer, step: 1, at, data: Value::Null, payload: json!({"for": key.id}) });
+        self.note(Event::Offer { session, key: key.clone(), offer, step: 1, at, data: Value::Null, payload: json!({"for": key.id}) });
     }
 
     fn settle(&mut self, session: u64, key: &Key, reference: i64) {
-        self.note(What::Ack { session, key: key.clone(), step: Some(1), data: Value::Null, reference: Some(reference) });
+        self.note(Event::Ack { session, key: key.clone(), step: Some(1), data: Value::Null, reference: Some(reference) });
         let (at, state) = (self.at(), "completed".to_owned());
-        self.note(What::Confirm { session, key: key.clone(), step: 1, state, yours: true, at, reference: Some(reference) });
+        self.note(Event::Confirm { session, key: key.clone(), step: 1, state, yours: true, at, reference: Some(reference) });
     }
 
     fn feed(&mut self, key: &Key) {
         for outcome in ["published", "completed"] {
             let (cursor, state) = (self.entries.len().to_string(), (outcome == "completed").then(|| outcome.to_owned()));
-            self.note(What::Outcome { key: key.clone(), outcome: outcome.to_owned(), state, cursor, at: None, reason: None });
+            self.note(Event::Outcome { key: key.clone(), outcome: outcome.to_owned(), state, cursor, at: None, reason: None });
         }
     }
 
@@ -92,7 +92,7 @@ impl Writer {
             let session = self.hello(&key.user, if number % 2 == 0 { "phone" } else { "laptop" });
             self.offer(session, key, number + 1);
             let leave = Leave::Closed;
-            self.note(What::End { session, leave });
+            self.note(Event::End { session, leave });
         }
         let session = self.hello(&key.user, "phone");
         self.offer(session, key, MOVES + 1);
@@ -102,7 +102,7 @@ impl Writer {
 
 fn history(seed: u64) -> Vec<Entry> {
     let mut writer = Writer { entries: Vec::new(), random: StdRng::seed_from_u64(seed), sessions: 0 };
-    writer.note(What::Run(Run { lease_ms: 10_000, request_timeout_ms: 5_000, seed, ..Run::default() }));
+    writer.note(Event::Run(Run { lease_ms: 10_000, request_timeout_ms: 5_000, seed, ..Run::default() }));
     let keys: Vec<Key> = (0..KEYS).map(|number| Key::new(&format!("user-{}", number % USERS), &format!("e{number}"), "w")).collect();
     let sessions: Vec<u64> = (0..USERS).map(|user| writer.hello(&format!("user-{user}"), "phone")).collect();
     let hot = Key::new("hot", "hot", "w");
@@ -127,7 +127,7 @@ fn history(seed: u64) -> Vec<Entry> {
     keys.iter().chain([&hot]).for_each(|key| writer.feed(key));
     while writer.entries.len() < ENTRIES {
         let session = sessions[writer.random.random_range(0..USERS)];
-        writer.note(What::CaughtUp { session });
+        writer.note(Event::CaughtUp { session });
     }
     writer.entries
 }

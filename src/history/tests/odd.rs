@@ -3,20 +3,20 @@
 use serde_json::json;
 
 use super::samples::{Sample, key, payload};
-use crate::history::record::{Clocks, Fault, Key, Leave, Publish, Scope, Targets, What, Window};
+use crate::history::record::{Clocks, Event, Fault, Key, Leave, Publish, Scope, Targets, Window};
 
-fn error(session: u64) -> What {
-    What::Error { session, code: "unavailable".to_owned(), retry: true, reference: Some(1) }
+fn error(session: u64) -> Event {
+    Event::Error { session, code: "unavailable".to_owned(), retry: true, reference: Some(1) }
 }
 
-fn ended(session: u64, code: Option<u16>) -> What {
-    What::Ended { session, code }
+fn ended(session: u64, code: Option<u16>) -> Event {
+    Event::Ended { session, code }
 }
 
-fn publish(change: impl FnOnce(&mut Publish)) -> What {
+fn publish(change: impl FnOnce(&mut Publish)) -> Event {
     let mut publish = Publish { call: 1, user: "u".to_owned(), id: "x".to_owned(), payload: payload(), ..Publish::default() };
     change(&mut publish);
-    What::Publish(publish)
+    Event::Publish(publish)
 }
 
 fn next() -> Key {
@@ -139,7 +139,7 @@ fn publishing() -> Vec<Odd> {
 }
 
 fn settling() -> Vec<Odd> {
-    let open = |sample: Sample| sample.then(What::Last { key: key(), state: "offered".to_owned() });
+    let open = |sample: Sample| sample.then(Event::Last { key: key(), state: "offered".to_owned() });
     let ends = |reason| Sample::held().with(|run| run.buffer_max = Some(1)).outcome(None, "c1").feed(key(), "expired", Some(reason));
     vec![
         ("put off by a dismiss, and the line lost before the answer", put_off_and_lost()),
@@ -169,7 +169,7 @@ fn settling() -> Vec<Odd> {
 
 fn timing() -> Vec<Odd> {
     let window =
-        |id: &str, opened_at| What::Window { session: 1, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 50 } };
+        |id: &str, opened_at| Event::Window { session: 1, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 50 } };
     let jumped = || Sample::held().hello(2).fault("n2", Fault::ClockJump);
     let carried = || Sample::settled().outcome(None, "c1").with(|run| run.carry_ms = Some(100)).feed(key(), "completed", None);
     vec![
@@ -211,12 +211,12 @@ fn timing() -> Vec<Odd> {
 fn moved_and_read_later() -> Sample {
     let sample = Sample::held().hello(2);
     let at = sample.at();
-    let withdraw = What::Withdraw { session: 1, key: key(), reason: "moved".to_owned(), at };
+    let withdraw = Event::Withdraw { session: 1, key: key(), reason: "moved".to_owned(), at };
     sample.offer_at(2, 1, at).wait(3).then(withdraw)
 }
 
 fn hidden() -> Sample {
-    Sample::held().hello(2).then(What::Visible { session: 1, visible: false })
+    Sample::held().hello(2).then(Event::Visible { session: 1, visible: false })
 }
 
 fn hidden_and_dead() -> Sample {
@@ -230,22 +230,22 @@ fn withdrawn_meanwhile() -> Sample {
 }
 
 fn closed_meanwhile() -> Sample {
-    let sample = Sample::held().hello(2).then(What::Visible { session: 1, visible: false });
+    let sample = Sample::held().hello(2).then(Event::Visible { session: 1, visible: false });
     let at = sample.at();
     sample.wait(2).end(1, Leave::Closed).offer_at(2, 1, at)
 }
 
 fn put_off_and_lost() -> Sample {
-    let dismiss = What::Ack { session: 1, key: key(), step: None, data: json!(null), reference: Some(1) };
+    let dismiss = Event::Ack { session: 1, key: key(), step: None, data: json!(null), reference: Some(1) };
     Sample::held().hello(2).then(dismiss).end(1, Leave::Lost).offer(2, 1)
 }
 
 fn posted_and_read_first() -> Sample {
     let asked = Sample::held().ack(1, 1);
     let at = asked.at();
-    let ack = |reference| What::Ack { session: 1, key: key(), step: Some(1), data: json!({"step": 1}), reference };
+    let ack = |reference| Event::Ack { session: 1, key: key(), step: Some(1), data: json!({"step": 1}), reference };
     let confirm =
-        |at, reference| What::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at, reference };
+        |at, reference| Event::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at, reference };
     asked.then(ack(None)).then(confirm(at + 50, None)).then(confirm(at, Some(1)))
 }
 
@@ -254,14 +254,14 @@ fn edited_campaign() -> Sample {
     let held = Sample::new(Targets::Active).with(|run| run.buffer_max = Some(0)).campaign(payload()).hello(1).offer(1, 1);
     let moved = held.campaign(new.clone()).withdraw(1, "moved").hello(2);
     let at = moved.at();
-    let offer = What::Offer { session: 2, key: key(), offer: 2, step: 1, at, data: json!(null), payload: new };
+    let offer = Event::Offer { session: 2, key: key(), offer: 2, step: 1, at, data: json!(null), payload: new };
     moved.then(offer).feed(key(), "published", None).feed(key(), "expired", Some("ttl")).counted("expired", 1).counted("completed", 0)
 }
 
 fn late_ack() -> Sample {
     let sample = Sample::settled().hello(2).ack(2, 1);
     let at = sample.at();
-    let late = What::Confirm { session: 2, key: key(), step: 2, state: "completed".to_owned(), yours: false, at, reference: Some(1) };
+    let late = Event::Confirm { session: 2, key: key(), step: 2, state: "completed".to_owned(), yours: false, at, reference: Some(1) };
     sample.then(late)
 }
 
@@ -273,17 +273,17 @@ fn one_for_each_device() -> Sample {
     let (phone, laptop) = (key().on("phone"), key().on("laptop"));
     let sample = Sample::new(Targets::All).then(publish(|publish| publish.scope = Scope::Device)).published(1, 201, "queued");
     let sample = sample.hello(1).offer_of(1, phone.clone()).hello(2).offer_of(2, laptop.clone());
-    let ack = What::Ack { session: 1, key: phone.clone(), step: Some(1), data: json!(null), reference: Some(1) };
+    let ack = Event::Ack { session: 1, key: phone.clone(), step: Some(1), data: json!(null), reference: Some(1) };
     let sample = sample.then(ack);
     let (at, state) = (sample.at(), "completed".to_owned());
-    let confirm = What::Confirm { session: 1, key: phone.clone(), step: 1, state, yours: true, at, reference: Some(1) };
+    let confirm = Event::Confirm { session: 1, key: phone.clone(), step: 1, state, yours: true, at, reference: Some(1) };
     let sample = sample.then(confirm).with(|run| run.buffer_max = Some(2)).feed(key(), "published", None);
     let sample = sample.feed(phone.clone(), "offered", None).feed(laptop.clone(), "offered", None).feed(phone, "completed", None);
     sample.feed(laptop, "expired", Some("window_closed"))
 }
 
 fn refused_in_hello() -> Sample {
-    let refused = What::Error { session: 3, code: "unavailable".to_owned(), retry: true, reference: None };
+    let refused = Event::Error { session: 3, code: "unavailable".to_owned(), retry: true, reference: None };
     Sample::held().ack(1, 1).end(1, Leave::Lost).fault("all", Fault::NoMajority).hello(3).ack_of_hello(1).then(refused).offer(3, 1)
 }
 
@@ -291,7 +291,7 @@ fn confirms_that_crossed() -> Sample {
     let sample = shared().ack(1, 1).ack(2, 2);
     let at = sample.at();
     let first =
-        What::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at: at - 9, reference: Some(1) };
+        Event::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at: at - 9, reference: Some(1) };
     sample.confirm(2, 2, "completed").then(first)
 }
 
@@ -330,7 +330,7 @@ fn carried_and_over(sample: Sample) -> Sample {
 fn answered_by_another_ledger() -> Sample {
     let asked = Sample::held().ack(1, 1).confirm(1, 1, "in_progress").merge("visitor").ack(1, 2);
     let (key, state) = (key(), "completed".to_owned());
-    asked.then(What::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2) }).noted_of("visitor")
+    asked.then(Event::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2) }).noted_of("visitor")
 }
 
 /// On a WebSocket it would be G6.
@@ -338,7 +338,7 @@ fn posted() -> Sample {
     let y = || Key::new("u", "y", "w");
     let sample = Sample::held().on_stream(1).publish_other(2, "y").created(2, y(), 9_999_999).ack(1, 1);
     let at = sample.at();
-    let streamed = What::Offer { session: 1, key: y(), offer: 1, step: 1, at, data: json!(null), payload: super::samples::payload() };
+    let streamed = Event::Offer { session: 1, key: y(), offer: 1, step: 1, at, data: json!(null), payload: super::samples::payload() };
     sample.wait(5).confirm(1, 1, "in_progress").then(streamed)
 }
 
@@ -346,7 +346,7 @@ fn expired_and_new() -> Sample {
     let first = Sample::new(Targets::Active).with(|run| run.carry_ms = Some(60_000)).publish(1).created(1, key(), 1_000_020);
     let new = first.wait(5).publish(2).created(2, next(), 1_009_000).hello(1).offer_of(1, next());
     let fed = new.feed(key(), "published", None).feed(key(), "expired", Some("window_closed"));
-    fed.feed(next(), "published", None).then(What::Last { key: next(), state: "offered".to_owned() })
+    fed.feed(next(), "published", None).then(Event::Last { key: next(), state: "offered".to_owned() })
 }
 
 fn told_again() -> Sample {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::samples::{Sample, key, payload};
-use crate::history::record::{Fault, Key, Leave, Publish, Targets, Transport, What, Window};
+use crate::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All names that a violation can have.
 pub const NAMES: [&str; 25] = [
@@ -45,12 +45,12 @@ fn next() -> Key {
     Key::new("u", "x", "w2")
 }
 
-fn window(session: u64, id: &str, opened_at: u64) -> What {
-    What::Window { session, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 1_000 } }
+fn window(session: u64, id: &str, opened_at: u64) -> Event {
+    Event::Window { session, window: Window { id: id.to_owned(), opened_at, closes_at: opened_at + 1_000 } }
 }
 
-fn offer(key: Key, (step, at): (u64, u64), (data, payload): (Value, Value)) -> What {
-    What::Offer { session: 3, key, offer: 2, step, at, data, payload }
+fn offer(key: Key, (step, at): (u64, u64), (data, payload): (Value, Value)) -> Event {
+    Event::Offer { session: 3, key, offer: 2, step, at, data, payload }
 }
 
 fn half() -> Sample {
@@ -74,7 +74,7 @@ fn settling() -> Vec<Planted> {
         ),
         ("confirmed, and not in the feed", "G2", Sample::settled().outcome(None, "c1")),
         ("confirmed as completed, expired by the feed", "G2", Sample::settled().outcome(None, "c1").outcome(Some("expired"), "c2")),
-        ("open by the API, completed by the feed", "G2", Sample::whole().then(What::Last { key: key(), state: "shown".to_owned() })),
+        ("open by the API, completed by the feed", "G2", Sample::whole().then(Event::Last { key: key(), state: "shown".to_owned() })),
         ("settled twice by the feed", "settles once", Sample::whole().outcome(Some("completed"), "c3")),
         ("published by the feed, and no more", "conservation", Sample::held().outcome(None, "c1")),
         ("settled, and never published by the feed", "conservation", Sample::settled().outcome(Some("completed"), "c1")),
@@ -94,7 +94,7 @@ fn settling() -> Vec<Planted> {
 fn read_before_the_confirm() -> Sample {
     let sample = Sample::held().hello(2).ack(1, 2);
     let at = sample.at();
-    let late = What::Confirm { session: 1, key: key(), step: 2, state: "completed".to_owned(), yours: true, at, reference: Some(2) };
+    let late = Event::Confirm { session: 1, key: key(), step: 2, state: "completed".to_owned(), yours: true, at, reference: Some(2) };
     sample.withdraw(1, "moved").offer(2, 1).then(late)
 }
 
@@ -106,7 +106,7 @@ fn publishing() -> Vec<Planted> {
     let carried = Sample::whole().with(|run| run.carry_ms = Some(60_000)).feed(key(), "completed", None);
     let with_limit = |max_offers| {
         let publish = Publish { call: 1, user: "u".to_owned(), id: "x".to_owned(), max_offers, payload: payload(), ..Publish::default() };
-        Sample::new(Targets::Active).then(What::Publish(publish)).published(1, 201, "queued").hello(1)
+        Sample::new(Targets::Active).then(Event::Publish(publish)).published(1, 201, "queued").hello(1)
     };
     vec![
         ("in vain for as long as it may be tried", "refused", Sample::held().publish(2).gave_up(2)),
@@ -114,7 +114,7 @@ fn publishing() -> Vec<Planted> {
         (
             "created while its own window is open",
             "G3",
-            Sample::new(Targets::Active).publish(1).created(1, key(), 1_000_500).then(What::Publish(own_window)).created(
+            Sample::new(Targets::Active).publish(1).created(1, key(), 1_000_500).then(Event::Publish(own_window)).created(
                 2,
                 next(),
                 1_000_550,
@@ -155,7 +155,7 @@ fn hooked() -> Sample {
 
 fn second_payload() -> Sample {
     let second = Publish { call: 2, user: "u".to_owned(), id: "x".to_owned(), payload: json!(2), ..Publish::default() };
-    let sample = Sample::held().then(What::Publish(second)).published(2, 409, "offered").withdraw(1, "moved").hello(3);
+    let sample = Sample::held().then(Event::Publish(second)).published(2, 409, "offered").withdraw(1, "moved").hello(3);
     let at = sample.at();
     sample.then(offer(key(), (1, at), (json!(null), json!(2))))
 }
@@ -215,17 +215,17 @@ fn offering() -> Vec<Planted> {
 }
 
 fn to_another_user() -> Sample {
-    Sample::held().then(stranger("n1")).then(What::Welcome { session: 5, window: None }).offer(5, 1)
+    Sample::held().then(stranger("n1")).then(Event::Welcome { session: 5, window: None }).offer(5, 1)
 }
 
-fn stranger(node: &str) -> What {
+fn stranger(node: &str) -> Event {
     let (user, device, node) = ("somebody".to_owned(), "tablet".to_owned(), node.to_owned());
-    What::Hello { session: 5, user, device, node, visible: true, max_in_flight: 1, open: vec![], transport: Transport::Websocket }
+    Event::Hello { session: 5, user, device, node, visible: true, max_in_flight: 1, open: vec![], transport: Transport::Websocket }
 }
 
 fn running() -> Vec<Planted> {
-    let ended = |session, code| What::Ended { session, code };
-    let error = |code: &str, retry| What::Error { session: 1, code: code.to_owned(), retry, reference: None };
+    let ended = |session, code| Event::Ended { session, code };
+    let error = |code: &str, retry| Event::Error { session: 1, code: code.to_owned(), retry, reference: None };
     let closing_at = |at| Sample::new(Targets::Active).publish(1).created(1, key(), at).hello(1);
     let (closed, lasting) = (closing_at(1_000_020), closing_at(9_999_999));
     vec![
@@ -252,7 +252,7 @@ fn running() -> Vec<Planted> {
 
 fn ack_before_its_time() -> Sample {
     let late =
-        What::Confirm { session: 2, key: key(), step: 1, state: "shown".to_owned(), yours: false, at: 1_000_055, reference: Some(1) };
+        Event::Confirm { session: 2, key: key(), step: 1, state: "shown".to_owned(), yours: false, at: 1_000_055, reference: Some(1) };
     Sample::new(Targets::All).publish(1).published(1, 201, "queued").hello(1).hello(2).offer(1, 1).ack(2, 1).then(late)
 }
 

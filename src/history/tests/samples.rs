@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::history::record::{Entry, Fault, Key, Leave, Publish, Run, Session, Targets, Transport, What};
+use crate::history::record::{Entry, Event, Fault, Key, Leave, Publish, Run, Session, Targets, Transport};
 
 /// The wall clock at the start of each sample. Ledger time at the n-th step is `WALL_MS + 10 * n`.
 pub const WALL_MS: u64 = 1_000_000;
@@ -28,19 +28,19 @@ pub struct Sample {
 impl Sample {
     /// With a lease of 100 ms, and 1 s for each request.
     pub fn new(targets: Targets) -> Sample {
-        let run = What::Run(Run { wall_ms: WALL_MS, lease_ms: 100, request_timeout_ms: 1_000, ..Run::default() });
+        let run = Event::Run(Run { wall_ms: WALL_MS, lease_ms: 100, request_timeout_ms: 1_000, ..Run::default() });
         Sample { entries: vec![Entry::at(0, run)], now: 0, targets }
     }
 
     /// With other settings of its run.
     pub fn with(mut self, change: impl FnOnce(&mut Run)) -> Sample {
-        if let What::Run(run) = &mut self.entries[0].what {
+        if let Event::Run(run) = &mut self.entries[0].what {
             change(run);
         }
         self
     }
 
-    pub fn then(mut self, what: What) -> Sample {
+    pub fn then(mut self, what: Event) -> Sample {
         self.now += STEP_US;
         self.entries.push(Entry::at(self.now, what));
         self
@@ -60,23 +60,23 @@ impl Sample {
     pub fn publish(self, call: u64) -> Sample {
         let targets = self.targets;
         let publish = Publish { call, user: "u".to_owned(), id: "x".to_owned(), targets, payload: payload(), ..Publish::default() };
-        self.then(What::Publish(publish))
+        self.then(Event::Publish(publish))
     }
 
     /// Another engagement than the one that the sample is about.
     pub fn publish_other(self, call: u64, id: &str) -> Sample {
-        self.then(What::Publish(Publish { call, user: "u".to_owned(), id: id.to_owned(), payload: payload(), ..Publish::default() }))
+        self.then(Event::Publish(Publish { call, user: "u".to_owned(), id: id.to_owned(), payload: payload(), ..Publish::default() }))
     }
 
     /// A publish is answered 201, with its window.
     pub fn created(self, call: u64, key: Key, closes_at: u64) -> Sample {
         let state = Some("queued".to_owned());
-        self.then(What::Published { call, status: 201, key: Some(key), state, step: Some(0), closes_at: Some(closes_at) })
+        self.then(Event::Published { call, status: 201, key: Some(key), state, step: Some(0), closes_at: Some(closes_at) })
     }
 
     pub fn published(self, call: u64, status: u16, state: &str) -> Sample {
         let step = if state == "completed" { 2 } else { 0 };
-        self.then(What::Published { call, status, key: Some(key()), state: Some(state.to_owned()), step: Some(step), closes_at: None })
+        self.then(Event::Published { call, status, key: Some(key()), state: Some(state.to_owned()), step: Some(step), closes_at: None })
     }
 
     /// A device says hello; phone and laptop have odd and even sessions, on n1 and n2.
@@ -86,7 +86,7 @@ impl Sample {
 
     pub fn hello_with(self, session: Session, open: &[Key]) -> Sample {
         let (device, node) = if session % 2 == 1 { ("phone", "n1") } else { ("laptop", "n2") };
-        let hello = What::Hello {
+        let hello = Event::Hello {
             session,
             user: "u".to_owned(),
             device: device.to_owned(),
@@ -96,13 +96,13 @@ impl Sample {
             open: open.to_vec(),
             transport: Transport::Websocket,
         };
-        self.then(hello).then(What::Welcome { session, window: None })
+        self.then(hello).then(Event::Welcome { session, window: None })
     }
 
     /// A device's connection was a stream.
     pub fn on_stream(mut self, of: Session) -> Sample {
         for entry in &mut self.entries {
-            if let What::Hello { session, transport, .. } = &mut entry.what
+            if let Event::Hello { session, transport, .. } = &mut entry.what
                 && *session == of
             {
                 *transport = Transport::Stream;
@@ -118,57 +118,57 @@ impl Sample {
 
     pub fn offer_at(self, session: Session, step: u64, at: u64) -> Sample {
         let data = if step > 1 { json!({"step": step - 1}) } else { Value::Null };
-        self.then(What::Offer { session, key: key(), offer: 1, step, at, data, payload: payload() })
+        self.then(Event::Offer { session, key: key(), offer: 1, step, at, data, payload: payload() })
     }
 
     pub fn offer_of(self, session: Session, key: Key) -> Sample {
         let at = self.at();
-        self.then(What::Offer { session, key, offer: 1, step: 1, at, data: Value::Null, payload: payload() })
+        self.then(Event::Offer { session, key, offer: 1, step: 1, at, data: Value::Null, payload: payload() })
     }
 
     /// The offer of that count.
     pub fn offer_number(self, session: Session, offer: u64) -> Sample {
         let at = self.at();
-        self.then(What::Offer { session, key: key(), offer, step: 1, at, data: Value::Null, payload: payload() })
+        self.then(Event::Offer { session, key: key(), offer, step: 1, at, data: Value::Null, payload: payload() })
     }
 
     /// An ack that stands in the hello: between that and its welcome.
     pub fn ack_of_hello(mut self, step: u64) -> Sample {
         let welcome = self.entries.pop().expect("a welcome");
         let session = crate::history::violation::session_of(&welcome.what).expect("a welcome");
-        let ack = What::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference: None };
+        let ack = Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference: None };
         self.then(ack).then(welcome.what)
     }
 
     /// Its answer, in the welcome.
     pub fn confirm_of_hello(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, yours) = (self.at(), state == "completed");
-        self.then(What::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None })
+        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None })
     }
 
     pub fn dismiss(self, session: Session) -> Sample {
-        self.then(What::Ack { session, key: key(), step: None, data: Value::Null, reference: Some(99) })
+        self.then(Event::Ack { session, key: key(), step: None, data: Value::Null, reference: Some(99) })
     }
 
     pub fn ack(self, session: Session, step: u64) -> Sample {
         let reference = Some(i64::try_from(step).expect("a small number"));
-        self.then(What::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference })
+        self.then(Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference })
     }
 
     pub fn confirm(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, reference) = (self.at(), i64::try_from(step).ok());
-        self.then(What::Confirm { session, key: key(), step, state: state.to_owned(), yours: state == "completed", at, reference })
+        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours: state == "completed", at, reference })
     }
 
     pub fn withdraw(self, session: Session, reason: &str) -> Sample {
         let at = self.at();
-        self.then(What::Withdraw { session, key: key(), reason: reason.to_owned(), at })
+        self.then(Event::Withdraw { session, key: key(), reason: reason.to_owned(), at })
     }
 
     /// The answer to a dismiss.
     pub fn dismissed(self, session: Session, state: &str) -> Sample {
         let at = self.at();
-        self.then(What::Confirm {
+        self.then(Event::Confirm {
             session,
             key: key(),
             step: 0,
@@ -181,7 +181,7 @@ impl Sample {
 
     pub fn taken_back(self, call: u64, state: &str) -> Sample {
         let (user, id) = ("u".to_owned(), "x".to_owned());
-        self.then(What::TakeBack { call, user: user.clone(), id: id.clone() }).then(What::TakenBack {
+        self.then(Event::TakeBack { call, user: user.clone(), id: id.clone() }).then(Event::TakenBack {
             call,
             user,
             id,
@@ -190,50 +190,50 @@ impl Sample {
     }
 
     pub fn gave_up(self, call: u64) -> Sample {
-        self.then(What::GaveUp { call, why: "503".to_owned() })
+        self.then(Event::GaveUp { call, why: "503".to_owned() })
     }
 
     pub fn unanswered(self, call: u64) -> Sample {
-        self.then(What::Unanswered { call, why: "no answer".to_owned() })
+        self.then(Event::Unanswered { call, why: "no answer".to_owned() })
     }
 
     pub fn refused(self, call: u64) -> Sample {
-        self.then(What::Refused { call, code: "buffer_full".to_owned() })
+        self.then(Event::Refused { call, code: "buffer_full".to_owned() })
     }
 
     pub fn replica(self, node: &str, applied_index: u64, state_hash: &str) -> Sample {
-        self.then(What::Replica { node: node.to_owned(), shard: 3, applied_index, state_hash: state_hash.to_owned() })
+        self.then(Event::Replica { node: node.to_owned(), shard: 3, applied_index, state_hash: state_hash.to_owned() })
     }
 
     /// A line of the feed, of any delivery, with its ledger time: `published`, or a settling state with its reason.
     pub fn feed(self, key: Key, outcome: &str, reason: Option<&str>) -> Sample {
         let (at, cursor) = (Some(self.at()), format!("c{}", self.entries.len()));
         let state = crate::history::record::is_settled(outcome).then(|| outcome.to_owned());
-        self.then(What::Outcome { key, outcome: outcome.to_owned(), state, cursor, at, reason: reason.map(str::to_owned) })
+        self.then(Event::Outcome { key, outcome: outcome.to_owned(), state, cursor, at, reason: reason.map(str::to_owned) })
     }
 
     /// A campaign of the id that the sample is about is made, or edited.
     pub fn campaign(self, payload: Value) -> Sample {
-        self.then(What::Campaign { id: "x".to_owned(), payload })
+        self.then(Event::Campaign { id: "x".to_owned(), payload })
     }
 
     pub fn counted(self, state: &str, people: u64) -> Sample {
-        self.then(What::Counted { id: "x".to_owned(), totals: [(state.to_owned(), people)].into() })
+        self.then(Event::Counted { id: "x".to_owned(), totals: [(state.to_owned(), people)].into() })
     }
 
     /// The user had another id before.
     pub fn merge(self, from: &str) -> Sample {
-        self.then(What::Merge { user: "u".to_owned(), from: from.to_owned() })
+        self.then(Event::Merge { user: "u".to_owned(), from: from.to_owned() })
     }
 
     /// All that was noted so far was under another id.
     pub fn noted_of(mut self, name: &str) -> Sample {
         for entry in &mut self.entries {
             match &mut entry.what {
-                What::Publish(publish) => publish.user = name.to_owned(),
-                What::Hello { user, .. } => *user = name.to_owned(),
-                What::Offer { key, .. } | What::Ack { key, .. } | What::Confirm { key, .. } => key.user = name.to_owned(),
-                What::Published { key: Some(key), .. } => key.user = name.to_owned(),
+                Event::Publish(publish) => publish.user = name.to_owned(),
+                Event::Hello { user, .. } => *user = name.to_owned(),
+                Event::Offer { key, .. } | Event::Ack { key, .. } | Event::Confirm { key, .. } => key.user = name.to_owned(),
+                Event::Published { key: Some(key), .. } => key.user = name.to_owned(),
                 _ => {}
             }
         }
@@ -241,24 +241,31 @@ impl Sample {
     }
 
     pub fn hooked(self) -> Sample {
-        self.then(What::Hooked { hook: "crm".to_owned() })
+        self.then(Event::Hooked { hook: "crm".to_owned() })
     }
 
     pub fn received(self, cursor: &str) -> Sample {
-        self.then(What::Received { hook: "crm".to_owned(), cursor: cursor.to_owned() })
+        self.then(Event::Received { hook: "crm".to_owned(), cursor: cursor.to_owned() })
     }
 
     pub fn end(self, session: Session, leave: Leave) -> Sample {
-        self.then(What::End { session, leave })
+        self.then(Event::End { session, leave })
     }
 
     pub fn fault(self, node: &str, kind: Fault) -> Sample {
-        self.then(What::Fault { node: node.to_owned(), kind })
+        self.then(Event::Fault { node: node.to_owned(), kind })
     }
 
     pub fn outcome(self, state: Option<&str>, cursor: &str) -> Sample {
         let outcome = state.unwrap_or("published").to_owned();
-        self.then(What::Outcome { key: key(), outcome, state: state.map(str::to_owned), cursor: cursor.to_owned(), at: None, reason: None })
+        self.then(Event::Outcome {
+            key: key(),
+            outcome,
+            state: state.map(str::to_owned),
+            cursor: cursor.to_owned(),
+            at: None,
+            reason: None,
+        })
     }
 
     /// Published, offered to the phone, acked, confirmed as completed, and told by the feed.

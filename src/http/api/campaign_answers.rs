@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 use crate::campaigns::{Answer, Answers, Campaigns};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 
 use super::answer_table::Columns;
 use super::campaigns::refused;
@@ -77,9 +77,9 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
     let form = accept::choose(request.headers(), &FORMS);
     let worded = match form {
-        AnswerForm::Lines => Worded::Lines,
-        AnswerForm::Table if has_questions => Worded::Table(Columns::of(&view.campaign.wanted.engagement.payload)),
-        AnswerForm::Table => Worded::Table(Columns::Fields),
+        AnswerForm::Lines => AnswerEncoder::Lines,
+        AnswerForm::Table if has_questions => AnswerEncoder::Table(Columns::of(&view.campaign.wanted.engagement.payload)),
+        AnswerForm::Table => AnswerEncoder::Table(Columns::Fields),
     };
     let answers = campaigns.answers(view.campaign);
     let chunks = stream::try_unfold((answers, worded, Begin::Table, place), move |(mut answers, worded, begin, place)| async move {
@@ -98,19 +98,19 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
 }
 
 /// What answers are made into.
-enum Worded {
+enum AnswerEncoder {
     Lines,
     Table(Columns),
 }
 
-async fn next(answers: &mut Answers, worded: &Worded, begin: Begin) -> Result<Option<Bytes>, crate::ports::ReadError> {
+async fn next(answers: &mut Answers, worded: &AnswerEncoder, begin: Begin) -> Result<Option<Bytes>, crate::ports::ReadError> {
     let more = answers.next().await?;
     Ok(match (worded, more) {
         // Without an answer, a table still has its head.
-        (Worded::Table(columns), None) if begin == Begin::Table => Some(columns.table(&[], begin)),
+        (AnswerEncoder::Table(columns), None) if begin == Begin::Table => Some(columns.table(&[], begin)),
         (_, None) => None,
-        (Worded::Table(columns), Some(answers)) => Some(columns.table(&answers, begin)),
-        (Worded::Lines, Some(answers)) => Some(answers.iter().map(line).collect::<String>().into()),
+        (AnswerEncoder::Table(columns), Some(answers)) => Some(columns.table(&answers, begin)),
+        (AnswerEncoder::Lines, Some(answers)) => Some(answers.iter().map(line).collect::<String>().into()),
     })
 }
 
@@ -121,13 +121,13 @@ fn line(answer: &Answer) -> String {
 }
 
 /// The state of a delivery after this was the last that happened to it.
-pub(crate) fn state(what: What) -> State {
+pub(crate) fn state(what: OutcomeKind) -> State {
     match what {
-        What::Completed => State::Completed,
-        What::Dismissed => State::Dismissed,
-        What::Expired => State::Expired,
-        What::Withdrawn => State::Withdrawn,
-        What::Dropped => State::Dropped,
+        OutcomeKind::Completed => State::Completed,
+        OutcomeKind::Dismissed => State::Dismissed,
+        OutcomeKind::Expired => State::Expired,
+        OutcomeKind::Withdrawn => State::Withdrawn,
+        OutcomeKind::Dropped => State::Dropped,
         _ => State::InProgress,
     }
 }

@@ -10,11 +10,11 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::campaigns::{CampaignError, Campaigns, Was, field_of};
+use crate::campaigns::{CampaignError, Campaigns, PutOutcome, field_of};
 use crate::clock;
 use crate::ledger::campaign::registry::CampaignView;
 use crate::ledger::campaign::totals::Totals;
-use crate::ledger::campaign::{Audience, CampaignEnd, CampaignState, Change, Reached, Wanted};
+use crate::ledger::campaign::{Audience, CampaignEnd, CampaignSpec, CampaignState, Change, Reached};
 use crate::ledger::model::engagement::{Engagement, SettleOn, Targets};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::ListReply;
@@ -245,12 +245,12 @@ pub async fn put(
     warnings.extend(lost(&campaigns, &wanted).await.map_err(|error| refused(&api, error))?);
     warnings::warn(&request, warnings.iter().map(ToString::to_string).collect());
     let (was, view) = campaigns.change(&id, Change::Put(Box::new(wanted))).await.map_err(|error| refused(&api, error))?;
-    let status = if was == Was::Made { StatusCode::CREATED } else { StatusCode::OK };
+    let status = if was == PutOutcome::Made { StatusCode::CREATED } else { StatusCode::OK };
     Ok(HttpResponse::build(status).json(answer(view, Detail::Whole)))
 }
 
 /// What other questions, or another order of them, do to people who are in the midst of a survey, and to their answers.
-async fn lost(campaigns: &Campaigns, wanted: &Wanted) -> Result<Vec<Fault>, CampaignError> {
+async fn lost(campaigns: &Campaigns, wanted: &CampaignSpec) -> Result<Vec<Fault>, CampaignError> {
     let payload_of = |engagement: &Engagement| serde_json::from_slice::<Value>(&engagement.payload.0).unwrap_or_default();
     let now = payload_of(&wanted.engagement);
     if now.get("kind").is_none_or(|kind| *kind != "survey") {

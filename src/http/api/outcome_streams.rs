@@ -17,7 +17,7 @@ use crate::ledger::outcomes::outcome::{Outcome, Reason};
 use crate::ports::ReadError;
 use crate::protocol::api::cursor::Cursor;
 
-use super::outcomes::{CURSOR_HEADER, ServedReader, Woken, json_line};
+use super::outcomes::{CURSOR_HEADER, ServedReader, WakeReason, json_line};
 use crate::http::problem::Problem;
 
 /// For streams of events: a proxy that compressed them would keep them back.
@@ -89,9 +89,9 @@ impl Live {
             }
             if self.stage == Stage::CaughtUp {
                 match news.wait(left).await {
-                    Woken::News => {}
-                    Woken::TimeUp => continue,
-                    Woken::Closing => return None,
+                    WakeReason::News => {}
+                    WakeReason::TimeUp => continue,
+                    WakeReason::Closing => return None,
                 }
             }
             news.outcomes.mark_unchanged();

@@ -15,7 +15,7 @@ use crate::clock;
 use crate::feed::filter::Filter;
 use crate::feed::pages::{Feed, FeedError, GATHER, Page};
 use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::outcomes::outcome::{Outcome, What};
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
 
@@ -74,7 +74,7 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     let form = form(&request);
     let last_event = request.headers().get("Last-Event-ID").filter(|_| form == FeedForm::Events).and_then(|value| value.to_str().ok());
     // Subscribed before the first read, so that no outcome falls between the two.
-    let news = News { outcomes: api.read.outcomes_changed(), open: api.feeds_open() };
+    let news = FeedWatcher { outcomes: api.read.outcomes_changed(), open: api.feeds_open() };
     // A browser comes back with the address that it began with, and with the last event that it had.
     let feed = match last_event {
         Some(last) => open(&api, Some(last), None).await?,
@@ -150,7 +150,7 @@ impl From<FeedError> for Problem {
 }
 
 fn filter(query: &Query) -> Result<Filter, Problem> {
-    let outcome = |text: &str| What::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
+    let outcome = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
     let ids = |name: &str| words(query, name, |text| EngagementId::parse(text).map_err(|error| format!("is not an id: {error}")));
     Ok(Filter {
         ids: ids("id")?,
@@ -162,7 +162,7 @@ fn filter(query: &Query) -> Result<Filter, Problem> {
 
 /// What to say to a word that is no outcome.
 pub(crate) fn what_there_is(text: &str) -> String {
-    let known: Vec<&str> = What::ALL.iter().map(|what| what.as_str()).collect();
+    let known: Vec<&str> = OutcomeKind::ALL.iter().map(|what| what.as_str()).collect();
     format!("holds {text:?}, which is no outcome; hint: {}", known.join(", "))
 }
 
@@ -206,14 +206,14 @@ fn form(request: &HttpRequest) -> FeedForm {
 }
 
 /// Tells when it is worth reading again.
-pub(crate) struct News {
+pub(crate) struct FeedWatcher {
     pub outcomes: watch::Receiver<u64>,
     open: watch::Receiver<bool>,
 }
 
 /// Why a wait ended.
 #[derive(PartialEq, Eq)]
-pub(crate) enum Woken {
+pub(crate) enum WakeReason {
     /// There may be outcomes.
     News,
     /// Nothing came in that time.
@@ -222,20 +222,20 @@ pub(crate) enum Woken {
     Closing,
 }
 
-impl News {
+impl FeedWatcher {
     pub fn is_closing(&self) -> bool {
         !*self.open.borrow()
     }
 
     /// Waits until it is worth reading: where something happened, a moment longer, for what comes with it.
-    pub async fn wait(&mut self, longest: Duration) -> Woken {
+    pub async fn wait(&mut self, longest: Duration) -> WakeReason {
         let woken = tokio::select! {
             biased;
-            _ = self.open.wait_for(|open| !open) => Woken::Closing,
-            changed = self.outcomes.changed() => if changed.is_ok() { Woken::News } else { Woken::Closing },
-            () = tokio::time::sleep(longest) => Woken::TimeUp,
+            _ = self.open.wait_for(|open| !open) => WakeReason::Closing,
+            changed = self.outcomes.changed() => if changed.is_ok() { WakeReason::News } else { WakeReason::Closing },
+            () = tokio::time::sleep(longest) => WakeReason::TimeUp,
         };
-        if woken == Woken::News {
+        if woken == WakeReason::News {
             tokio::time::sleep(GATHER).await;
         }
         woken
@@ -246,7 +246,7 @@ impl News {
 pub(crate) struct ServedReader {
     pub feed: Feed,
     pub filter: Filter,
-    pub news: News,
+    pub news: FeedWatcher,
     pub limit: usize,
     _place: crate::http::middleware::limits::Permit,
 }
@@ -261,7 +261,11 @@ impl ServedReader {
             let passed = clock::monotonic().saturating_duration_since(started);
             let left = wait.saturating_sub(passed);
             let goes_on = page.outcomes.is_empty()
-                && if page.has_more { passed < SEARCH_MAX.max(wait) } else { !left.is_zero() && self.news.wait(left).await == Woken::News };
+                && if page.has_more {
+                    passed < SEARCH_MAX.max(wait)
+                } else {
+                    !left.is_zero() && self.news.wait(left).await == WakeReason::News
+                };
             if !goes_on {
                 return Ok(page);
             }

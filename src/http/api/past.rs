@@ -9,7 +9,7 @@ use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{DeliveryView, EngagementView};
-use crate::ledger::outcomes::outcome::{Outcome, Reason, What};
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::outcomes::past::PastView;
 use crate::ports::ReadError;
 
@@ -47,7 +47,7 @@ pub(crate) async fn completed(
 /// Whether all that happened to its deliveries stands in its timeline, from the publish on.
 fn is_whole(view: &EngagementView) -> bool {
     let is_publish_of =
-        |outcome: &Outcome, delivery: &DeliveryView| outcome.what == What::Published && outcome.window == Some(delivery.window);
+        |outcome: &Outcome, delivery: &DeliveryView| outcome.what == OutcomeKind::Published && outcome.window == Some(delivery.window);
     view.deliveries.iter().all(|delivery| view.timeline.iter().any(|outcome| is_publish_of(outcome, delivery)))
 }
 
@@ -97,11 +97,11 @@ fn forgotten(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option
 fn end_of(outcome: &Outcome) -> Option<State> {
     match outcome.what {
         _ if outcome.reason == Some(Reason::Merged) => None,
-        What::Completed => Some(State::Completed),
-        What::Dismissed => Some(State::Dismissed),
-        What::Expired => Some(State::Expired),
-        What::Withdrawn => Some(State::Withdrawn),
-        What::Dropped => Some(State::Dropped),
+        OutcomeKind::Completed => Some(State::Completed),
+        OutcomeKind::Dismissed => Some(State::Dismissed),
+        OutcomeKind::Expired => Some(State::Expired),
+        OutcomeKind::Withdrawn => Some(State::Withdrawn),
+        OutcomeKind::Dropped => Some(State::Dropped),
         _ => None,
     }
 }
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
     use crate::ledger::model::ids::DeviceId;
 
-    fn outcome(at: u64, what: What, window: &str) -> Outcome {
+    fn outcome(at: u64, what: OutcomeKind, window: &str) -> Outcome {
         let (user, id) = (UserId::parse("ann").unwrap(), EngagementId::parse("nps").unwrap());
         let window = window.parse().ok();
         Outcome { at: LedgerTime(at), what, user, device: None, id, window, step: 0, reason: None, data: None, is_anonymous: false }
@@ -128,11 +128,11 @@ mod tests {
     #[test]
     fn the_last_window_is_shown_with_its_own_timeline() {
         let timeline = vec![
-            outcome(1, What::Published, "w1"),
-            because(Reason::WindowClosed, outcome(2, What::Expired, "w1")),
-            outcome(3, What::Published, "w2"),
-            Outcome { step: 2, ..on("phone", outcome(4, What::Completed, "w2")) },
-            because(Reason::Merged, outcome(5, What::Withdrawn, "w3")),
+            outcome(1, OutcomeKind::Published, "w1"),
+            because(Reason::WindowClosed, outcome(2, OutcomeKind::Expired, "w1")),
+            outcome(3, OutcomeKind::Published, "w2"),
+            Outcome { step: 2, ..on("phone", outcome(4, OutcomeKind::Completed, "w2")) },
+            because(Reason::Merged, outcome(5, OutcomeKind::Withdrawn, "w3")),
         ];
         let view = forgotten(timeline, LedgerTime(9)).expect("it has ended");
         let [delivery] = &view.deliveries[..] else { panic!("{view:?}") };
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn each_device_has_its_own_end() {
-        let both = vec![on("d1", outcome(1, What::Completed, "w1")), on("d2", outcome(2, What::Dismissed, "w1"))];
+        let both = vec![on("d1", outcome(1, OutcomeKind::Completed, "w1")), on("d2", outcome(2, OutcomeKind::Dismissed, "w1"))];
         let view = forgotten(both, LedgerTime(9)).expect("both have ended");
         let ends: Vec<_> = view.deliveries.iter().map(|delivery| (delivery.scope, delivery.state)).collect();
         assert_eq!(ends, [(Scope::Device, State::Completed), (Scope::Device, State::Dismissed)]);
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn what_was_reset_stays_forgotten() {
-        let mut timeline = vec![outcome(1, What::Completed, "w1"), because(Reason::Reset, outcome(2, What::Withdrawn, "w2"))];
+        let mut timeline = vec![outcome(1, OutcomeKind::Completed, "w1"), because(Reason::Reset, outcome(2, OutcomeKind::Withdrawn, "w2"))];
         assert_eq!(forgotten(timeline.clone(), LedgerTime(9)), None);
         timeline.pop();
         assert_eq!(forgotten(timeline.clone(), LedgerTime(0)), None, "it would still be remembered");

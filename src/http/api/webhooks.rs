@@ -5,9 +5,9 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::config::Secret;
-use crate::hooks::{HookError, HookStatus, Hooks, Wanted};
+use crate::hooks::{HookError, HookStatus, Hooks, WebhookSpec};
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
 
@@ -184,13 +184,13 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result
 /// The fields of a webhook.
 pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret"];
 
-fn wanted(body: &[u8]) -> Result<Wanted, BodyError> {
+fn wanted(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let fields = Fields::read(body, FIELDS)?;
-    let what = |text: &str| What::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
+    let what = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
     let batch = fields.integer("batch", 1..=BATCH_MAX)?.unwrap_or(BATCH);
-    Ok(Wanted {
+    Ok(WebhookSpec {
         url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is needed"))?.trim().to_owned(),
-        outcomes: words(&fields, "outcomes", What::ALL.len(), what)?,
+        outcomes: words(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
         campaigns: words(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
         secret: fields.text("secret")?.map(Secret::new),

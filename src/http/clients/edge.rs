@@ -10,7 +10,7 @@ use super::{connect, messages, stream};
 use crate::clock;
 use crate::edge::Edge;
 use crate::edge::admission;
-use crate::edge::connections::NoRoom;
+use crate::edge::connections::AdmissionError;
 use crate::edge::rate::Buckets;
 use crate::http::middleware::origin;
 use crate::http::middleware::origin::Allowed;
@@ -83,9 +83,9 @@ impl From<Refusal> for Problem {
     }
 }
 
-impl From<NoRoom> for Problem {
-    fn from(error: NoRoom) -> Problem {
-        let code = if error == NoRoom::Draining { Code::Draining } else { Code::Unavailable };
+impl From<AdmissionError> for Problem {
+    fn from(error: AdmissionError) -> Problem {
+        let code = if error == AdmissionError::Draining { Code::Draining } else { Code::Unavailable };
         Problem::new(code, error.to_string())
     }
 }

@@ -21,7 +21,7 @@ use crate::ledger::model::reply::Reply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::CallError;
-use crate::ports::session::{NewToken, Said, ToOwner};
+use crate::ports::session::{DeviceMessage, NewToken, ToOwner};
 use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
@@ -160,8 +160,8 @@ impl<'a> Poster<'a> {
                 };
                 self.ask(command, key, reference).await
             }
-            ClientMessage::Visible(visibility) => self.say(Said::Visible(visibility)),
-            ClientMessage::Seen(id) => self.say(Said::Seen(id)),
+            ClientMessage::Visible(visibility) => self.say(DeviceMessage::Visible(visibility)),
+            ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Ping { reference } => Slot::Pong { reference },
             ClientMessage::Hello(_) => Slot::Refused(Refusal::new(Code::BadMessage, "a hello can't be posted; hint: /v1/stream takes it")),
@@ -182,7 +182,7 @@ impl<'a> Poster<'a> {
         Slot::Asked { key, reference, taken_at, answered }
     }
 
-    fn say(&self, said: Said) -> Slot<'a> {
+    fn say(&self, said: DeviceMessage) -> Slot<'a> {
         let (user, device) = (self.user.clone(), self.device.clone());
         self.tell(ToOwner::Posted { user, device, said: vec![said] })
     }

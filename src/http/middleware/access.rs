@@ -16,7 +16,7 @@ use super::request_id::RequestId;
 use super::sender::Sender;
 use crate::clock;
 use crate::config::AccessLog;
-use crate::http::request::sanitize::Shown;
+use crate::http::request::sanitize::Sanitized;
 
 /// What a part of a path that no route has may be long: a key, or a token, that got there by mistake is longer.
 const STRAY_PART_MAX_BYTES: usize = 15;
@@ -37,13 +37,13 @@ impl Note {
     pub fn new(request: &ServiceRequest, id: &RequestId, sender: Sender) -> Note {
         let agent = request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         let path = request.uri().path();
-        let path = if request.match_pattern().is_some() { Shown(path).to_string() } else { stray(path) };
+        let path = if request.match_pattern().is_some() { Sanitized(path).to_string() } else { stray(path) };
         Note {
             id: id.clone(),
             client: sender.address,
             method: request.method().clone(),
             path,
-            agent: Shown(agent).to_string(),
+            agent: Sanitized(agent).to_string(),
             began: clock::monotonic(),
         }
     }
@@ -62,7 +62,7 @@ impl Note {
 
 /// The beginning of a path without a route, each part of it only where it can be no secret.
 fn stray(path: &str) -> String {
-    let shown = |part: &str| if part.len() > STRAY_PART_MAX_BYTES { "…".to_owned() } else { Shown(part).to_string() };
+    let shown = |part: &str| if part.len() > STRAY_PART_MAX_BYTES { "…".to_owned() } else { Sanitized(part).to_string() };
     path.split('/').take(STRAY_PARTS_MAX).map(shown).collect::<Vec<_>>().join("/")
 }
 

@@ -37,7 +37,7 @@ pub async fn bound_body<B: MessageBody + 'static>(
         Payload::None => (Payload::None, None),
         payload if is_websocket(request.head()) => (payload, None),
         payload => {
-            let rest = Rest(Rc::new(RefCell::new(payload)));
+            let rest = RemainingBody(Rc::new(RefCell::new(payload)));
             let bounded: BoxedPayloadStream = Box::pin(Bounded { rest: rest.clone(), deadline: Box::pin(sleep(timeout)) });
             (Payload::from(bounded), Some(rest))
         }
@@ -54,13 +54,13 @@ fn is_websocket(head: &RequestHead) -> bool {
 
 /// What of a body has not come yet.
 #[derive(Clone)]
-struct Rest(Rc<RefCell<Payload>>);
+struct RemainingBody(Rc<RefCell<Payload>>);
 
 /// An answer that holds on to what it did not read of the request until it is sent. Once nobody holds a chunked body, actix-http reads on for as long as the client sends, without
 /// a timeout, to use the connection again; while it is held, the connection is closed after the answer.
 pub struct HeldBody {
     body: BoxBody,
-    _rest: Option<Rest>,
+    _rest: Option<RemainingBody>,
 }
 
 impl MessageBody for HeldBody {
@@ -77,7 +77,7 @@ impl MessageBody for HeldBody {
 
 /// A body that fails when its time is up.
 struct Bounded {
-    rest: Rest,
+    rest: RemainingBody,
     deadline: Pin<Box<Sleep>>,
 }
 

@@ -23,16 +23,16 @@ use crate::http::server::upgrade;
 
 /// What this goes by.
 #[derive(Clone, Debug)]
-pub struct Manners {
+pub struct ExchangeSettings {
     /// Who is believed about the senders of requests.
     pub trusted_proxies: Vec<Network>,
     pub access_log: AccessLog,
 }
 
-impl Default for Manners {
+impl Default for ExchangeSettings {
     /// Nobody is believed, and nothing is logged.
-    fn default() -> Manners {
-        Manners { trusted_proxies: Vec::new(), access_log: AccessLog::Off }
+    fn default() -> ExchangeSettings {
+        ExchangeSettings { trusted_proxies: Vec::new(), access_log: AccessLog::Off }
     }
 }
 
@@ -48,7 +48,7 @@ pub struct Exchange {
 /// # Errors
 /// Those of the request.
 pub async fn exchange<B: MessageBody + 'static>(
-    manners: &Manners,
+    manners: &ExchangeSettings,
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
@@ -103,3 +103,7 @@ impl MessageBody for Unsent {
         Poll::Ready(None)
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::ExchangeSettings as Manners;

@@ -13,7 +13,7 @@ use crate::clock;
 use crate::edge::rate::{Bucket, Rate, Verdict};
 use crate::http::clients::edge::ClientEdge;
 use crate::http::problem::Problem;
-use crate::http::request::sanitize::Shown;
+use crate::http::request::sanitize::Sanitized;
 use crate::protocol::code::Code;
 use crate::protocol::origin::{self, Origin as Page};
 use crate::telemetry::names;
@@ -49,7 +49,7 @@ impl Allowed {
         if line == Verdict::Taken {
             let exchange = request.extensions().get::<Exchange>().cloned();
             let request_id = exchange.map(|exchange| exchange.id.to_string());
-            let origin = Shown(origin).to_string();
+            let origin = Sanitized(origin).to_string();
             let set = if origin == NULL { Page::FILE } else { &origin };
             warn!(
                 origin,

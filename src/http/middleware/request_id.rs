@@ -5,7 +5,7 @@ use std::fmt;
 use actix_web::http::header::{HeaderMap, HeaderName, HeaderValue};
 use rand::RngExt as _;
 
-use crate::rng::dice;
+use crate::rng::rng;
 
 /// The header that it comes and goes by.
 pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
@@ -32,7 +32,7 @@ impl RequestId {
 }
 
 fn made() -> HeaderValue {
-    let id = format!("{:016x}", dice().random::<u64>());
+    let id = format!("{:016x}", rng().random::<u64>());
     HeaderValue::try_from(id).expect("digits can stand in a header")
 }
 

@@ -3,12 +3,12 @@
 use actix_web::http::header::{ACCEPT, HeaderMap};
 
 /// How much a caller wants a form: in thousandths, and how exactly it was named, from `*/*` to itself.
-type Wish = (u16, u8);
+type Preference = (u16, u8);
 
 /// The form that is wanted most. Of two that are wanted alike it is the one that was named more exactly, then the one that stands first. It is the first where none would do:
 /// whoever asks for something else by habit is better off with an answer than without.
 pub fn choose<T: Copy>(headers: &HeaderMap, forms: &[(&str, T)]) -> T {
-    let mut best: (Wish, T) = ((0, 0), forms.first().expect("a route has a form").1);
+    let mut best: (Preference, T) = ((0, 0), forms.first().expect("a route has a form").1);
     for (name, form) in forms {
         let wish = wish(headers, name);
         if wish.0 > 0 && wish > best.0 {
@@ -23,7 +23,7 @@ pub fn weight(headers: &HeaderMap, name: &str) -> u16 {
     wish(headers, name).0
 }
 
-fn wish(headers: &HeaderMap, name: &str) -> Wish {
+fn wish(headers: &HeaderMap, name: &str) -> Preference {
     let values = headers.get_all(ACCEPT).filter_map(|value| value.to_str().ok());
     let ranges = values.flat_map(|value| value.split(',')).filter_map(Range::read);
     // What is said of a form itself counts more than what is said of many.

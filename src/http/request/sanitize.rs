@@ -3,12 +3,12 @@
 use std::fmt::{self, Write as _};
 
 /// Shows the beginning of a text. What is no plain character is written as `\u{…}` or percent-encoded, as it came.
-pub struct Shown<'a>(pub &'a str);
+pub struct Sanitized<'a>(pub &'a str);
 
 /// The most characters that are shown.
 const MAX_CHARS: usize = 200;
 
-impl fmt::Display for Shown<'_> {
+impl fmt::Display for Sanitized<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut chars = self.0.chars();
         for c in chars.by_ref().take(MAX_CHARS) {
@@ -24,9 +24,9 @@ mod tests {
 
     #[test]
     fn a_text_stays_one_line_without_orders_for_a_terminal() {
-        assert_eq!(Shown("curl/8.5 \"x\" \\").to_string(), "curl/8.5 \"x\" \\");
-        assert_eq!(Shown("a\nb\r\u{1b}[31m\u{9b}2J\u{202e}ü").to_string(), "a\\nb\\r\\u{1b}[31m\\u{9b}2J\\u{202e}\\u{fc}");
-        let long = Shown(&"x".repeat(1_000)).to_string();
+        assert_eq!(Sanitized("curl/8.5 \"x\" \\").to_string(), "curl/8.5 \"x\" \\");
+        assert_eq!(Sanitized("a\nb\r\u{1b}[31m\u{9b}2J\u{202e}ü").to_string(), "a\\nb\\r\\u{1b}[31m\\u{9b}2J\\u{202e}\\u{fc}");
+        let long = Sanitized(&"x".repeat(1_000)).to_string();
         assert_eq!(long.chars().count(), 201);
     }
 }

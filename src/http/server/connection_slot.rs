@@ -9,7 +9,7 @@ use actix_service::{Service, ServiceFactory};
 use futures_util::future::LocalBoxFuture;
 
 thread_local! {
-    /// Left here by a keeper on its last poll, and taken by [`Kept`], which polled it, before anything else runs on the thread.
+    /// Left here by a keeper on its last poll, and taken by [`ConnectionSlot`], which polled it, before anything else runs on the thread.
     static NEXT: Cell<Option<LocalBoxFuture<'static, ()>>> = const { Cell::new(None) };
 }
 
@@ -19,9 +19,9 @@ pub(crate) fn then(next: LocalBoxFuture<'static, ()>) {
 }
 
 /// What is done with each socket, and by whom it is kept after that.
-pub(crate) struct Succession<F>(pub(crate) F);
+pub(crate) struct SlotService<F>(pub(crate) F);
 
-impl<F, Io> ServiceFactory<Io> for Succession<F>
+impl<F, Io> ServiceFactory<Io> for SlotService<F>
 where
     F: ServiceFactory<Io, Config = (), Response = ()>,
     F::Service: 'static,
@@ -31,53 +31,53 @@ where
     type Response = ();
     type Error = F::Error;
     type Config = ();
-    type Service = Succession<F::Service>;
+    type Service = SlotService<F::Service>;
     type InitError = F::InitError;
     type Future = LocalBoxFuture<'static, Result<Self::Service, F::InitError>>;
 
     fn new_service(&self, (): ()) -> Self::Future {
         let made = self.0.new_service(());
-        Box::pin(async move { Ok(Succession(made.await?)) })
+        Box::pin(async move { Ok(SlotService(made.await?)) })
     }
 }
 
-impl<S, Io> Service<Io> for Succession<S>
+impl<S, Io> Service<Io> for SlotService<S>
 where
     S: Service<Io, Response = ()>,
     S::Future: 'static,
 {
     type Response = ();
     type Error = S::Error;
-    type Future = Kept<S::Error>;
+    type Future = ConnectionSlot<S::Error>;
 
     fn poll_ready(&self, task: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.0.poll_ready(task)
     }
 
-    fn call(&self, io: Io) -> Kept<S::Error> {
-        Kept(Keeper::First(Box::pin(self.0.call(io))))
+    fn call(&self, io: Io) -> ConnectionSlot<S::Error> {
+        ConnectionSlot(SlotHolder::First(Box::pin(self.0.call(io))))
     }
 }
 
 /// A connection, from its first keeper to the end of the last one.
-pub(crate) struct Kept<E>(Keeper<E>);
+pub(crate) struct ConnectionSlot<E>(SlotHolder<E>);
 
-enum Keeper<E> {
+enum SlotHolder<E> {
     First(LocalBoxFuture<'static, Result<(), E>>),
     Next(LocalBoxFuture<'static, ()>),
 }
 
-impl<E> Future for Kept<E> {
+impl<E> Future for ConnectionSlot<E> {
     type Output = Result<(), E>;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Self::Output> {
         loop {
             let ended = match &mut self.0 {
-                Keeper::First(first) => first.as_mut().poll(task),
-                Keeper::Next(next) => next.as_mut().poll(task).map(Ok),
+                SlotHolder::First(first) => first.as_mut().poll(task),
+                SlotHolder::Next(next) => next.as_mut().poll(task).map(Ok),
             };
             match NEXT.take() {
-                Some(next) => self.0 = Keeper::Next(next),
+                Some(next) => self.0 = SlotHolder::Next(next),
                 None => return ended,
             }
         }
@@ -93,7 +93,7 @@ mod tests {
     async fn what_the_first_keeper_held_goes_when_the_next_one_keeps_it() {
         let held = Rc::new([0u8; 64]);
         let watched = Rc::downgrade(&held);
-        let mut kept = Kept::<()>(Keeper::First(Box::pin(std::future::poll_fn(move |_| {
+        let mut kept = ConnectionSlot::<()>(SlotHolder::First(Box::pin(std::future::poll_fn(move |_| {
             // As HTTP keeps its buffers until it is dropped.
             let _ = &held;
             then(Box::pin(tokio::task::yield_now()));
@@ -106,6 +106,6 @@ mod tests {
 
     #[tokio::test]
     async fn a_connection_that_nobody_takes_ends_with_its_first_keeper() {
-        assert_eq!(Kept(Keeper::First(Box::pin(async { Err(7) }))).await, Err(7));
+        assert_eq!(ConnectionSlot(SlotHolder::First(Box::pin(async { Err(7) }))).await, Err(7));
     }
 }

@@ -28,11 +28,11 @@ use actix_web::{App, web};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::sync::{oneshot, watch};
 
-use self::connection_slot::Succession;
+use self::connection_slot::SlotService;
 use self::tls::Certificate;
 use self::upgrade::{Shared, Upgrades};
 use super::middleware::deadline::bound_body;
-use super::middleware::exchange::{Manners, exchange};
+use super::middleware::exchange::{ExchangeSettings, exchange};
 use super::middleware::measure::measure;
 use super::problem;
 
@@ -59,7 +59,7 @@ pub struct Settings {
     /// The time in which its body must have come.
     pub body_timeout: Duration,
     pub keep_alive: Duration,
-    pub manners: Manners,
+    pub manners: ExchangeSettings,
 }
 
 /// What is served.
@@ -235,7 +235,7 @@ where
             let service = move || {
                 let (app, on_connect) = (app(), Arc::clone(&on_connect));
                 let http = http(header_timeout, keep_alive).on_connect_ext(move |io: &TlsStream<TcpStream>, data| on_connect(io, data));
-                Succession(http.upgrade(Upgrades::new(app.clone())).h1(app).rustls_0_23(tls.clone()))
+                SlotService(http.upgrade(Upgrades::new(app.clone())).h1(app).rustls_0_23(tls.clone()))
             };
             builder.listen("https", listener, service)?
         }
@@ -243,7 +243,7 @@ where
             let service = move || {
                 let (app, on_connect) = (app(), Arc::clone(&on_connect));
                 let http = http(header_timeout, keep_alive).on_connect_ext(move |io: &TcpStream, data| on_connect(io, data));
-                Succession(http.upgrade(Upgrades::new(app.clone())).h1(app).tcp())
+                SlotService(http.upgrade(Upgrades::new(app.clone())).h1(app).tcp())
             };
             builder.listen("http", listener, service)?
         }

@@ -21,7 +21,7 @@ impl Settings {
             header_timeout: seconds,
             body_timeout: seconds,
             keep_alive: seconds,
-            manners: Manners::default(),
+            manners: ExchangeSettings::default(),
         }
     }
 }

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use super::fakes::{SHARD_COUNT, node};
 use super::{Campaigns, Millis, admin, campaigns, send};
 use crate::ledger::Command;
-use crate::ledger::campaign::registry::Which;
-use crate::ledger::campaign::{Audience, Change, Wanted};
+use crate::ledger::campaign::registry::CampaignFilter;
+use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ports::Read as _;
@@ -22,7 +22,8 @@ async fn a_campaign_that_is_made_while_the_shards_are_compared_stays_on_all_of_t
     let node = node();
     let id = EngagementId::parse("nps").unwrap();
     let engagement = Engagement::new(id.clone(), Payload(Bytes::from_static(b"{}")));
-    let wanted = Wanted { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false };
+    let wanted =
+        CampaignSpec { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false };
     let put = Command::ChangeCampaign { id, change: Change::Put(Box::new(wanted)) };
     node.read.change(|facts| facts.told_meanwhile = Some(put));
     let parts = campaigns::CampaignsParts {
@@ -34,7 +35,7 @@ async fn a_campaign_that_is_made_while_the_shards_are_compared_stays_on_all_of_t
     // The shards are compared once: later they would be brought what they lack, and ask everybody again.
     timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).tend()).await.unwrap_err();
     for shard in (0..SHARD_COUNT).map(ShardId) {
-        assert_eq!(node.read.campaigns(shard, &Which::All).await.unwrap().len(), 1, "shard {shard}");
+        assert_eq!(node.read.campaigns(shard, &CampaignFilter::All).await.unwrap().len(), 1, "shard {shard}");
     }
 }
 

@@ -8,14 +8,14 @@ use async_trait::async_trait;
 use tokio::sync::watch;
 
 use crate::config::{ApiKey, Role, Secret};
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::{Engagement, Payload, Targets};
 use crate::ledger::model::ids::{DeviceId, EngagementId, ReaderName, ShardId, UserId};
 use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::time::Millis;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, What};
+use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::search;
 use crate::ledger::{Applied, Command, Ledger};
@@ -145,7 +145,7 @@ impl FakeRead {
         let user = UserId::parse(user).unwrap();
         let shard = usize::from(self.shard_of(&user).0);
         let (device, id) = (DeviceId::parse("d1").ok(), EngagementId::parse(id).unwrap());
-        let (what, at) = (What::Offered, LedgerTime(at));
+        let (what, at) = (OutcomeKind::Offered, LedgerTime(at));
         let outcome = Outcome { at, what, user, device, id, window: None, step: 0, reason: None, data: None, is_anonymous: false };
         self.change(|facts| facts.logs[shard].kept.push(outcome));
     }
@@ -243,7 +243,7 @@ impl Read for FakeRead {
         })
     }
 
-    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         let told = self.facts()?.told_meanwhile.take();
         let mut shards = self.users.shards.lock().unwrap();
         let found = shards.get(&shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();

@@ -14,7 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use super::fakes::{FakeNode, FakeUsers, node};
 use crate::config::Secret;
-use crate::hooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Sealer, Wanted};
+use crate::hooks::{self, Hooks, HooksParts, Outgoing, Post, Received, Sealer, WebhookSpec};
 use crate::http::api::outcomes::json_line;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, NoteName, ReaderName, ShardId, UserId};
@@ -129,9 +129,9 @@ fn crm() -> NoteName {
 }
 
 /// A hook for what becomes of this; of all, where nothing is named.
-fn wanted(campaigns: &[&str]) -> Wanted {
+fn wanted(campaigns: &[&str]) -> WebhookSpec {
     let campaigns = campaigns.iter().map(|id| EngagementId::parse(id).unwrap()).collect();
-    Wanted { url: "https://crm.example/engage".to_owned(), outcomes: Vec::new(), campaigns, batch: 100, secret: None }
+    WebhookSpec { url: "https://crm.example/engage".to_owned(), outcomes: Vec::new(), campaigns, batch: 100, secret: None }
 }
 
 #[tokio::test(start_paused = true)]
@@ -164,7 +164,7 @@ async fn a_replay_of_which_some_is_gone_goes_on_with_the_oldest_kept() {
 async fn what_is_always_refused_holds_up_the_rest_only_for_as_long_as_it_is_kept() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), Wanted { batch: 1, ..wanted(&[]) }).await.unwrap();
+    hooks.put(&crm(), WebhookSpec { batch: 1, ..wanted(&[]) }).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).tend());
     node.read.happened("a", "refused", 1);
     node.read.happened("a", "next", 2);

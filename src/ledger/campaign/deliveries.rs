@@ -7,9 +7,9 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::{Bound, ListReply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::{Reason, What};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::storage::content::Content;
-use crate::ledger::user::context::{About, Context};
+use crate::ledger::user::context::{Context, OutcomeSubject};
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::profile::Listing;
 use crate::ledger::user::settled::{Settled, Turn};
@@ -180,7 +180,7 @@ impl User {
             content: due.content.clone(),
         };
         self.replay.insert(spread.into_delivery());
-        context.report(What::Published, About::engagement(id.clone(), Some(window)));
+        context.report(OutcomeKind::Published, OutcomeSubject::engagement(id.clone(), Some(window)));
         let listing = self.person.as_mut().and_then(|person| {
             person.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.number) && listing.is_waiting)
         });

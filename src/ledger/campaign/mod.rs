@@ -18,7 +18,7 @@ use super::model::version::Version;
 
 /// What a publisher wants of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wanted {
+pub struct CampaignSpec {
     /// What each of its people is delivered. Its id is the campaign's.
     pub engagement: Engagement,
     pub audience: Audience,
@@ -32,11 +32,11 @@ pub struct Wanted {
     pub again: bool,
 }
 
-impl Wanted {
+impl CampaignSpec {
     /// Whether it says the same as another; the payloads by their meaning.
-    fn is_like(&self, other: &Wanted) -> bool {
-        let same = |wanted: &Wanted| {
-            let Wanted { audience, starts_at, ends_at, stop_after, again, .. } = wanted.clone();
+    fn is_like(&self, other: &CampaignSpec) -> bool {
+        let same = |wanted: &CampaignSpec| {
+            let CampaignSpec { audience, starts_at, ends_at, stop_after, again, .. } = wanted.clone();
             (audience, starts_at, ends_at, stop_after, again)
         };
         self.engagement.fingerprint == other.engagement.fingerprint && same(self) == same(other)
@@ -85,7 +85,7 @@ impl Reached {
 /// A campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Campaign {
-    pub wanted: Wanted,
+    pub wanted: CampaignSpec,
     /// No other campaign of the cluster ever had it.
     pub number: u64,
     /// Counts all that was changed of it: the highest is in force.
@@ -160,14 +160,14 @@ impl Campaign {
     #[must_use]
     pub fn without_payload(&self) -> Campaign {
         let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.wanted.engagement.clone() };
-        Campaign { wanted: Wanted { engagement, ..self.wanted.clone() }, ..self.clone() }
+        Campaign { wanted: CampaignSpec { engagement, ..self.wanted.clone() }, ..self.clone() }
     }
 }
 
 /// What somebody would have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    Put(Box<Wanted>),
+    Put(Box<CampaignSpec>),
     Pause(bool),
     TakeBack,
     /// It has reached what it was to reach, if it is still the one with this number and this revision.
@@ -262,7 +262,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 round: before.round + u32::from(wanted.again),
                 // Another bound may not be reached yet.
                 ended: before.ended.filter(|_| wanted.stop_after == before.wanted.stop_after),
-                wanted: Wanted { engagement, ..*wanted },
+                wanted: CampaignSpec { engagement, ..*wanted },
                 ..next
             }
         }
@@ -283,3 +283,7 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     };
     CampaignReply::Changed(Arc::new(next))
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::CampaignSpec as Wanted;

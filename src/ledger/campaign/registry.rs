@@ -15,7 +15,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
-use crate::ledger::user::profile::Person;
+use crate::ledger::user::profile::Profile;
 use crate::ledger::user::settled::Settled;
 
 /// Most campaigns that have not ended.
@@ -30,15 +30,15 @@ const KNOWN_MAX: usize = 1_024;
 /// All campaigns.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Campaigns {
-    by_id: BTreeMap<EngagementId, Kept>,
-    books: CampaignBooks,
+    by_id: BTreeMap<EngagementId, StoredCampaign>,
+    books: CampaignsMeta,
     /// Invariant: when the oldest was made; none: there is none. Derived.
     exist_since: Option<LedgerTime>,
 }
 
 /// What is known of campaigns beside each of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct CampaignBooks {
+pub(crate) struct CampaignsMeta {
     /// Counts the changes that concern people. One who was judged at an earlier one may be concerned.
     changes: u64,
     last_number: u64,
@@ -58,15 +58,15 @@ pub(crate) struct Sweep {
 
 /// A campaign, as a shard keeps it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Kept {
-    standing: Standing,
+struct StoredCampaign {
+    standing: CampaignSnapshot,
     /// What its deliveries share. Derived.
     content: Content,
 }
 
 /// What a snapshot has of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Standing {
+pub(crate) struct CampaignSnapshot {
     campaign: Arc<Campaign>,
     /// A window that opened up to then counts for an earlier campaign of this id, or an earlier round.
     asks_since: WindowId,
@@ -84,7 +84,7 @@ pub struct CampaignView {
 
 /// Which campaigns somebody wants to see.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Which {
+pub enum CampaignFilter {
     /// All, without their payloads.
     All,
     /// The same of one.
@@ -159,8 +159,8 @@ impl Campaigns {
                 let content = Content::of(&campaign.engagement());
                 let id = campaign.id().clone();
                 let has_started = has_started(&campaign, moment.at);
-                let standing = Standing { campaign, asks_since: moment.last_window, totals, has_started };
-                self.by_id.insert(id, Kept { standing, content });
+                let standing = CampaignSnapshot { campaign, asks_since: moment.last_window, totals, has_started };
+                self.by_id.insert(id, StoredCampaign { standing, content });
             }
         }
         self.reckon_age();
@@ -194,7 +194,7 @@ impl Campaigns {
         }
     }
 
-    /// Counts the changes; see [`CampaignBooks`].
+    /// Counts the changes; see [`CampaignsMeta`].
     pub fn changes(&self) -> u64 {
         self.books.changes
     }
@@ -241,7 +241,7 @@ impl Campaigns {
     }
 
     /// The campaign that a delivery belongs to, if it was not taken back since.
-    fn of(&self, content: &Content) -> Option<&Kept> {
+    fn of(&self, content: &Content) -> Option<&StoredCampaign> {
         let kept = self.by_id.get(&content.id())?;
         let campaign = &kept.standing.campaign;
         (Some(campaign.number) == content.campaign() && !campaign.is_taken_back()).then_some(kept)
@@ -249,7 +249,7 @@ impl Campaigns {
 
     /// What a campaign's delivery should hold. `None`: its campaign was taken back.
     pub fn due_of(&self, content: &Content) -> Option<Due> {
-        self.of(content).map(Kept::due)
+        self.of(content).map(StoredCampaign::due)
     }
 
     /// When the campaign of a delivery ends, if it does by itself.
@@ -271,7 +271,7 @@ impl Campaigns {
     }
 
     /// Whether a campaign's delivery is for this person, and it is time: the campaign as it is now says so. Of who is away nobody knows the tags.
-    pub fn is_meant(&self, content: &Content, at: LedgerTime, (person, presence): (Option<&Person>, Presence)) -> bool {
+    pub fn is_meant(&self, content: &Content, at: LedgerTime, (person, presence): (Option<&Profile>, Presence)) -> bool {
         self.of(content).map(|kept| &kept.standing.campaign).is_some_and(|campaign| {
             let is_unknown = presence == Presence::Away && campaign.wanted.audience != Audience::Listed;
             has_started(campaign, at) && (is_unknown || campaign.is_for(person))
@@ -284,7 +284,7 @@ impl Campaigns {
     }
 
     /// Those that a person may get now: they run, and are for people like that. One who is not there gets only what names the person.
-    pub fn for_person(&self, at: LedgerTime, person: Option<&Person>, presence: Presence) -> Vec<EngagementId> {
+    pub fn for_person(&self, at: LedgerTime, person: Option<&Profile>, presence: Presence) -> Vec<EngagementId> {
         let running = self.by_id.iter().filter(|(_, kept)| kept.standing.campaign.state(at) == CampaignState::Running);
         let can_tell = |campaign: &Campaign| presence == Presence::There || campaign.wanted.audience == Audience::Listed;
         let is_meant = |campaign: &Campaign| can_tell(campaign) && campaign.is_for(person);
@@ -293,7 +293,7 @@ impl Campaigns {
 
     /// What a person gets of a campaign.
     pub fn due(&self, id: &EngagementId) -> Option<Due> {
-        self.by_id.get(id).map(Kept::due)
+        self.by_id.get(id).map(StoredCampaign::due)
     }
 
     /// How often the campaign of a delivery has asked everybody again.
@@ -379,35 +379,36 @@ impl Campaigns {
     }
 
     /// What readers see.
-    pub fn views(&self, which: &Which) -> Vec<CampaignView> {
-        let view = |kept: &Kept| {
-            let Standing { campaign, totals, .. } = &kept.standing;
-            let campaign = if matches!(which, Which::Whole(_)) { Arc::clone(campaign) } else { Arc::new(campaign.without_payload()) };
+    pub fn views(&self, which: &CampaignFilter) -> Vec<CampaignView> {
+        let view = |kept: &StoredCampaign| {
+            let CampaignSnapshot { campaign, totals, .. } = &kept.standing;
+            let campaign =
+                if matches!(which, CampaignFilter::Whole(_)) { Arc::clone(campaign) } else { Arc::new(campaign.without_payload()) };
             CampaignView { campaign, totals: totals.clone() }
         };
         match which {
-            Which::All => self.by_id.values().map(view).collect(),
-            Which::Brief(id) | Which::Whole(id) => self.by_id.get(id).map(view).into_iter().collect(),
+            CampaignFilter::All => self.by_id.values().map(view).collect(),
+            CampaignFilter::Brief(id) | CampaignFilter::Whole(id) => self.by_id.get(id).map(view).into_iter().collect(),
         }
     }
 
-    pub fn books(&self) -> &CampaignBooks {
+    pub fn books(&self) -> &CampaignsMeta {
         &self.books
     }
 
     /// Each, as a snapshot has it.
-    pub fn standings(&self) -> impl ExactSizeIterator<Item = &Standing> {
+    pub fn standings(&self) -> impl ExactSizeIterator<Item = &CampaignSnapshot> {
         self.by_id.values().map(|kept| &kept.standing)
     }
 
     /// Without any, to be filled with [`Campaigns::restore`].
-    pub fn with_books(books: CampaignBooks) -> Campaigns {
+    pub fn with_books(books: CampaignsMeta) -> Campaigns {
         Campaigns { books, ..Campaigns::default() }
     }
 
-    pub fn restore(&mut self, standing: Standing) {
+    pub fn restore(&mut self, standing: CampaignSnapshot) {
         let content = Content::of(&standing.campaign.engagement());
-        self.by_id.insert(standing.campaign.id().clone(), Kept { standing, content });
+        self.by_id.insert(standing.campaign.id().clone(), StoredCampaign { standing, content });
         self.reckon_age();
     }
 
@@ -420,7 +421,7 @@ impl Campaigns {
 
 impl Campaign {
     /// Whether it is for a person with these tags, who may be named for it.
-    fn is_for(&self, person: Option<&Person>) -> bool {
+    fn is_for(&self, person: Option<&Profile>) -> bool {
         match &self.wanted.audience {
             Audience::Listed => person.is_some_and(|person| person.is_listed(self.number)),
             audience => audience.has(person.and_then(|person| person.tags.as_ref())),
@@ -451,10 +452,10 @@ pub(crate) enum Listable {
     NotByName,
 }
 
-impl Kept {
+impl StoredCampaign {
     /// The same campaign, in a later edition.
     fn take(&mut self, campaign: Arc<Campaign>, moment: Moment) {
-        let Standing { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.standing;
+        let CampaignSnapshot { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.standing;
         if campaign.round > before.round {
             *asks_since = moment.last_window;
         }
@@ -472,3 +473,7 @@ impl Kept {
         Due { content: self.content.clone(), ends_at: self.standing.campaign.wanted.ends_at }
     }
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::CampaignFilter as Which;

@@ -20,7 +20,7 @@ use super::model::version::Version;
 use super::outcomes::outcome::Reason;
 use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
-use super::user::profile::{GroupShown, Listing, Person};
+use super::user::profile::{GroupShown, Listing, Profile};
 use super::user::settled::Settled;
 use super::user::spread::Spread;
 use super::user::state::User;
@@ -86,7 +86,7 @@ impl Part {
 
 /// One thing that moves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Moved {
+pub(crate) enum Moved {
     Settled(Settled),
     Delivery(Delivery),
     Spread(Spread),
@@ -255,7 +255,7 @@ impl User {
         let mut deliveries: Vec<Delivery> = self.replay.iter().map(|delivery| delivery.put_down(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
         let User { settled, spreads, person, .. } = std::mem::take(self);
-        let Person { listed, groups, signed_out, merges, other_keys, .. } = person.map(|person| *person).unwrap_or_default();
+        let Profile { listed, groups, signed_out, merges, other_keys, .. } = person.map(|person| *person).unwrap_or_default();
         // Whether a campaign asks again, this shard alone can tell: the windows of others have other numbers.
         let is_heeded =
             |record: &Settled| context.settings.version < Version::FOURTH || context.campaigns.is_blocked_by(&record.id, record);
@@ -267,7 +267,7 @@ impl User {
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(other_keys.into_iter().map(Moved::Key));
         let moving = moving.chain(merges.into_iter().map(Moved::Merge)).collect();
         let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving) });
-        self.person = Some(Box::new(Person { signed_out, merged, ..Person::default() }));
+        self.person = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
 
     /// Has again what nobody took.

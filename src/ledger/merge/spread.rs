@@ -6,8 +6,8 @@ use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::{Reason, What};
-use crate::ledger::user::context::{About, Context};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::user::context::{Context, OutcomeSubject};
 use crate::ledger::user::delivery::Delivery;
 use crate::ledger::user::settled::{Settled, Times};
 use crate::ledger::user::spread::Spread;
@@ -36,8 +36,9 @@ impl User {
             return self.count_records_for_spread(context, &id);
         }
         if spread.is_waiting() {
-            let (what, reason) = if is_known { (What::Withdrawn, Reason::Merged) } else { (What::Dropped, Reason::BufferFull) };
-            context.report(what, About { reason: Some(reason), ..About::engagement(id, Some(spread.window)) });
+            let (what, reason) =
+                if is_known { (OutcomeKind::Withdrawn, Reason::Merged) } else { (OutcomeKind::Dropped, Reason::BufferFull) };
+            context.report(what, OutcomeSubject { reason: Some(reason), ..OutcomeSubject::engagement(id, Some(spread.window)) });
         }
     }
 
@@ -111,7 +112,10 @@ impl User {
         }
         if let Some(own) = self.spreads.iter_mut().find(|own| own.is_of(id)) {
             if own.is_waiting() {
-                context.report(What::Withdrawn, About { reason: Some(Reason::Merged), ..About::engagement(id.clone(), Some(own.window)) });
+                context.report(
+                    OutcomeKind::Withdrawn,
+                    OutcomeSubject { reason: Some(Reason::Merged), ..OutcomeSubject::engagement(id.clone(), Some(own.window)) },
+                );
             }
             own.ended = Some((State::Withdrawn, Reason::Publisher));
         }

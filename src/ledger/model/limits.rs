@@ -54,17 +54,17 @@ pub const OUTCOMES_MAX_UNSET: u32 = 50_000;
 
 impl Settings {
     /// What a person's replay buffer may hold.
-    pub(crate) fn buffer(&self) -> Room {
-        Room { deliveries_max: self.buffer_deliveries_max.into(), bytes_max: self.buffer_bytes_max, overflow: self.overflow }
+    pub(crate) fn buffer(&self) -> BufferLimits {
+        BufferLimits { deliveries_max: self.buffer_deliveries_max.into(), bytes_max: self.buffer_bytes_max, overflow: self.overflow }
     }
 
     /// The same while another id of the person moves in: two buffers become one, and nobody could be told that something was refused.
-    pub(crate) fn merged_buffer(&self) -> Room {
-        let Room { deliveries_max, bytes_max, overflow } = self.buffer();
+    pub(crate) fn merged_buffer(&self) -> BufferLimits {
+        let BufferLimits { deliveries_max, bytes_max, overflow } = self.buffer();
         if self.version < Version::THIRD || mutant!(MergeDropsWhatIsTooMuch) {
-            return Room { deliveries_max, bytes_max, overflow };
+            return BufferLimits { deliveries_max, bytes_max, overflow };
         }
-        Room { deliveries_max: 2 * deliveries_max, bytes_max: 2 * bytes_max, overflow: Overflow::DropOldest }
+        BufferLimits { deliveries_max: 2 * deliveries_max, bytes_max: 2 * bytes_max, overflow: Overflow::DropOldest }
     }
 
     /// A count that somebody has set goes on to bound them.
@@ -75,7 +75,7 @@ impl Settings {
 
 /// The bounds of a replay buffer, and what happens to what passes them.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room {
+pub(crate) struct BufferLimits {
     pub deliveries_max: u64,
     pub bytes_max: u64,
     pub overflow: Overflow,

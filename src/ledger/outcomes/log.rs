@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::outcome::{CursorExpired, Outcome, What};
+use super::outcome::{CursorExpired, Outcome, OutcomeKind};
 use super::readers::Readers;
-use super::segment::Piece;
+use super::segment::Segment;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -31,7 +31,7 @@ const FORGOTTEN_MIN: u64 = 64;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OutcomeLog {
     /// Invariant: each holds [`PIECE_COUNT`], but for the first, which may have lost some of its oldest.
-    sealed: VecDeque<Arc<Piece>>,
+    sealed: VecDeque<Arc<Segment>>,
     /// Invariant: the sum of their bytes.
     sealed_bytes: u64,
     /// Invariant: the sum of the bytes of those that lie in memory.
@@ -42,18 +42,18 @@ pub struct OutcomeLog {
     open_bytes: u64,
     /// How many were dropped for good; the sequence number before the first kept.
     dropped: u64,
-    /// How many of each [`What`] there ever were, by its place in [`What::ALL`].
-    totals: [u64; What::ALL.len()],
+    /// How many of each [`OutcomeKind`] there ever were, by its place in [`OutcomeKind::ALL`].
+    totals: [u64; OutcomeKind::ALL.len()],
     pub(crate) readers: Readers,
 }
 
 /// What the log knows beside the outcomes that it keeps.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Books {
+pub(crate) struct OutcomeLogMeta {
     /// Outcomes that stand one by one.
     pub kept: u64,
     dropped: u64,
-    totals: [u64; What::RELEASED_COUNT],
+    totals: [u64; OutcomeKind::RELEASED_COUNT],
 }
 
 /// Packed outcomes that lie in memory and may as well lie in a file.
@@ -68,7 +68,7 @@ pub struct Spillable {
 /// Some outcomes of a log, as it was when they were asked for. Cheap to make; unpacked by whoever reads them.
 #[derive(Clone, Debug)]
 pub struct OutcomePart {
-    pieces: Vec<Arc<Piece>>,
+    pieces: Vec<Arc<Segment>>,
     open: Option<Arc<Vec<Outcome>>>,
     /// How many of the first piece are left out.
     skip: usize,
@@ -88,7 +88,7 @@ impl OutcomePart {
     }
 }
 
-fn unpack(piece: &Piece) -> Vec<Outcome> {
+fn unpack(piece: &Segment) -> Vec<Outcome> {
     piece.unpack().expect("invariant: a piece is packed here, or checked when it comes from a snapshot")
 }
 
@@ -134,7 +134,7 @@ impl OutcomeLog {
             let outcomes = unpack(oldest);
             let old_count = old_of(&outcomes, self.dropped);
             if old_count > 0 {
-                self.replace(0, Piece::of(&outcomes[old_count as usize..]));
+                self.replace(0, Segment::of(&outcomes[old_count as usize..]));
             }
             old_count
         } else {
@@ -188,7 +188,7 @@ impl OutcomeLog {
             match self.sealed.front() {
                 Some(oldest) if is_by_parts && oldest.count as usize > PART_COUNT => {
                     let outcomes = unpack(oldest);
-                    self.replace(0, Piece::of(&outcomes[PART_COUNT..]));
+                    self.replace(0, Segment::of(&outcomes[PART_COUNT..]));
                     self.dropped += PART_COUNT as u64;
                 }
                 Some(_) => self.drop_oldest(),
@@ -215,23 +215,23 @@ impl OutcomeLog {
         }
     }
 
-    pub(crate) fn books(&self, version: Version) -> Books {
+    pub(crate) fn books(&self, version: Version) -> OutcomeLogMeta {
         let kept = if version == Version::RELEASED { self.kept_count() } else { self.open.len() as u64 };
         let totals = std::array::from_fn(|place| self.totals[place]);
-        Books { kept, dropped: self.dropped, totals }
+        OutcomeLogMeta { kept, dropped: self.dropped, totals }
     }
 
     /// The totals that the released books have no place for.
     pub(crate) fn newer_totals(&self) -> Vec<u64> {
-        self.totals[What::RELEASED_COUNT..].to_vec()
+        self.totals[OutcomeKind::RELEASED_COUNT..].to_vec()
     }
 
     pub(crate) fn set_newer_totals(&mut self, totals: &[u64]) {
-        self.totals[What::RELEASED_COUNT..].iter_mut().zip(totals).for_each(|(own, total)| *own = *total);
+        self.totals[OutcomeKind::RELEASED_COUNT..].iter_mut().zip(totals).for_each(|(own, total)| *own = *total);
     }
 
     /// A log with these books, to be filled with [`OutcomeLog::restore_piece`] and then [`OutcomeLog::restore`].
-    pub(crate) fn with_books(books: &Books) -> OutcomeLog {
+    pub(crate) fn with_books(books: &OutcomeLogMeta) -> OutcomeLog {
         let totals = std::array::from_fn(|place| books.totals.get(place).copied().unwrap_or(0));
         OutcomeLog { dropped: books.dropped, totals, ..OutcomeLog::default() }
     }
@@ -239,7 +239,7 @@ impl OutcomeLog {
     /// Appends an outcome that the books count already.
     pub(crate) fn restore(&mut self, outcome: Outcome) {
         if self.open.len() >= PIECE_COUNT {
-            let piece = Piece::of(&std::mem::take(&mut self.open));
+            let piece = Segment::of(&std::mem::take(&mut self.open));
             self.open_bytes = 0;
             self.seal(piece);
         }
@@ -248,30 +248,30 @@ impl OutcomeLog {
     }
 
     /// Appends a packed piece. `None`: it is damaged.
-    pub(crate) fn restore_piece(&mut self, piece: Piece) -> Option<()> {
+    pub(crate) fn restore_piece(&mut self, piece: Segment) -> Option<()> {
         let may_be_short = self.sealed.is_empty();
         let is_sound = |count: usize| count == PIECE_COUNT || may_be_short && (1..PIECE_COUNT).contains(&count);
         self.seal(piece.checked().filter(|piece| is_sound(piece.count as usize))?);
         Some(())
     }
 
-    fn seal(&mut self, piece: Piece) {
+    fn seal(&mut self, piece: Segment) {
         self.count_in(&piece);
         self.sealed.push_back(Arc::new(piece));
     }
 
-    fn replace(&mut self, place: usize, piece: Piece) {
+    fn replace(&mut self, place: usize, piece: Segment) {
         self.count_in(&piece);
         let before = std::mem::replace(&mut self.sealed[place], Arc::new(piece));
         self.count_out(&before);
     }
 
-    fn count_in(&mut self, piece: &Piece) {
+    fn count_in(&mut self, piece: &Segment) {
         self.sealed_bytes += piece.bytes();
         self.memory_bytes += if piece.is_in_memory { piece.bytes() } else { 0 };
     }
 
-    fn count_out(&mut self, piece: &Piece) {
+    fn count_out(&mut self, piece: &Segment) {
         self.sealed_bytes -= piece.bytes();
         self.memory_bytes -= if piece.is_in_memory { piece.bytes() } else { 0 };
     }
@@ -313,7 +313,7 @@ impl OutcomeLog {
         }
     }
 
-    pub(crate) fn pieces(&self) -> impl Iterator<Item = &Piece> {
+    pub(crate) fn pieces(&self) -> impl Iterator<Item = &Segment> {
         self.sealed.iter().map(Arc::as_ref)
     }
 
@@ -340,7 +340,7 @@ impl OutcomeLog {
             }
             let mut outcomes = unpack(&self.sealed[place]);
             if anonymous(&mut outcomes, user) {
-                self.replace(place, Piece::of(&outcomes));
+                self.replace(place, Segment::of(&outcomes));
             }
         }
         if self.open.iter().any(|outcome| outcome.user == *user) {
@@ -369,7 +369,7 @@ impl OutcomeLog {
 
     /// How many of each there ever were on this shard.
     #[must_use]
-    pub fn total(&self, what: What) -> u64 {
+    pub fn total(&self, what: OutcomeKind) -> u64 {
         self.totals[what as usize]
     }
 
@@ -391,7 +391,7 @@ impl OutcomeLog {
         let (first_piece, behind) = self.place_of(before);
         let piece_count = behind.saturating_add(limit).div_ceil(PIECE_COUNT);
         let skip = if first_piece == 0 { behind - self.lost_count() } else { behind };
-        let pieces: Vec<Arc<Piece>> = self.sealed.iter().skip(first_piece).take(piece_count).cloned().collect();
+        let pieces: Vec<Arc<Segment>> = self.sealed.iter().skip(first_piece).take(piece_count).cloned().collect();
         let has_open = first_piece <= self.sealed.len() && pieces.len() < piece_count;
         Ok(OutcomePart { pieces, open: has_open.then(|| Arc::clone(&self.open)), skip, limit, first: after.saturating_add(1) })
     }

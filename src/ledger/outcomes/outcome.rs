@@ -12,7 +12,7 @@ use crate::ledger::storage::extensible::grown;
 #[serde(remote = "Self")]
 pub struct Outcome {
     pub at: LedgerTime,
-    pub what: What,
+    pub what: OutcomeKind,
     pub user: UserId,
     /// The device that it happened on, where there is one.
     pub device: Option<DeviceId>,
@@ -33,7 +33,7 @@ grown!(Outcome, released: 8, first: u64, as_released: |outcome| outcome.data.is_
 /// What happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum What {
+pub enum OutcomeKind {
     Published,
     Offered,
     Shown,
@@ -49,21 +49,21 @@ pub enum What {
     Unseen,
 }
 
-impl What {
+impl OutcomeKind {
     /// All of them, in the order of their numbers.
-    pub const ALL: [What; 12] = [
-        What::Published,
-        What::Offered,
-        What::Shown,
-        What::Step,
-        What::Completed,
-        What::Dismissed,
-        What::Expired,
-        What::Withdrawn,
-        What::Dropped,
-        What::NoticeSent,
-        What::NoticeSeen,
-        What::Unseen,
+    pub const ALL: [OutcomeKind; 12] = [
+        OutcomeKind::Published,
+        OutcomeKind::Offered,
+        OutcomeKind::Shown,
+        OutcomeKind::Step,
+        OutcomeKind::Completed,
+        OutcomeKind::Dismissed,
+        OutcomeKind::Expired,
+        OutcomeKind::Withdrawn,
+        OutcomeKind::Dropped,
+        OutcomeKind::NoticeSent,
+        OutcomeKind::NoticeSeen,
+        OutcomeKind::Unseen,
     ];
     /// So many of them the released version knows.
     pub(crate) const RELEASED_COUNT: usize = 11;
@@ -72,18 +72,18 @@ impl What {
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
-            What::Published => "published",
-            What::Offered => "offered",
-            What::Shown => "shown",
-            What::Step => "step",
-            What::Completed => "completed",
-            What::Dismissed => "dismissed",
-            What::Expired => "expired",
-            What::Withdrawn => "withdrawn",
-            What::Dropped => "dropped",
-            What::NoticeSent => "notice_sent",
-            What::NoticeSeen => "notice_seen",
-            What::Unseen => "unseen",
+            OutcomeKind::Published => "published",
+            OutcomeKind::Offered => "offered",
+            OutcomeKind::Shown => "shown",
+            OutcomeKind::Step => "step",
+            OutcomeKind::Completed => "completed",
+            OutcomeKind::Dismissed => "dismissed",
+            OutcomeKind::Expired => "expired",
+            OutcomeKind::Withdrawn => "withdrawn",
+            OutcomeKind::Dropped => "dropped",
+            OutcomeKind::NoticeSent => "notice_sent",
+            OutcomeKind::NoticeSeen => "notice_seen",
+            OutcomeKind::Unseen => "unseen",
         }
     }
 }
@@ -136,3 +136,7 @@ pub struct CursorExpired {
     /// The oldest cursor that can be read after.
     pub oldest: u64,
 }
+
+// Type names of version 0.1.0.
+#[doc(hidden)]
+pub use self::OutcomeKind as What;

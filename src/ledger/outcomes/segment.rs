@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::dictionary::Dictionary;
-use super::outcome::{Outcome, Reason, What};
+use super::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::time::LedgerTime;
@@ -24,11 +24,11 @@ const IS_ANONYMOUS: u8 = 1 << 7;
 
 /// Outcomes that don't change any more.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Piece {
+pub(crate) struct Segment {
     pub count: u32,
     /// The time of the newest.
     pub last_at: LedgerTime,
-    /// That of the oldest. Derived; [`Piece::checked`] reads it after it was written.
+    /// That of the oldest. Derived; [`Segment::checked`] reads it after it was written.
     #[serde(skip)]
     pub first_at: LedgerTime,
     /// Of whom it may hold something: hashes of users, sorted, each once. All users of a shard share their first bits, so that these alone tell few apart where there are many shards.
@@ -46,12 +46,12 @@ fn in_memory() -> bool {
     true
 }
 
-impl Piece {
+impl Segment {
     /// Packs outcomes, oldest first.
-    pub fn of(outcomes: &[Outcome]) -> Piece {
+    pub fn of(outcomes: &[Outcome]) -> Segment {
         let mut columns = Columns::with_room(outcomes.len());
         outcomes.iter().for_each(|outcome| columns.put(outcome));
-        Piece {
+        Segment {
             count: u32::try_from(outcomes.len()).expect("a piece is small"),
             last_at: outcomes.last().map_or(LedgerTime(0), |outcome| outcome.at),
             first_at: outcomes.first().map_or(LedgerTime(0), |outcome| outcome.at),
@@ -63,9 +63,9 @@ impl Piece {
     }
 
     /// One that was read, if it is whole.
-    pub fn checked(self) -> Option<Piece> {
+    pub fn checked(self) -> Option<Segment> {
         let outcomes = self.unpack()?;
-        Some(Piece { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self })
+        Some(Segment { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self })
     }
 
     /// What it was packed to.
@@ -74,9 +74,9 @@ impl Piece {
     }
 
     /// The same, with its bytes in a file.
-    pub fn spilled(&self, packed: Bytes) -> Piece {
+    pub fn spilled(&self, packed: Bytes) -> Segment {
         debug_assert_eq!(self.packed, packed, "a piece never changes");
-        Piece { packed, is_in_memory: false, ..self.clone() }
+        Segment { packed, is_in_memory: false, ..self.clone() }
     }
 
     /// About what it takes in memory, by the rule that all replicas go by.
@@ -89,7 +89,7 @@ impl Piece {
         self.users.binary_search(&first_bits(user)).is_ok() && self.users_apart.binary_search(&last_bits(user)).is_ok()
     }
 
-    /// The outcomes; none where they are not what [`Piece::of`] packed.
+    /// The outcomes; none where they are not what [`Segment::of`] packed.
     pub fn unpack(&self) -> Option<Vec<Outcome>> {
         let (size, _) = lz4_flex::block::uncompressed_size(&self.packed).ok().filter(|(size, _)| *size <= UNPACKED_BYTES_MAX)?;
         let bytes = Bytes::from(lz4_flex::decompress_size_prepended(&self.packed).ok().filter(|bytes| bytes.len() == size)?);
@@ -287,7 +287,7 @@ impl<'a> ColumnReader<'a> {
         self.last[place] = Some(last);
         Some(Outcome {
             at: LedgerTime(self.at),
-            what: *What::ALL.get(usize::from(marks & WHAT_BITS))?,
+            what: *OutcomeKind::ALL.get(usize::from(marks & WHAT_BITS))?,
             user: UserId::parse(self.text(user)?).ok()?,
             device,
             id: EngagementId::parse(self.text(self.id.checked_sub(1)?)?).ok()?,
@@ -357,7 +357,7 @@ mod tests {
         let has = |every: u64| number.is_multiple_of(every);
         Outcome {
             at: LedgerTime(1_900_000_000_000 + number * 3 - number % 7),
-            what: What::ALL[number as usize % What::ALL.len()],
+            what: OutcomeKind::ALL[number as usize % OutcomeKind::ALL.len()],
             user: UserId::parse(&format!("user-{}", number / 4)).unwrap(),
             device: has(3).then(|| DeviceId::parse(&format!("phone-{}", number % 5)).unwrap()),
             id: EngagementId::parse(["nps", "ümlaut"][usize::from(has(9))]).unwrap(),
@@ -373,7 +373,7 @@ mod tests {
     fn outcomes_are_had_back_as_they_were() {
         for count in [1, 2, 1024] {
             let outcomes: Vec<Outcome> = (0..count).map(outcome).collect();
-            let piece = Piece::of(&outcomes);
+            let piece = Segment::of(&outcomes);
             assert_eq!(piece.unpack().unwrap(), outcomes);
             assert!(outcomes.iter().all(|outcome| piece.may_hold(&outcome.user)));
         }
@@ -384,9 +384,9 @@ mod tests {
         // One of 64 shards: that many share their first bits.
         let mut people = (0..).map(|number| UserId::parse(&format!("user-{number}")).unwrap()).filter(|user| first_bits(user) >> 10 == 17);
         let outcomes: Vec<Outcome> = people.by_ref().take(1_024).map(|user| Outcome { user, ..outcome(1) }).collect();
-        let written = postcard::to_allocvec(&Piece::of(&outcomes)).unwrap();
-        let piece = postcard::from_bytes::<Piece>(&written).unwrap().checked().unwrap();
-        assert_eq!(piece, Piece::of(&outcomes));
+        let written = postcard::to_allocvec(&Segment::of(&outcomes)).unwrap();
+        let piece = postcard::from_bytes::<Segment>(&written).unwrap().checked().unwrap();
+        assert_eq!(piece, Segment::of(&outcomes));
         let mistaken_count = people.take(1_000).filter(|user| piece.may_hold(user)).count();
         assert!(mistaken_count < 50, "{mistaken_count} of 1,000");
     }
@@ -395,7 +395,7 @@ mod tests {
     fn an_outcome_takes_a_tenth_of_what_it_is_in_memory() {
         // A campaign: a thousand people, each published to, offered, shown, and done.
         let event = |number: u64| Outcome {
-            what: [What::Published, What::Offered, What::Shown, What::Completed][number as usize % 4],
+            what: [OutcomeKind::Published, OutcomeKind::Offered, OutcomeKind::Shown, OutcomeKind::Completed][number as usize % 4],
             device: (!number.is_multiple_of(4)).then(|| DeviceId::parse(&format!("device-{}", number / 4 * 7_919)).unwrap()),
             id: EngagementId::parse("nps-2026").unwrap(),
             window: Some(WindowId(1_945_600_000_000_000 + number / 4 * 1_024)),
@@ -406,19 +406,19 @@ mod tests {
             ..outcome(number)
         };
         let outcomes: Vec<Outcome> = (0..1024).map(event).collect();
-        let bytes = Piece::of(&outcomes).bytes() / 1024;
+        let bytes = Segment::of(&outcomes).bytes() / 1024;
         assert!(bytes * 10 <= size_of::<Outcome>() as u64, "{bytes} bytes of {}", size_of::<Outcome>());
     }
 
     #[test]
     fn what_is_no_piece_is_refused_and_never_a_panic() {
-        let piece = Piece::of(&(0..50).map(outcome).collect::<Vec<_>>());
+        let piece = Segment::of(&(0..50).map(outcome).collect::<Vec<_>>());
         for at in 0..piece.packed.len() {
             let mut bent = piece.packed.to_vec();
             bent[at] ^= 0x41;
-            let _ = Piece { packed: bent.into(), ..piece.clone() }.unpack();
-            assert!(Piece { packed: piece.packed.slice(..at), ..piece.clone() }.unpack().is_none());
+            let _ = Segment { packed: bent.into(), ..piece.clone() }.unpack();
+            assert!(Segment { packed: piece.packed.slice(..at), ..piece.clone() }.unpack().is_none());
         }
-        assert!(Piece { count: 51, ..piece }.unpack().is_none());
+        assert!(Segment { count: 51, ..piece }.unpack().is_none());
     }
 }

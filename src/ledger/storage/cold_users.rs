@@ -18,7 +18,7 @@ const COUNT_MIN: usize = COUNT_MAX / 4;
 
 /// One person, packed.
 #[derive(Clone, Debug)]
-pub(crate) struct Sleeper {
+pub(crate) struct ColdUser {
     pub id: UserId,
     /// When something is due next.
     pub due: Option<LedgerTime>,
@@ -41,16 +41,16 @@ impl<'a> Written<'a> {
         written
     }
 
-    fn sleeper(&self, unpacked: &Bytes) -> Sleeper {
-        Sleeper { id: UserId::checked(self.id), due: self.due, user: unpacked.slice_ref(self.user) }
+    fn sleeper(&self, unpacked: &Bytes) -> ColdUser {
+        ColdUser { id: UserId::checked(self.id), due: self.due, user: unpacked.slice_ref(self.user) }
     }
 }
 
-impl Sleeper {
-    pub fn of(id: &UserId, mut user: User) -> Sleeper {
+impl ColdUser {
+    pub fn of(id: &UserId, mut user: User) -> ColdUser {
         let due = user.due.take();
         let packed = postcard::to_allocvec(&(&user, NewerOfUser(&user, Version::NEWEST))).expect("the ledger's own types encode");
-        Sleeper { id: id.clone(), due, user: packed.into() }
+        ColdUser { id: id.clone(), due, user: packed.into() }
     }
 
     /// The person, with the times of memories as this carry has them.
@@ -73,7 +73,7 @@ impl Sleeper {
 
 /// Some of them. Invariant: in the order of their ids, and at least one is left.
 #[derive(Clone, Debug)]
-pub(crate) struct Sleepers {
+pub(crate) struct ColdUsers {
     pub first: UserId,
     /// A hash of each id: so nothing is unpacked for a person who is not among them.
     hashes: Box<[u16]>,
@@ -88,19 +88,19 @@ fn short_hash(id: &UserId) -> u16 {
 }
 
 /// For whom of these something is due first.
-pub(crate) fn first_due(sleepers: &[Sleeper]) -> Option<(LedgerTime, UserId)> {
+pub(crate) fn first_due(sleepers: &[ColdUser]) -> Option<(LedgerTime, UserId)> {
     let first = sleepers.iter().filter(|sleeper| sleeper.due.is_some()).min_by_key(|sleeper| (sleeper.due, &sleeper.id));
-    first.and_then(Sleeper::when_due)
+    first.and_then(ColdUser::when_due)
 }
 
 /// Splits them into as many pieces as they need.
-pub(crate) fn split(sleepers: &[Sleeper]) -> impl Iterator<Item = &[Sleeper]> {
+pub(crate) fn split(sleepers: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]> {
     let piece_count = sleepers.len().div_ceil(COUNT_MAX).max(1);
     let count_max = sleepers.len().div_ceil(piece_count);
     let mut rest = sleepers;
     std::iter::from_fn(move || {
         let mut bytes = 0;
-        let fits = |sleeper: &&Sleeper| {
+        let fits = |sleeper: &&ColdUser| {
             bytes += sleeper.bytes();
             bytes <= BYTES_MAX
         };
@@ -111,15 +111,15 @@ pub(crate) fn split(sleepers: &[Sleeper]) -> impl Iterator<Item = &[Sleeper]> {
     })
 }
 
-impl Sleepers {
+impl ColdUsers {
     /// Packs them in one piece.
-    pub fn piece(sleepers: &[Sleeper]) -> Sleepers {
+    pub fn piece(sleepers: &[ColdUser]) -> ColdUsers {
         let mut bytes = Vec::new();
-        for Sleeper { id, due, user } in sleepers {
+        for ColdUser { id, due, user } in sleepers {
             let written = Written { id: id.as_str(), due: *due, user };
             bytes = postcard::to_extend(&written, bytes).expect("the ledger's own types encode");
         }
-        Sleepers {
+        ColdUsers {
             first: sleepers[0].id.clone(),
             hashes: sleepers.iter().map(|sleeper| short_hash(&sleeper.id)).collect(),
             gone: 0,
@@ -130,7 +130,7 @@ impl Sleepers {
     /// What they take in memory.
     #[cfg(test)]
     pub fn bytes(&self) -> usize {
-        size_of::<Sleepers>() + size_of_val(&*self.hashes) + self.packed.len()
+        size_of::<ColdUsers>() + size_of_val(&*self.hashes) + self.packed.len()
     }
 
     /// How many are left.
@@ -152,7 +152,7 @@ impl Sleepers {
     }
 
     /// Those who are left.
-    pub fn iter(&self) -> impl Iterator<Item = Sleeper> + use<'_> {
+    pub fn iter(&self) -> impl Iterator<Item = ColdUser> + use<'_> {
         let (unpacked, mut place) = (self.unpack(), 0);
         (0..self.hashes.len()).filter_map(move |index| {
             let written = Written::read(&unpacked, &mut place);
@@ -174,7 +174,7 @@ impl Sleepers {
     }
 
     /// One of them.
-    pub fn get(&self, id: &UserId) -> Option<Sleeper> {
+    pub fn get(&self, id: &UserId) -> Option<ColdUser> {
         if !self.may_hold(id) {
             return None;
         }
@@ -183,7 +183,7 @@ impl Sleepers {
     }
 
     /// Lets one go; beside it, for whom something is due first of those who stay.
-    pub fn take(&mut self, id: &UserId) -> Option<(Sleeper, Option<(LedgerTime, UserId)>)> {
+    pub fn take(&mut self, id: &UserId) -> Option<(ColdUser, Option<(LedgerTime, UserId)>)> {
         if !self.may_hold(id) {
             return None;
         }

@@ -291,20 +291,20 @@ impl<'de> Deserialize<'de> for Content {
 
 /// Contents that came lately: what is published to many users is kept once. Derived; what it has forgotten is kept once more, and means the same.
 #[derive(Clone, Debug)]
-pub(crate) struct Lately {
+pub(crate) struct RecentContents {
     slots: Vec<Option<Content>>,
 }
 
-impl Default for Lately {
+impl Default for RecentContents {
     fn default() -> Self {
-        Lately::with_room(64)
+        RecentContents::with_room(64)
     }
 }
 
-impl Lately {
+impl RecentContents {
     /// For so many, and not two whose fingerprints leave the same rest.
-    pub fn with_room(count: usize) -> Lately {
-        Lately { slots: vec![None; count] }
+    pub fn with_room(count: usize) -> RecentContents {
+        RecentContents { slots: vec![None; count] }
     }
 
     /// This content, or one that is equal and was there before.
@@ -390,7 +390,7 @@ mod tests {
 
     #[test]
     fn what_is_published_to_many_is_kept_once() {
-        let mut lately = Lately::default();
+        let mut lately = RecentContents::default();
         let first = lately.share(Content::of(&engagement(0)));
         assert!(Arc::ptr_eq(&first.0, &lately.share(Content::of(&engagement(0))).0));
         // The same fingerprint, and another content.

@@ -15,7 +15,7 @@ use std::marker::PhantomData;
 const FIELDS_MAX: usize = u8::MAX as usize;
 
 /// The fields of a struct, all of them, as its derived code writes and reads them.
-pub(crate) trait Grown: Sized {
+pub(crate) trait Extensible: Sized {
     /// How many it had when it was released.
     const RELEASED_COUNT: usize;
 
@@ -29,7 +29,7 @@ pub(crate) trait Grown: Sized {
 /// since then, lowest first, and whether those say all of it: who knows no more must be able to read it.
 macro_rules! grown {
     ($name:ident, released: $count:expr, first: $first:ty, as_released: $as_released:expr $(, until $later:literal: $says_all:expr)*) => {
-        impl $crate::ledger::storage::extensible::Grown for $name {
+        impl $crate::ledger::storage::extensible::Extensible for $name {
             const RELEASED_COUNT: usize = $count;
 
             fn needed_count(&self) -> usize {
@@ -70,7 +70,7 @@ macro_rules! grown {
 }
 pub(crate) use grown;
 
-pub(crate) fn serialize<T: Grown, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize<T: Extensible, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
     if serializer.is_human_readable() {
         return value.write(serializer);
     }
@@ -81,7 +81,7 @@ pub(crate) fn serialize<T: Grown, S: Serializer>(value: &T, serializer: S) -> Re
     value.write(Writer { serializer, form })
 }
 
-pub(crate) fn deserialize<'de, T: Grown, F: First<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+pub(crate) fn deserialize<'de, T: Extensible, F: First<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     if deserializer.is_human_readable() {
         return T::read(deserializer);
     }
@@ -239,7 +239,7 @@ impl<'de> First<'de> for u64 {
 /// Reads either form.
 struct Forms<T, F>(PhantomData<(T, F)>);
 
-impl<'de, T: Grown, F: First<'de>> Visitor<'de> for Forms<T, F> {
+impl<'de, T: Extensible, F: First<'de>> Visitor<'de> for Forms<T, F> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -16,16 +16,16 @@ const PIECE_COUNT_MAX: u32 = 64;
 
 /// The records of one user.
 #[derive(Clone, Default)]
-pub(crate) struct Remembered {
+pub(crate) struct SettledRecords {
     /// Invariant: none is empty; all records together are sorted by id, window, device, so that a key is found by bisection. How they are cut into pieces means nothing.
-    pieces: Vec<RecordPiece>,
+    pieces: Vec<RecordChunk>,
     /// Invariant: names the devices of the records, and no others.
     names: Names,
 }
 
 /// Records that stand together.
 #[derive(Clone)]
-struct RecordPiece {
+struct RecordChunk {
     packed: Box<[u8]>,
     count: u32,
     /// Invariant: how many of them are never forgotten.
@@ -34,14 +34,14 @@ struct RecordPiece {
     forget_due: LedgerTime,
 }
 
-impl RecordPiece {
-    fn of(packed: Box<[u8]>, carry: Millis) -> RecordPiece {
+impl RecordChunk {
+    fn of(packed: Box<[u8]>, carry: Millis) -> RecordChunk {
         let (mut count, mut forever_count) = (0, 0);
         for slot in Slots(&packed) {
             count += 1;
             forever_count += u32::from(slot.times().is_forever());
         }
-        let mut piece = RecordPiece { packed, count, forever_count, forget_due: LedgerTime(0) };
+        let mut piece = RecordChunk { packed, count, forever_count, forget_due: LedgerTime(0) };
         piece.reckon_due(carry);
         piece
     }
@@ -56,7 +56,7 @@ impl RecordPiece {
     }
 }
 
-impl Remembered {
+impl SettledRecords {
     pub fn len(&self) -> usize {
         self.pieces.iter().map(|piece| piece.count as usize).sum()
     }
@@ -80,7 +80,7 @@ impl Remembered {
         let id = id.as_bytes();
         // Those of an id may begin in the piece before the first one that begins with it.
         let later = self.pieces.partition_point(|piece| first_id(piece) < id);
-        let slots = self.pieces[later.saturating_sub(1)..].iter().flat_map(RecordPiece::slots);
+        let slots = self.pieces[later.saturating_sub(1)..].iter().flat_map(RecordChunk::slots);
         slots.skip_while(move |slot| slot.id_bytes() < id).take_while(move |slot| slot.id_bytes() == id).map(|slot| self.record(slot))
     }
 
@@ -100,7 +100,7 @@ impl Remembered {
         if self.pieces.is_empty() {
             // Most users have one piece: no room is made for more ahead of time.
             self.pieces.reserve_exact(1);
-            return self.pieces.push(RecordPiece::of(packed.as_bytes().into(), carry));
+            return self.pieces.push(RecordChunk::of(packed.as_bytes().into(), carry));
         }
         let place = after.saturating_sub(1);
         let piece = &mut self.pieces[place];
@@ -178,8 +178,8 @@ impl Remembered {
             }
         }
         self.pieces[place] = match kept.is_empty() {
-            true => RecordPiece { packed: Box::default(), count: 0, forever_count: 0, forget_due: LedgerTime(u64::MAX) },
-            false => RecordPiece::of(kept.into(), carry),
+            true => RecordChunk { packed: Box::default(), count: 0, forever_count: 0, forget_due: LedgerTime(u64::MAX) },
+            false => RecordChunk::of(kept.into(), carry),
         };
     }
 
@@ -195,7 +195,7 @@ impl Remembered {
             }
             let behind = self.pieces.remove(place);
             let joined = [&*self.pieces[place - 1].packed, &*behind.packed].concat();
-            self.pieces[place - 1] = RecordPiece::of(joined.into(), carry);
+            self.pieces[place - 1] = RecordChunk::of(joined.into(), carry);
         }
         if self.pieces.len() < before {
             self.pieces.shrink_to_fit();
@@ -207,13 +207,13 @@ impl Remembered {
         let piece = &self.pieces[place];
         let half = piece.slots().take(piece.count as usize / 2).map(|slot| slot.as_bytes().len()).sum();
         let (first, second) = piece.packed.split_at(half);
-        let (first, second) = (RecordPiece::of(first.into(), carry), RecordPiece::of(second.into(), carry));
+        let (first, second) = (RecordChunk::of(first.into(), carry), RecordChunk::of(second.into(), carry));
         self.pieces[place] = first;
         self.pieces.insert(place + 1, second);
     }
 
     fn slots(&self) -> impl Iterator<Item = Slot<'_>> {
-        self.pieces.iter().flat_map(RecordPiece::slots)
+        self.pieces.iter().flat_map(RecordChunk::slots)
     }
 
     fn order<'a>(&'a self, slot: Slot<'a>) -> (&'a [u8], WindowId, Option<&'a DeviceId>) {
@@ -225,25 +225,25 @@ impl Remembered {
     }
 }
 
-fn first_id(piece: &RecordPiece) -> &[u8] {
+fn first_id(piece: &RecordChunk) -> &[u8] {
     piece.slots().next().map_or(&[], Slot::id_bytes)
 }
 
-impl fmt::Debug for Remembered {
+impl fmt::Debug for SettledRecords {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.iter()).finish()
     }
 }
 
-impl PartialEq for Remembered {
-    fn eq(&self, other: &Remembered) -> bool {
+impl PartialEq for SettledRecords {
+    fn eq(&self, other: &SettledRecords) -> bool {
         self.iter().eq(other.iter())
     }
 }
 
-impl Eq for Remembered {}
+impl Eq for SettledRecords {}
 
-impl Serialize for Remembered {
+impl Serialize for SettledRecords {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         use serde::ser::SerializeSeq;
         let mut written = serializer.serialize_seq(Some(self.len()))?;
@@ -252,20 +252,20 @@ impl Serialize for Remembered {
     }
 }
 
-impl<'de> Deserialize<'de> for Remembered {
-    /// Without the carry, which the user does not know: [`Remembered::reckon_due`] is called next.
+impl<'de> Deserialize<'de> for SettledRecords {
+    /// Without the carry, which the user does not know: [`SettledRecords::reckon_due`] is called next.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Records;
 
         impl<'de> Visitor<'de> for Records {
-            type Value = Remembered;
+            type Value = SettledRecords;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("settled deliveries")
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, mut written: A) -> Result<Remembered, A::Error> {
-                let mut records = Remembered::default();
+            fn visit_seq<A: SeqAccess<'de>>(self, mut written: A) -> Result<SettledRecords, A::Error> {
+                let mut records = SettledRecords::default();
                 while let Some(record) = written.next_element::<Settled>()? {
                     if !record.state.is_settled() {
                         return Err(serde::de::Error::custom("a settled delivery is not settled"));

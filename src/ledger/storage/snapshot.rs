@@ -3,21 +3,21 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-use super::content::Lately;
+use super::content::RecentContents;
 use super::notes::Notes;
 use super::store::{KnownUser, Store};
-use crate::ledger::campaign::registry::{CampaignBooks, Campaigns, Standing};
-use crate::ledger::ledger::{Ledger, Share};
+use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
+use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, UserId, WindowId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::log::{Books, OutcomeLog};
+use crate::ledger::outcomes::log::{OutcomeLog, OutcomeLogMeta};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
-use crate::ledger::outcomes::segment::Piece;
-use crate::ledger::user::profile::Person;
+use crate::ledger::outcomes::segment::Segment;
+use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
 /// The version of the format that commit 1f145af reads; one higher for each version of a ledger's rules since.
@@ -49,7 +49,7 @@ struct Head {
     settings: Settings,
     last_window: WindowId,
     user_count: u64,
-    outcomes: Books,
+    outcomes: OutcomeLogMeta,
 }
 
 impl View {
@@ -120,7 +120,7 @@ struct Newer {
     readers: Readers,
     notes: Notes,
     outcome_totals: Vec<u64>,
-    campaigns: CampaignBooks,
+    campaigns: CampaignsMeta,
     campaign_count: u64,
 }
 
@@ -150,7 +150,7 @@ impl Serialize for NewerOfUser<'_> {
 }
 
 /// The same, as it is read.
-pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Person>>, u64, LedgerTime);
+pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime);
 
 /// Reads it from the front of these bytes, as a snapshot of this format has it.
 fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(ReadOfUser, &[u8])> {
@@ -229,7 +229,7 @@ pub struct Restore {
     has_head: bool,
     format: u16,
     /// So that what was published to many is kept once again.
-    lately: Lately,
+    lately: RecentContents,
 }
 
 /// Most engagements that are looked out for while a ledger is restored.
@@ -237,7 +237,7 @@ const LATELY_COUNT: usize = 4_096;
 
 impl Default for Restore {
     fn default() -> Self {
-        let lately = Lately::with_room(LATELY_COUNT);
+        let lately = RecentContents::with_room(LATELY_COUNT);
         Restore {
             ledger: Ledger::default(),
             campaigns_left: 0,
@@ -263,7 +263,7 @@ impl Restore {
         }
         while !rest.is_empty() {
             if self.campaigns_left > 0 {
-                let (standing, left): (Standing, _) =
+                let (standing, left): (CampaignSnapshot, _) =
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("a campaign does not decode"))?;
                 self.ledger.campaigns.restore(standing);
                 self.campaigns_left -= 1;
@@ -280,7 +280,7 @@ impl Restore {
                 rest = left;
             } else if self.pieces_left > 0 {
                 let damaged = || SnapshotError::Damaged("outcomes do not decode");
-                let (piece, left): (Piece, _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
+                let (piece, left): (Segment, _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
                 self.ledger.outcomes.restore_piece(piece).ok_or_else(damaged)?;
                 self.pieces_left -= 1;
                 rest = left;
@@ -332,9 +332,9 @@ impl Restore {
             user.settled.forget(self.ledger.now, Millis(0));
             user.settled.reckon_due(self.ledger.settings.window_carry);
         }
-        let share = Share::of(&user);
+        let share = UserTotals::of(&user);
         *self.ledger.users.get_or_insert(id) = user;
-        self.ledger.keep_books(id, Share::default(), share);
+        self.ledger.keep_books(id, UserTotals::default(), share);
         self.ledger.users.let_sleep(id);
         self.users_left -= 1;
         if self.users_left.is_multiple_of(PACKED_AFTER) {
@@ -361,7 +361,7 @@ impl User {
     }
 
     /// Makes equal contents one.
-    fn share_contents(&mut self, lately: &mut Lately, campaigns: &Campaigns) {
+    fn share_contents(&mut self, lately: &mut RecentContents, campaigns: &Campaigns) {
         let deliveries = self.replay.iter_mut().map(|delivery| &mut delivery.content);
         for content in deliveries.chain(self.spreads.iter_mut().map(|spread| &mut spread.content)) {
             *content = campaigns.share(content).unwrap_or_else(|| lately.share(content.clone()));

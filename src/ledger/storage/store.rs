@@ -8,7 +8,7 @@ use std::iter::from_fn;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use super::cold_users::{Sleeper, Sleepers, first_due, split};
+use super::cold_users::{ColdUser, ColdUsers, first_due, split};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
 use crate::ledger::user::due::Dues;
@@ -25,7 +25,7 @@ const PACKED_MIN: usize = 512;
 struct Bucket {
     awake: BTreeMap<UserId, Arc<User>>,
     /// Invariant: in order; who is awake is gone from them.
-    asleep: Vec<Sleepers>,
+    asleep: Vec<ColdUsers>,
     /// How many are awake who could sleep, or a few more.
     tired: usize,
 }
@@ -45,7 +45,7 @@ pub(crate) struct Store {
 /// A user as it is kept.
 pub(crate) enum KnownUser<'a> {
     Awake(&'a UserId, &'a Arc<User>),
-    Asleep(Sleeper),
+    Asleep(ColdUser),
 }
 
 impl<'a> KnownUser<'a> {
@@ -192,9 +192,9 @@ impl Store {
                 let changed = piece.iter().map(|sleeper| {
                     let mut user = sleeper.wake(carry);
                     change(&mut user);
-                    Sleeper::of(&sleeper.id, user)
+                    ColdUser::of(&sleeper.id, user)
                 });
-                *piece = Sleepers::piece(&changed.collect::<Vec<_>>());
+                *piece = ColdUsers::piece(&changed.collect::<Vec<_>>());
             }
         }
     }
@@ -202,7 +202,7 @@ impl Store {
     /// Those behind a user in that order, or all.
     pub fn iter_after<'a>(&'a self, after: Option<&'a UserId>) -> impl Iterator<Item = KnownUser<'a>> {
         let first = after.map_or(0, bucket_of);
-        let rest = self.buckets[first + 1..].iter().flat_map(|bucket| bucket.iter_after(None));
+        let rest = self.buckets[first + 1..].iter().filter(|bucket| !bucket.is_empty()).flat_map(|bucket| bucket.iter_after(None));
         self.buckets[first].iter_after(after).chain(rest)
     }
 
@@ -224,7 +224,7 @@ impl Store {
     /// What the books should say of all users.
     pub fn dues(&self) -> Dues {
         let awake = self.iter_awake().filter_map(|(id, user)| Some((user.due?, id.clone())));
-        let asleep = self.buckets.iter().flat_map(|bucket| &bucket.asleep).filter_map(Sleepers::first_due);
+        let asleep = self.buckets.iter().flat_map(|bucket| &bucket.asleep).filter_map(ColdUsers::first_due);
         Dues { over: Vec::new(), new: awake.chain(asleep).collect() }
     }
 }
@@ -235,7 +235,7 @@ impl Bucket {
     }
 
     fn asleep_count(&self) -> usize {
-        self.asleep.iter().map(Sleepers::count).sum()
+        self.asleep.iter().map(ColdUsers::count).sum()
     }
 
     /// Whether it pays to pack it. Invariant: one of them is, where [`Store::is_tired`].
@@ -252,7 +252,7 @@ impl Bucket {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut awake = self.awake.range::<UserId, _>((from, Bound::Unbounded)).map(|(id, user)| KnownUser::Awake(id, user)).peekable();
         let pieces = &self.asleep[after.map_or(0, |after| self.behind(after).saturating_sub(1))..];
-        let asleep = pieces.iter().flat_map(Sleepers::iter).filter(move |sleeper| after.is_none_or(|after| sleeper.id > *after));
+        let asleep = pieces.iter().flat_map(ColdUsers::iter).filter(move |sleeper| after.is_none_or(|after| sleeper.id > *after));
         let mut asleep = asleep.map(KnownUser::Asleep).peekable();
         from_fn(move || match (awake.peek(), asleep.peek()) {
             (Some(one), Some(other)) if other.id() < one.id() => asleep.next(),
@@ -265,7 +265,7 @@ impl Bucket {
     fn pack(&mut self, dues: &mut Dues) {
         self.tired = 0;
         let ids: Vec<_> = self.awake.iter().filter(|(_, user)| user.may_sleep()).map(|(id, _)| id.clone()).collect();
-        let asleep = ids.iter().filter_map(|id| Some(Sleeper::of(id, Arc::unwrap_or_clone(self.awake.remove(id)?))));
+        let asleep = ids.iter().filter_map(|id| Some(ColdUser::of(id, Arc::unwrap_or_clone(self.awake.remove(id)?))));
         let mut new = asleep.collect::<Vec<_>>().into_iter().peekable();
         let mut loose = Vec::new();
         let mut pieces = std::mem::take(&mut self.asleep).into_iter().peekable();
@@ -273,7 +273,7 @@ impl Bucket {
             let end = pieces.peek().map(|next| &next.first);
             let before = loose.len();
             loose.extend(from_fn(|| new.next_if(|sleeper| end.is_none_or(|end| sleeper.id < *end))));
-            dues.over.extend(loose[before..].iter().filter_map(Sleeper::when_due));
+            dues.over.extend(loose[before..].iter().filter_map(ColdUser::when_due));
             if loose.len() == before && !piece.is_loose() {
                 self.close(&mut loose, dues);
                 self.asleep.push(piece);
@@ -290,11 +290,11 @@ impl Bucket {
     }
 
     /// Makes pieces of these, behind those that there are.
-    fn close(&mut self, loose: &mut Vec<Sleeper>, dues: &mut Dues) {
+    fn close(&mut self, loose: &mut Vec<ColdUser>, dues: &mut Dues) {
         loose.sort_unstable_by(|one, other| one.id.cmp(&other.id));
         for piece in split(loose) {
             dues.new.extend(first_due(piece));
-            self.asleep.push(Sleepers::piece(piece));
+            self.asleep.push(ColdUsers::piece(piece));
         }
         loose.clear();
     }

@@ -1,6 +1,6 @@
 //! Acks and dismissals: judged by their key alone, from whichever device of the user they come.
 
-use super::context::{About, Context};
+use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::settled::Settled;
 use super::state::User;
@@ -11,7 +11,7 @@ use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl User {
     /// Takes an ack.
@@ -58,10 +58,13 @@ impl User {
             totals.stepped(step_before, step);
         });
         if state_before < State::Shown {
-            context.report(What::Shown, About { step: 0, ..About::delivery(delivery, Some(device)) });
+            context.report(OutcomeKind::Shown, OutcomeSubject { step: 0, ..OutcomeSubject::delivery(delivery, Some(device)) });
         }
         if step > step_before || (is_corrected && !state.is_settled()) {
-            context.report(What::Step, About { data: delivery.data().cloned(), ..About::delivery(delivery, Some(device)) });
+            context.report(
+                OutcomeKind::Step,
+                OutcomeSubject { data: delivery.data().cloned(), ..OutcomeSubject::delivery(delivery, Some(device)) },
+            );
         }
         let mut answer = confirm(context, delivery, state);
         // Who has put it off has seen it then: others of its group wait from there on.

@@ -9,8 +9,8 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::log::OutcomeLog;
-use crate::ledger::outcomes::outcome::{Outcome, Reason, What};
-use crate::ledger::storage::content::Lately;
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
+use crate::ledger::storage::content::RecentContents;
 
 /// One command's surroundings, for one user.
 pub(crate) struct Context<'a> {
@@ -22,14 +22,14 @@ pub(crate) struct Context<'a> {
     pub outcomes: &'a mut OutcomeLog,
     pub effects: &'a mut Vec<Effect>,
     /// What is kept once, though it is published to many.
-    pub lately: &'a mut Lately,
+    pub lately: &'a mut RecentContents,
     pub campaigns: &'a mut Campaigns,
     /// What the shard's ledger may still grow by, in bytes.
     pub bytes_left: u64,
 }
 
 /// What an outcome is about.
-pub(crate) struct About {
+pub(crate) struct OutcomeSubject {
     pub id: EngagementId,
     pub window: Option<WindowId>,
     pub device: Option<DeviceId>,
@@ -39,15 +39,15 @@ pub(crate) struct About {
     pub data: Option<Payload>,
 }
 
-impl About {
+impl OutcomeSubject {
     /// About an engagement of which there is no delivery.
-    pub fn engagement(id: EngagementId, window: Option<WindowId>) -> About {
-        About { id, window, device: None, step: 0, reason: None, data: None }
+    pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
+        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None }
     }
 
     /// About a delivery, as it stands, on its own device or on `device`.
-    pub fn delivery(delivery: &Delivery, device: Option<&DeviceId>) -> About {
-        About {
+    pub fn delivery(delivery: &Delivery, device: Option<&DeviceId>) -> OutcomeSubject {
+        OutcomeSubject {
             id: delivery.id(),
             window: Some(delivery.window),
             device: device.or(delivery.device()).cloned(),
@@ -65,8 +65,8 @@ impl Context<'_> {
     }
 
     /// An outcome for the publishers.
-    pub fn report(&mut self, what: What, about: About) {
-        let About { id, window, device, step, reason, data } = about;
+    pub fn report(&mut self, what: OutcomeKind, about: OutcomeSubject) {
+        let OutcomeSubject { id, window, device, step, reason, data } = about;
         // The version before has no place for it.
         let data = data.filter(|_| self.settings.version > Version::RELEASED);
         let outcome = Outcome { at: self.at, what, user: self.user.clone(), device, id, window, step, reason, data, is_anonymous: false };

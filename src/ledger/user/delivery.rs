@@ -39,7 +39,7 @@ pub(crate) struct Delivery {
     /// How often it was offered.
     pub offers: u32,
     /// None where there is nothing to say.
-    pub touched: Option<Box<Touched>>,
+    pub touched: Option<Box<DeviceLinks>>,
     /// It is reported then that nobody was shown it. 0: nobody wants to know, or it was reported.
     #[serde(default)]
     pub unseen_at: LedgerTime,
@@ -60,7 +60,7 @@ grown!(
 
 /// What a delivery has to do with devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Touched {
+pub(crate) struct DeviceLinks {
     /// Set for a delivery of [`Scope::Device`].
     device: Option<DeviceId>,
     /// What was confirmed last.
@@ -72,10 +72,10 @@ pub(crate) struct Touched {
     former: Vec<DeviceId>,
 }
 
-impl Touched {
+impl DeviceLinks {
     /// A delivery of this device alone.
-    pub fn of(device: &DeviceId) -> Touched {
-        Touched { device: Some(device.clone()), ..Touched::default() }
+    pub fn of(device: &DeviceId) -> DeviceLinks {
+        DeviceLinks { device: Some(device.clone()), ..DeviceLinks::default() }
     }
 }
 
@@ -270,10 +270,10 @@ impl Delivery {
     }
 
     /// Changes what there is; where nothing is left of it, it goes.
-    fn touch(&mut self, change: impl FnOnce(&mut Touched)) {
+    fn touch(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
         let Some(touched) = &mut self.touched else { return };
         change(touched);
-        if **touched == Touched::default() {
+        if **touched == DeviceLinks::default() {
             self.touched = None;
         }
     }

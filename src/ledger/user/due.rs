@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::context::{About, Context};
+use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::device::Device;
 use super::settled::{Settled, Times};
@@ -13,7 +13,7 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
-use crate::ledger::outcomes::outcome::{Reason, What};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
     /// Does everything that is due at the context's time, but the offers: the caller fills up after it.
@@ -96,7 +96,7 @@ impl User {
             let may_yet = may_not && context.campaigns.is_paused(&delivery.content) || !self.is_still_meant(context, delivery);
             let is_unseen = !delivery.is_seen();
             if is_unseen && !may_not && !may_yet {
-                context.report(What::Unseen, About::delivery(delivery, None));
+                context.report(OutcomeKind::Unseen, OutcomeSubject::delivery(delivery, None));
             }
             // Who is away is not attended to when the campaign goes on.
             let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(PAUSE_LOOK));
@@ -132,8 +132,8 @@ impl User {
             let reason = spread.expiry_reason();
             spread.ended = Some((State::Expired, reason));
             if !spread.has_deliveries {
-                let about = About::engagement(spread.content.id(), Some(spread.window));
-                context.report(What::Expired, About { reason: Some(reason), ..about });
+                let about = OutcomeSubject::engagement(spread.content.id(), Some(spread.window));
+                context.report(OutcomeKind::Expired, OutcomeSubject { reason: Some(reason), ..about });
             }
         }
         self.spreads.retain(|spread| spread.closes_at > at);

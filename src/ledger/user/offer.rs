@@ -1,13 +1,13 @@
 //! Who is offered what: whatever can be offered is offered, highest priority first, and nobody gets more than they can hold.
 
-use super::context::{About, Context};
+use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::device::Device;
 use super::state::User;
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::State;
-use crate::ledger::outcomes::outcome::{Reason, What};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 /// An attached device, and how many more offers it can hold.
 pub(crate) struct Candidate {
@@ -54,7 +54,7 @@ impl User {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
         let offer = delivery.offer_to(&place.device, context.at);
-        context.report(What::Offered, About::delivery(delivery, Some(&place.device)));
+        context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&place.device)));
         context.tell(place.connection, Action::Offer(Box::new(offer)));
     }
 

@@ -16,7 +16,7 @@ pub const SIGN_OUT_KEPT: Millis = Millis(90 * 24 * 3_600_000);
 
 /// See the head of the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Person {
+pub(crate) struct Profile {
     /// What the newest token says, while a device is there.
     pub tags: Option<Tags>,
     pub listed: Vec<Listing>,
@@ -54,7 +54,7 @@ pub(crate) struct SignedOut {
     pub at: LedgerTime,
 }
 
-impl Person {
+impl Profile {
     pub fn is_empty(&self) -> bool {
         let has_merged = self.merged.is_some() || !self.merges.is_empty() || !self.other_keys.is_empty();
         self.tags.is_none() && self.listed.is_empty() && self.groups.is_empty() && self.signed_out.is_none() && !has_merged

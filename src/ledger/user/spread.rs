@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::delivery::{Delivery, Touched, buffered_bytes};
+use super::delivery::{Delivery, DeviceLinks, buffered_bytes};
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
@@ -45,7 +45,7 @@ impl Spread {
 
     /// The delivery for a device. It keeps the place of its publish.
     pub fn delivery(&self, device: &DeviceId) -> Delivery {
-        let touched = Some(Box::new(Touched::of(device)));
+        let touched = Some(Box::new(DeviceLinks::of(device)));
         // That nobody was shown it is said of the person, not of each device.
         Delivery { touched, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
     }

@@ -3,10 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::context::{About, Context};
+use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending, buffered_bytes};
 use super::device::Devices;
-use super::profile::{Person, SignedOut};
+use super::profile::{Profile, SignedOut};
 use super::replay::Replay;
 use super::settled::{REVISED, Settled};
 use super::spread::Spread;
@@ -14,14 +14,14 @@ use crate::ledger::merge::Merge;
 use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::ids::{EngagementId, WindowId};
-use crate::ledger::model::limits::{FOREVER_MAX, Overflow, Room, Settings};
+use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
 use crate::ledger::model::reply::{Bound, EndState, PublishReply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
-use crate::ledger::outcomes::outcome::{Reason, What};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::storage::content::Content;
-use crate::ledger::storage::settled_records::Remembered;
+use crate::ledger::storage::settled_records::SettledRecords;
 
 /// One person.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub(crate) struct User {
     /// The session window, while one is open.
     pub window: Option<Window>,
     pub replay: Replay,
-    pub settled: Remembered,
+    pub settled: SettledRecords,
     /// In order of publish.
     pub spreads: Vec<Spread>,
     pub devices: Devices,
@@ -42,7 +42,7 @@ pub(crate) struct User {
     #[serde(skip)]
     pub judged: u64,
     #[serde(skip)]
-    pub person: Option<Box<Person>>,
+    pub person: Option<Box<Profile>>,
     /// When the token was made that the person's tags are of, in seconds; 0: it does not say, or there are none.
     #[serde(skip)]
     pub tags_issued_at: u64,
@@ -81,8 +81,8 @@ impl User {
     /// Whether all that is kept of the person is which tokens count no more, and which other ids are still to be forgotten.
     pub fn is_forgotten(&self) -> bool {
         let has_memories = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
-        let is_left = |person: &Person| Person { signed_out: None, merges: Vec::new(), ..person.clone() }.is_empty();
-        let has_merged = |person: &Person| person.merges.iter().any(|merge| !merge.is_forgotten());
+        let is_left = |person: &Profile| Profile { signed_out: None, merges: Vec::new(), ..person.clone() }.is_empty();
+        let has_merged = |person: &Profile| person.merges.iter().any(|merge| !merge.is_forgotten());
         !has_memories && self.window.is_none() && self.person.as_deref().is_some_and(|person| is_left(person) && !has_merged(person))
     }
 
@@ -123,7 +123,7 @@ impl User {
     }
 
     /// What the replay buffer may hold by now: another id's may have come to the person's own.
-    pub fn room(&self, settings: &Settings) -> Room {
+    pub fn room(&self, settings: &Settings) -> BufferLimits {
         let has_merged = self.person.as_ref().is_some_and(|person| !person.merges.is_empty());
         if has_merged { settings.merged_buffer() } else { settings.buffer() }
     }
@@ -189,7 +189,7 @@ impl User {
 
     fn insert(&mut self, context: &mut Context<'_>, engagement: &Engagement, window: Window, content: Content) {
         self.last_sequence += 1;
-        context.report(What::Published, About::engagement(engagement.id.clone(), Some(window.id)));
+        context.report(OutcomeKind::Published, OutcomeSubject::engagement(engagement.id.clone(), Some(window.id)));
         let ttl_ends_at = engagement.ttl.map_or(window.closes_at, |ttl| context.at.plus(ttl));
         let spread = Spread {
             sequence: self.last_sequence,
@@ -255,7 +255,7 @@ impl User {
     }
 
     /// Sees to it that one more delivery fits, or says which bound it would pass.
-    pub fn make_room_for(&mut self, context: &mut Context<'_>, bytes: u64, room: Room) -> Result<(), Bound> {
+    pub fn make_room_for(&mut self, context: &mut Context<'_>, bytes: u64, room: BufferLimits) -> Result<(), Bound> {
         if context.bytes_left < bytes + DELIVERY_BYTES {
             return Err(Bound::Ledger);
         }
@@ -323,7 +323,7 @@ impl User {
     }
 
     /// Puts a delivery in that was accepted before; where there is no room for it, it ends at once.
-    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, room: Room) {
+    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, room: BufferLimits) {
         let room =
             if delivery.is_of_campaign() { self.make_room_for_copy(context) } else { self.make_room_for(context, delivery.bytes(), room) };
         let (sequence, device) = (delivery.sequence, delivery.device().cloned());
@@ -381,9 +381,12 @@ impl User {
         let device = ending.by.as_ref().map(|by| &by.device);
         // A forgotten person's answers are gone everywhere.
         let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
-        let about = About { reason: ending.reason, data, ..About::delivery(delivery, device) };
+        let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
         if mutant!(OutcomeTwice) {
-            context.report(settling_outcome(ending.state), About { reason: ending.reason, ..About::delivery(delivery, device) });
+            context.report(
+                settling_outcome(ending.state),
+                OutcomeSubject { reason: ending.reason, ..OutcomeSubject::delivery(delivery, device) },
+            );
         }
         if !(mutant!(ExpiryNotReported) && ending.state == State::Expired) {
             context.report(settling_outcome(ending.state), about);
@@ -397,8 +400,8 @@ impl User {
             spread.ended = Some((State::Withdrawn, Reason::Publisher));
             is_withdrawn = true;
             if !spread.has_deliveries {
-                let about = About::engagement(id.clone(), Some(spread.window));
-                context.report(What::Withdrawn, About { reason: Some(Reason::Publisher), ..about });
+                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Publisher), ..about });
             }
         }
         let mut step = 0;
@@ -422,8 +425,8 @@ impl User {
         let (mut is_told, mut had_ended) = (false, false);
         for spread in self.spreads.extract_if(.., |spread| spread.is_of(id)) {
             if spread.is_waiting() {
-                let about = About::engagement(id.clone(), Some(spread.window));
-                context.report(What::Withdrawn, About { reason: Some(Reason::Reset), ..about });
+                let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
+                context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Reset), ..about });
                 is_told = true;
             } else {
                 had_ended = true;
@@ -436,7 +439,10 @@ impl User {
         had_ended |= self.settled.of(id).next().is_some();
         if had_ended && !is_told && context.settings.version >= Version::FIFTH {
             // So that the outcomes, too, say that what was before counts no more.
-            context.report(What::Withdrawn, About { reason: Some(Reason::Reset), ..About::engagement(id.clone(), None) });
+            context.report(
+                OutcomeKind::Withdrawn,
+                OutcomeSubject { reason: Some(Reason::Reset), ..OutcomeSubject::engagement(id.clone(), None) },
+            );
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
         self.reset_in = self.window.map(|window| window.id);
@@ -485,16 +491,16 @@ impl User {
             self.settle(context, 0, Ending::because(State::Dropped, Reason::UserForgotten));
         }
         for spread in self.spreads.drain(..).filter(|spread| spread.ended.is_none() && !spread.has_deliveries) {
-            let about = About::engagement(spread.id(), Some(spread.window));
-            context.report(What::Dropped, About { reason: Some(Reason::UserForgotten), ..about });
+            let about = OutcomeSubject::engagement(spread.id(), Some(spread.window));
+            context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
         }
         self.leave_lists(context);
-        let Person { signed_out, mut merges, .. } = self.person.take().map(|person| *person).unwrap_or_default();
+        let Profile { signed_out, mut merges, .. } = self.person.take().map(|person| *person).unwrap_or_default();
         // The person's other ids are still to be forgotten, and somebody must know of them until they are.
         merges.iter_mut().for_each(Merge::forget);
         *self = User::default();
         // A token of before stays refused: who is forgotten signs in anew.
-        self.person = Some(Box::new(Person { signed_out, merges, ..Person::default() }));
+        self.person = Some(Box::new(Profile { signed_out, merges, ..Profile::default() }));
     }
 }
 
@@ -512,13 +518,13 @@ pub(crate) fn withdraw_reason(state: State) -> WithdrawReason {
     }
 }
 
-fn settling_outcome(state: State) -> What {
+fn settling_outcome(state: State) -> OutcomeKind {
     match state {
-        State::Completed => What::Completed,
-        State::Dismissed => What::Dismissed,
-        State::Expired => What::Expired,
-        State::Withdrawn => What::Withdrawn,
-        State::Dropped => What::Dropped,
+        State::Completed => OutcomeKind::Completed,
+        State::Dismissed => OutcomeKind::Dismissed,
+        State::Expired => OutcomeKind::Expired,
+        State::Withdrawn => OutcomeKind::Withdrawn,
+        State::Dropped => OutcomeKind::Dropped,
         State::Queued | State::Offered | State::Shown | State::InProgress => unreachable!("a delivery settles in a settled state"),
     }
 }

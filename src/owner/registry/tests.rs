@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use super::*;
 use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, until, user, yes};
-use crate::edge::testing::harness::{self, FakeOwners, House};
+use crate::edge::testing::harness::{self, FakeOwners, TestNode};
 use crate::ledger::model::command::By;
 
 fn registry(ledger: Arc<FakeLedger>, limits: Limits) -> Arc<Registry> {
@@ -76,7 +76,7 @@ impl ActorThread for Counting {
 async fn an_actor_starts_on_the_thread_of_its_connection_and_those_of_calls_are_spread() {
     // In one of the two orders, the hash of the user points to the other thread.
     for is_first_here in [true, false] {
-        let house = House::new(FakeLedger::agreeable());
+        let house = TestNode::new(FakeLedger::agreeable());
         let (here, elsewhere) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
         for is_here in [is_first_here, !is_first_here] {
             if is_here {

@@ -9,7 +9,7 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
 use crate::owner::work::Step;
-use crate::owner::work::{Asker, AttachWord, Decided, Poster};
+use crate::owner::work::{AttachNotice, Decided, Poster, ReplyTo};
 use crate::ports::ProposeError;
 use crate::ports::calls::CallError;
 use crate::ports::session::{AttachRefused, Attempt, Hold, Item};
@@ -27,24 +27,24 @@ impl User {
         }
     }
 
-    fn applied(&mut self, asker: Asker, applied: Applied, context: &mut Context<Self>) {
+    fn applied(&mut self, asker: ReplyTo, applied: Applied, context: &mut Context<Self>) {
         self.last_at = applied.at;
         let mut step = Step::default();
         match (asker, applied.reply) {
-            (Asker::Attach { attempt, .. }, Reply::Merged(led_on)) => self.lead_on(attempt, *led_on, context),
-            (Asker::Device { .. }, Reply::Merged(led_on)) => self.pass_on(*led_on),
-            (Asker::Attach { attempt, word }, Reply::Attach(reply)) => self.attached(&mut step, attempt, word, reply),
-            (Asker::Device { attempt, device, number }, Reply::Ack(reply)) => {
+            (ReplyTo::Attach { attempt, .. }, Reply::Merged(led_on)) => self.lead_on(attempt, *led_on, context),
+            (ReplyTo::Device { .. }, Reply::Merged(led_on)) => self.pass_on(*led_on),
+            (ReplyTo::Attach { attempt, word }, Reply::Attach(reply)) => self.attached(&mut step, attempt, word, reply),
+            (ReplyTo::Device { attempt, device, number }, Reply::Ack(reply)) => {
                 self.remember(&reply, &device);
                 if self.attached.of_attempt(attempt).is_some() {
                     step.tell(attempt.connection, Item::Answer { number, reply });
                 }
             }
-            (Asker::Call { answer, .. }, Reply::NotYet) => {
+            (ReplyTo::Call { answer, .. }, Reply::NotYet) => {
                 // A caller who is gone needs no answer.
                 let _ = answer.send(Err(CallError::Unavailable));
             }
-            (Asker::Call { device, answer }, reply) => {
+            (ReplyTo::Call { device, answer }, reply) => {
                 if let (Some(poster), Reply::Ack(reply)) = (&device, &reply) {
                     self.remember(reply, &poster.device);
                     self.note(&mut step, poster, reply);
@@ -52,9 +52,9 @@ impl User {
                 // A caller who is gone needs no answer.
                 let _ = answer.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
             }
-            (Asker::Visible { connection, visibility, .. }, _) => self.shown(connection, visibility),
-            (Asker::Gone { .. } | Asker::Nobody, _) => {}
-            (Asker::Attach { .. } | Asker::Device { .. }, reply) => {
+            (ReplyTo::Visible { connection, visibility, .. }, _) => self.shown(connection, visibility),
+            (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
+            (ReplyTo::Attach { .. } | ReplyTo::Device { .. }, reply) => {
                 unreachable!("the ledger answers each command in its own way, not with {reply:?}")
             }
         }
@@ -99,7 +99,7 @@ impl User {
         }
     }
 
-    fn attached(&mut self, step: &mut Step, attempt: Attempt, word: AttachWord, reply: AttachReply) {
+    fn attached(&mut self, step: &mut Step, attempt: Attempt, word: AttachNotice, reply: AttachReply) {
         // It may have gone meanwhile; then the ledger hears of that next. Or its edge has asked anew.
         if self.attached.of_attempt(attempt).is_none() {
             return;
@@ -112,8 +112,8 @@ impl User {
                 let device = attached.device.clone();
                 acks.iter().for_each(|reply| self.remember(reply, &device));
                 match word {
-                    AttachWord::Welcome => Item::Welcome { window, at: self.last_at, acks },
-                    AttachWord::Resumed => Item::Resumed,
+                    AttachNotice::Welcome => Item::Welcome { window, at: self.last_at, acks },
+                    AttachNotice::Resumed => Item::Resumed,
                 }
             }
             AttachReply::TooManyDevices { acks } => {
@@ -159,19 +159,19 @@ impl User {
         }
     }
 
-    fn failed(&mut self, asker: Asker, error: ProposeError, context: &mut Context<Self>) {
+    fn failed(&mut self, asker: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
         match asker {
             // The edge keeps what was asked, and asks again with the next attach; or gives up on it in time.
-            Asker::Attach { attempt, .. } | Asker::Device { attempt, .. } => {
+            ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => {
                 if self.attached.of_attempt(attempt).is_some() {
                     self.send_back(attempt.connection);
                 }
             }
-            Asker::Call { answer, .. } => {
+            ReplyTo::Call { answer, .. } => {
                 let _ = answer.send(Err(error.into()));
             }
-            again @ (Asker::Gone { .. } | Asker::Visible { .. }) => self.tell_again(again, context),
-            Asker::Nobody => {}
+            again @ (ReplyTo::Gone { .. } | ReplyTo::Visible { .. }) => self.tell_again(again, context),
+            ReplyTo::Nobody => {}
         }
         if error == ProposeError::Unknown {
             self.start_anew();
@@ -188,8 +188,8 @@ impl User {
 }
 
 /// What was proposed when the shard was owned before. Who called is told what became of it; it means nothing to who is connected now.
-fn late(asker: Asker, result: Result<Applied, ProposeError>) {
-    if let Asker::Call { answer, .. } = asker {
+fn late(asker: ReplyTo, result: Result<Applied, ProposeError>) {
+    if let ReplyTo::Call { answer, .. } = asker {
         // A caller who is gone needs no answer.
         let _ = answer.send(result.map(|applied| Applied { effects: Vec::new(), ..applied }).map_err(Into::into));
     }

@@ -12,10 +12,10 @@ use crate::ledger::outcomes::outcome::{NoticeOutcome, Reason};
 use crate::ledger::{Applied, Command};
 use crate::owner::attached::{AttachedConnection, not_now};
 use crate::owner::work::Step;
-use crate::owner::work::{Asker, AttachRequest, AttachWord, Call, Notice, Poster, Work};
+use crate::owner::work::{AttachNotice, AttachRequest, Call, Notice, Poster, ReplyTo, Work};
 use crate::ports::calls::CallError;
 use crate::ports::peers::NodeId;
-use crate::ports::session::{AttachRefused, Attempt, Item, Said};
+use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item};
 use crate::telemetry::names;
 
 impl User {
@@ -30,18 +30,20 @@ impl User {
             return;
         }
         let AttachRequest { attach, said, .. } = arrival;
-        let word = if attach.greeting == Greeting::Hello { AttachWord::Welcome } else { AttachWord::Resumed };
+        let word = if attach.greeting == Greeting::Hello { AttachNotice::Welcome } else { AttachNotice::Resumed };
         let room = self.shared.limits.user_queue_max.saturating_sub(self.queue.len());
         let command = Command::Attach { user: self.user.clone(), attach };
-        let attach = Work { command, asker: Asker::Attach { attempt, word } };
+        let attach = Work { command, asker: ReplyTo::Attach { attempt, word } };
         match word {
-            AttachWord::Welcome if room == 0 => self.tell_one(attempt, Item::Refused { why: AttachRefused::Overloaded, acks: Vec::new() }),
-            AttachWord::Welcome => {
+            AttachNotice::Welcome if room == 0 => {
+                self.tell_one(attempt, Item::Refused { why: AttachRefused::Overloaded, acks: Vec::new() })
+            }
+            AttachNotice::Welcome => {
                 self.queue.push_back(attach);
                 self.said(attempt, said);
             }
-            AttachWord::Resumed if room <= said.len() => self.send_back(attempt.connection),
-            AttachWord::Resumed => {
+            AttachNotice::Resumed if room <= said.len() => self.send_back(attempt.connection),
+            AttachNotice::Resumed => {
                 // First what the client said, so that it is not told again what it has done with.
                 self.said(attempt, said);
                 self.queue.push_back(attach);
@@ -49,17 +51,17 @@ impl User {
         }
     }
 
-    pub(super) fn said(&mut self, attempt: Attempt, said: Vec<Said>) {
+    pub(super) fn said(&mut self, attempt: Attempt, said: Vec<DeviceMessage>) {
         let Some(attached) = self.attached.of_attempt(attempt) else { return };
         let (device, by) = (attached.device.clone(), attached.by());
         let mut step = Step::default();
         for said in said {
             match said {
-                Said::Visible(visibility) => self.show(attempt.connection, visibility),
-                Said::Seen(id) => self.seen(&device, id),
+                DeviceMessage::Visible(visibility) => self.show(attempt.connection, visibility),
+                DeviceMessage::Seen(id) => self.seen(&device, id),
                 asked => {
                     let (Some(number), Some(command)) = (asked.number(), asked.command(self.user.clone(), by.clone())) else { continue };
-                    let asker = Asker::Device { attempt, device: device.clone(), number };
+                    let asker = ReplyTo::Device { attempt, device: device.clone(), number };
                     self.ask(&mut step, Work { command, asker });
                 }
             }
@@ -70,7 +72,7 @@ impl User {
     /// Takes an ack or a dismiss on.
     fn ask(&mut self, step: &mut Step, work: Work) {
         match work.asker {
-            Asker::Device { attempt, number, .. } if self.queue_is_full() => step.tell(attempt.connection, Item::NotTaken { number }),
+            ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => step.tell(attempt.connection, Item::NotTaken { number }),
             _ => self.queue.push_back(work),
         }
     }
@@ -101,7 +103,7 @@ impl User {
     pub(super) fn disowned(&mut self) {
         self.attached.take().into_iter().for_each(AttachedConnection::leave);
         for Work { asker, .. } in std::mem::take(&mut self.queue) {
-            if let Asker::Call { answer, .. } = asker {
+            if let ReplyTo::Call { answer, .. } = asker {
                 // A caller who is gone needs no answer.
                 let _ = answer.send(Err(CallError::Unavailable));
             }
@@ -121,7 +123,7 @@ impl User {
         if mutant!(WithdrawBeforeCommit) && matches!(command, Command::Withdraw { .. }) {
             let ended = EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step: 0 };
             let _ = answer.send(Ok(Applied { at: self.last_at, reply: Reply::Withdraw(Some(ended)), effects: Vec::new() }));
-            return self.queue.push_back(Work { command, asker: Asker::Nobody });
+            return self.queue.push_back(Work { command, asker: ReplyTo::Nobody });
         }
         let device = match &command {
             Command::Ack { by, .. } => Some(Poster { device: by.device.clone(), is_dismiss: false }),
@@ -130,19 +132,19 @@ impl User {
             }
             _ => None,
         };
-        self.queue.push_back(Work { command, asker: Asker::Call { device, answer } });
+        self.queue.push_back(Work { command, asker: ReplyTo::Call { device, answer } });
     }
 
-    pub(super) fn posted(&mut self, device: &DeviceId, said: Vec<Said>) {
+    pub(super) fn posted(&mut self, device: &DeviceId, said: Vec<DeviceMessage>) {
         let attempt = self.attached.of_device(device).map(AttachedConnection::attempt);
         for said in said {
             match (said, attempt) {
-                (Said::Visible(visibility), Some(attempt)) => {
+                (DeviceMessage::Visible(visibility), Some(attempt)) => {
                     self.show(attempt.connection, visibility);
                     // Its edge says it again with each later attach.
                     self.tell_one(attempt, Item::Visible(visibility));
                 }
-                (Said::Seen(id), _) => self.seen(device, id),
+                (DeviceMessage::Seen(id), _) => self.seen(device, id),
                 // Acks without a connection come as calls.
                 _ => {}
             }
@@ -193,7 +195,7 @@ impl User {
     fn report(&mut self, id: EngagementId, device: DeviceId, outcome: NoticeOutcome) {
         if !self.queue_is_full() {
             let command = Command::Notice { user: self.user.clone(), id, device: Some(device), outcome };
-            self.queue.push_back(Work { command, asker: Asker::Nobody });
+            self.queue.push_back(Work { command, asker: ReplyTo::Nobody });
         }
     }
 }

@@ -1,12 +1,12 @@
 //! What the devices of a user see of the ledger's answers, and what the ledger hears of the devices.
 
 use super::*;
-use crate::edge::session::Heard;
+use crate::edge::session::ClientRequest;
 use crate::edge::session_handle::SessionHandle;
 use crate::edge::testing::fakes::{
     FakeLedger, ack, attach, confirm, connection, device, effect, engagement, offer, until, user, window, yes, yes_and,
 };
-use crate::edge::testing::harness::{FakeOutbox, House};
+use crate::edge::testing::harness::{FakeOutbox, TestNode};
 use crate::ledger::Applied;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Attach, By, Key, Visibility};
@@ -16,12 +16,12 @@ use crate::ledger::model::reply::{AckReply, AttachReply, Reply, State};
 use crate::owner::limits::Limits;
 use crate::ports::calls::CallError;
 use crate::ports::calls::Users as _;
-use crate::ports::session::Said;
+use crate::ports::session::DeviceMessage;
 use crate::ports::{CarryOut as _, ProposeError};
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 
-impl House {
+impl TestNode {
     /// The commands so far, each as a word.
     fn told(&self) -> Vec<String> {
         self.ledger.commands().iter().map(word).collect()
@@ -33,7 +33,7 @@ impl House {
     }
 }
 
-fn say(handle: &Arc<SessionHandle>, heard: Vec<Heard>) {
+fn say(handle: &Arc<SessionHandle>, heard: Vec<ClientRequest>) {
     assert!(handle.say(heard).is_empty());
 }
 
@@ -49,14 +49,14 @@ fn word(command: &Command) -> String {
     }
 }
 
-fn said_ack(name: &str, reference: i64) -> Heard {
-    Heard { said: Said::Ack { ack: ack(name), number: 0 }, reference: Some(reference) }
+fn said_ack(name: &str, reference: i64) -> ClientRequest {
+    ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(reference) }
 }
 
 #[actix_web::test]
 async fn the_answer_comes_before_the_effects_and_all_of_it_in_one_frame() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| {
+    let house = TestNode::new(FakeLedger::new(|command| {
         let to = connection(1);
         let effects = match command {
             Command::Attach { .. } => {
@@ -82,9 +82,9 @@ async fn the_answer_comes_before_the_effects_and_all_of_it_in_one_frame() {
 #[actix_web::test]
 async fn what_a_client_says_before_its_welcome_comes_after_its_hello() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|_| None));
+    let house = TestNode::new(FakeLedger::new(|_| None));
     let (outbox, handle) = house.connect(attach("phone", 1));
-    say(&handle, vec![said_ack("a", 1), Said::Visible(Visibility::Hidden).into()]);
+    say(&handle, vec![said_ack("a", 1), DeviceMessage::Visible(Visibility::Hidden).into()]);
     until("all is proposed", || house.ledger.held_count() == 3).await;
     assert_eq!(house.told(), ["attach phone", "ack a", "Hidden"]);
     assert!(outbox.kinds().is_empty());
@@ -98,7 +98,7 @@ async fn what_a_client_says_before_its_welcome_comes_after_its_hello() {
 #[actix_web::test]
 async fn acks_of_a_hello_are_answered_in_their_order_with_the_bad_ones_in_their_places() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let hello = Attach { acks: vec![ack("a"), ack("c")], ..attach("phone", 1) };
     let bad = |name: &str| Refusal::new(Code::BadMessage, "no").with_key(name, "?");
     let (outbox, _) = house.connect_to(FakeOutbox::new(), hello, vec![(1, bad("b")), (3, bad("d"))]);
@@ -112,7 +112,7 @@ async fn acks_of_a_hello_are_answered_in_their_order_with_the_bad_ones_in_their_
 #[actix_web::test]
 async fn only_so_much_is_in_flight_and_what_waits_is_bounded_too() {
     tokio::time::pause();
-    let house = House::with(FakeLedger::new(|_| None), Limits { user_in_flight_max: 2, user_queue_max: 3, ..Limits::default() });
+    let house = TestNode::with(FakeLedger::new(|_| None), Limits { user_in_flight_max: 2, user_queue_max: 3, ..Limits::default() });
     let (outbox, handle) = house.connect(attach("phone", 1));
     until("the hello is proposed", || house.ledger.held_count() == 1).await;
     // The second device shares the queue with the first: what the first has taken of it, the second can't have.
@@ -136,7 +136,7 @@ async fn only_so_much_is_in_flight_and_what_waits_is_bounded_too() {
 #[actix_web::test]
 async fn a_client_that_cannot_take_more_is_cut_and_the_ledger_told() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let (outbox, handle) = house.connect_to(FakeOutbox::full_after(1), attach("phone", 1), Vec::new());
     say(&handle, vec![said_ack("a", 1)]);
     until("the ledger knows", || house.told().contains(&"detach phone Lost".to_owned())).await;
@@ -156,7 +156,7 @@ async fn a_shard_that_takes_nothing_for_too_long_is_told_to_the_clients_to_retry
         Command::Attach { attach, .. } if attach.device.as_str() == "laptop" => Some(Err(ProposeError::Unavailable)),
         _ => Some(Ok(yes(command))),
     });
-    let house = House::with(ledger, Limits { request_timeout_ms: 100, ..Limits::default() });
+    let house = TestNode::with(ledger, Limits { request_timeout_ms: 100, ..Limits::default() });
     let (phone, handle) = house.connect(attach("phone", 1));
     say(&handle, vec![said_ack("a", 7)]);
     let (laptop, _) = house.connect(attach("laptop", 2));
@@ -179,7 +179,7 @@ async fn a_shard_that_takes_nothing_for_too_long_is_told_to_the_clients_to_retry
 async fn after_a_result_that_is_not_known_all_devices_are_attached_anew_and_the_ack_is_answered() {
     tokio::time::pause();
     let mut has_failed = false;
-    let house = House::new(FakeLedger::new(move |command| match command {
+    let house = TestNode::new(FakeLedger::new(move |command| match command {
         Command::Ack { .. } if !std::mem::replace(&mut has_failed, true) => Some(Err(ProposeError::Unknown)),
         _ => Some(Ok(yes(command))),
     }));
@@ -199,7 +199,7 @@ async fn after_a_result_that_is_not_known_all_devices_are_attached_anew_and_the_
 async fn the_ledger_is_told_of_an_end_until_it_has_heard() {
     tokio::time::pause();
     let mut refusals = 0;
-    let house = House::with(
+    let house = TestNode::with(
         FakeLedger::new(move |command| match command {
             Command::Detach { .. } if refusals < 2 => {
                 refusals += 1;
@@ -218,12 +218,12 @@ async fn the_ledger_is_told_of_an_end_until_it_has_heard() {
 #[actix_web::test]
 async fn the_ledger_hears_the_last_that_a_device_said_of_itself() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Visible { .. } => None,
         _ => Some(Ok(yes(command))),
     }));
     let (_, handle) = house.connect(attach("phone", 1));
-    let (hidden, visible) = (|| Said::Visible(Visibility::Hidden).into(), || Said::Visible(Visibility::Visible).into());
+    let (hidden, visible) = (|| DeviceMessage::Visible(Visibility::Hidden).into(), || DeviceMessage::Visible(Visibility::Visible).into());
     say(&handle, vec![hidden(), visible(), hidden(), visible()]);
     until("it is told", || house.ledger.held_count() == 1).await;
     house.ledger.release(Err(ProposeError::Unavailable));
@@ -238,7 +238,7 @@ async fn the_ledger_hears_the_last_that_a_device_said_of_itself() {
 #[actix_web::test]
 async fn a_connection_that_is_replaced_hears_bye_and_is_not_detached() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { attach, .. } if attach.connection == connection(2) => {
             Some(Ok(yes_and(command, vec![effect(connection(1), Action::Close(CloseReason::Replaced))])))
         }
@@ -264,7 +264,7 @@ async fn a_connection_that_is_replaced_hears_bye_and_is_not_detached() {
 #[actix_web::test]
 async fn what_comes_before_the_answer_to_a_hello_is_judged_by_its_token() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
         _ => Some(Ok(yes(command))),
     }));
@@ -277,7 +277,7 @@ async fn what_comes_before_the_answer_to_a_hello_is_judged_by_its_token() {
     };
     let key = Key { id: engagement("b"), window: window("w1") };
     let (phone, handle) = house.connect(Attach { issued_at: 7, ..attach("phone", 1) });
-    say(&handle, vec![said_ack("a", 1), Said::dismiss(key, None).into()]);
+    say(&handle, vec![said_ack("a", 1), DeviceMessage::dismiss(key, None).into()]);
     until("both are proposed", || judged().len() == 2).await;
     let (_, silent) = house.connect(attach("laptop", 2));
     say(&silent, vec![said_ack("a", 1)]);
@@ -294,7 +294,7 @@ async fn what_comes_before_the_answer_to_a_hello_is_judged_by_its_token() {
 #[actix_web::test]
 async fn a_connection_that_is_refused_for_its_newer_token_is_gone_for_the_ledger() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| match command {
+    let house = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { attach, .. } if attach.issued_at == 1 => {
             Some(Ok(Applied { reply: Reply::Attach(AttachReply::SignedOut), ..yes(command) }))
         }
@@ -310,7 +310,7 @@ async fn a_connection_that_is_refused_for_its_newer_token_is_gone_for_the_ledger
 #[actix_web::test]
 async fn one_device_too_many_is_told_so_and_its_acks_are_answered() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::new(|command| {
+    let house = TestNode::new(FakeLedger::new(|command| {
         let Command::Attach { attach, .. } = command else { return Some(Ok(yes(command))) };
         let acks = attach.acks.iter().map(|ack| AckReply::Unknown { id: ack.id.clone(), window: ack.window }).collect();
         Some(Ok(Applied { reply: Reply::Attach(AttachReply::TooManyDevices { acks }), ..yes(command) }))
@@ -324,7 +324,7 @@ async fn one_device_too_many_is_told_so_and_its_acks_are_answered() {
 #[actix_web::test]
 async fn a_notice_goes_to_the_device_in_use_and_is_seen_once() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let send = |name: &str, targets| house.registry.notice(user("u1"), engagement(name), Payload("{}".into()), targets);
     assert_eq!(send("x", Targets::All).await, Ok(0));
     let (phone, handle) = house.connect(attach("phone", 1));
@@ -332,16 +332,16 @@ async fn a_notice_goes_to_the_device_in_use_and_is_seen_once() {
     until("both are welcome", || phone.kinds().len() + laptop.kinds().len() == 2).await;
     assert_eq!(send("flash", Targets::Active).await, Ok(1));
     assert_eq!(laptop.kinds(), ["welcome", "notice"]);
-    say(&laptop_seat, vec![Said::Visible(Visibility::Hidden).into()]);
+    say(&laptop_seat, vec![DeviceMessage::Visible(Visibility::Hidden).into()]);
     assert_eq!(send("flash", Targets::Active).await, Ok(1));
     assert_eq!(phone.kinds(), ["welcome", "notice"]);
-    say(&handle, vec![Said::Visible(Visibility::Hidden).into()]);
+    say(&handle, vec![DeviceMessage::Visible(Visibility::Hidden).into()]);
     // Nobody looks: the one that connected last gets it.
     assert_eq!(send("later", Targets::Active).await, Ok(1));
     assert_eq!(laptop.kinds().len(), 3);
     assert_eq!(send("all", Targets::All).await, Ok(2));
-    let seen = || Said::Seen(engagement("flash")).into();
-    say(&handle, vec![seen(), seen(), Said::Seen(engagement("never")).into()]);
+    let seen = || DeviceMessage::Seen(engagement("flash")).into();
+    say(&handle, vec![seen(), seen(), DeviceMessage::Seen(engagement("never")).into()]);
     house.is_taken().await;
     let counted = |outcome: &str| house.told().iter().filter(|word| word.ends_with(outcome)).count();
     until("it is counted", || counted("Sent") == 5 && counted("flash Seen") == 1).await;
@@ -366,7 +366,7 @@ async fn an_offer_after_its_confirm_is_noticed() {
 #[actix_web::test]
 async fn effects_of_time_reach_the_devices_that_are_there() {
     tokio::time::pause();
-    let house = House::new(FakeLedger::agreeable());
+    let house = TestNode::new(FakeLedger::agreeable());
     let expired = || Action::Withdraw { id: engagement("a"), window: window("w1"), reason: WithdrawReason::Expired, at: LedgerTime(1) };
     house.registry.carry_out(vec![effect(connection(1), expired())]);
     assert_eq!(house.registry.actor_count(), 0);
@@ -381,6 +381,6 @@ async fn effects_of_time_reach_the_devices_that_are_there() {
     assert_eq!(outbox.kinds(), ["welcome", "withdraw", "caught_up"]);
     assert_eq!(outbox.frame_count(), 2);
     let key = Key { id: engagement("a"), window: window("w1") };
-    say(&handle, vec![Said::dismiss(key, None).into()]);
+    say(&handle, vec![DeviceMessage::dismiss(key, None).into()]);
     until("it is answered", || outbox.kinds().last().unwrap() == "confirm").await;
 }

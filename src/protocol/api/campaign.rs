@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, UNSEEN_AFTER, engagement_of, not_before};
-use crate::ledger::campaign::{Audience, Reached, Wanted};
+use crate::ledger::campaign::{Audience, CampaignSpec, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
@@ -47,7 +47,7 @@ const GOAL: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 ///
 /// # Errors
 /// [`BodyError`], which names the field.
-pub fn read(body: &[u8], id: &EngagementId) -> Result<(Wanted, Vec<Fault>), BodyError> {
+pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
     let fields = Fields::read(body, FIELDS)?;
     let of_it = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is needed"))?;
     let engagement = Fields::read(of_it.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|of_it| {
@@ -80,7 +80,7 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(Wanted, Vec<Fault>), Body
         }
         fault.field = format!("engagement.{}", fault.field);
     }
-    let wanted = Wanted {
+    let wanted = CampaignSpec {
         engagement,
         audience: audience.map_or_else(|| Err(BodyError::bad("audience", AUDIENCES)), audience_of)?,
         // A delivery that was made before would live for nothing meanwhile, could be over before it was offered, and wouldn't follow an edit of that time. 0 means at once.

@@ -28,7 +28,7 @@ impl Backup for Shards {
         let (pieces, receiver) = mpsc::channel(PIECES_MAX);
         self.runtime.spawn_blocking(move || {
             let started = clock::monotonic();
-            let mut out = Pieces { pieces, next: Vec::with_capacity(PIECE_BYTES) };
+            let mut out = ChunkWriter { pieces, next: Vec::with_capacity(PIECE_BYTES) };
             let written = format::write(&mut out, &Header { shard, meta }, view.chunks());
             let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
             match written.and_then(|bytes| out.flush().map(|()| bytes)) {
@@ -41,12 +41,12 @@ impl Backup for Shards {
 }
 
 /// Makes pieces of what is written. Blocks while the reader is behind; fails when there is none.
-struct Pieces {
+struct ChunkWriter {
     pieces: Sender<Bytes>,
     next: Vec<u8>,
 }
 
-impl Write for Pieces {
+impl Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.next.extend_from_slice(bytes);
         if self.next.len() >= PIECE_BYTES {

@@ -15,14 +15,14 @@ use crate::ledger::Ledger;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::snapshot::View;
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::shard::data_dir::files;
-use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, Papers};
+use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
 use crate::shard::data_dir::set_aside::{self, SetAsideError};
 use crate::shard::error::{self, ShardError};
 use crate::shard::snapshot::format;
 use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::state::content::{Content, Whole};
+use crate::shard::state::content::{Content, DetachedState};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{LogId, Membership, Node, SnapshotMeta};
 
@@ -135,7 +135,7 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed("removing", &unfinished)(error).into()),
         _ => {}
     }
-    let moved_by: Vec<u64> = (0..node.shard_count).map(|_| dice().random_range(OUTCOMES_MOVED_BY)).collect();
+    let moved_by: Vec<u64> = (0..node.shard_count).map(|_| rng().random_range(OUTCOMES_MOVED_BY)).collect();
     let take = |shard: ShardId, ledger: Ledger| {
         let view = ledger.view().with_outcomes_moved(moved_by[usize::from(shard.0)]);
         let view = view.with_notes(|name, text| (node.new_note)(name, text, &moved_by));
@@ -146,7 +146,7 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
     moved.and_then(|()| files::sync_folder(&snapshots)).map_err(failed("making", &snapshots))?;
     // The meta group is made anew when it starts for the first time.
-    Papers::found(node.shard_count).write(node.data_dir)?;
+    IdentityFile::found(node.shard_count).write(node.data_dir)?;
     // Beside a `node.json` it says nothing more.
     std::fs::remove_dir_all(&restoring).ok();
     Ok(summary)
@@ -189,7 +189,7 @@ fn walk(
         // It reads to the end of the shard: what follows a snapshot is an error.
         let unreadable = |reason: String| RestoreError::Shard { path: path.to_owned(), shard, reason };
         let (_, whole) = format::read(&mut reader.shard(), shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
-        let Whole::Ledger(ledger) = whole else { return Err(unreadable("it is no ledger".to_owned())) };
+        let DetachedState::Ledger(ledger) = whole else { return Err(unreadable("it is no ledger".to_owned())) };
         summary.users += ledger.counts().users;
         summary.buffered_deliveries += ledger.counts().buffered_deliveries;
         take(shard, *ledger)?;

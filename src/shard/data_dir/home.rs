@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tracing::error;
 
-use super::identity::{FolderLock, Identity, Papers};
+use super::identity::{FolderLock, Identity, IdentityFile};
 use super::set_aside;
 use crate::blocking;
 use crate::ports::peers::NodeId;
@@ -27,7 +27,7 @@ pub struct Home {
     /// In the simulation, the log is kept here, and all the rest in the folder.
     ram: Option<RamDisk>,
     /// None: an empty directory, and nothing decided yet.
-    papers: Mutex<Option<Papers>>,
+    papers: Mutex<Option<IdentityFile>>,
     lock: Mutex<Option<FolderLock>>,
     /// None until the shards start, so that a directory in which nothing is decided stays empty; and none in memory.
     log: Mutex<Option<OpenLog>>,
@@ -68,13 +68,13 @@ impl Home {
     /// Who this node is in its cluster; none while it belongs to none.
     #[must_use]
     pub fn identity(&self) -> Option<Identity> {
-        self.papers().as_ref().and_then(Papers::identity).cloned()
+        self.papers().as_ref().and_then(IdentityFile::identity).cloned()
     }
 
     /// Whether it was prepared to join a cluster, and has not been told yet that it did: the join goes on.
     #[must_use]
     pub fn is_joining(&self) -> bool {
-        matches!(*self.papers(), Some(Papers::Joining { .. }))
+        matches!(*self.papers(), Some(IdentityFile::Joining { .. }))
     }
 
     /// Makes a cluster of this one node; of a node that belongs to a cluster already, it says who it is. Blocks for a sync.
@@ -84,11 +84,11 @@ impl Home {
     pub fn found(&self, shard_count: u16) -> Result<Identity, ShardError> {
         let mut papers = self.papers();
         match &*papers {
-            None => *papers = Some(self.keep(Papers::found(shard_count))?),
-            Some(Papers::Joining { .. }) => return Err(ShardError::Joining { path: self.folder.clone().unwrap_or_default() }),
-            Some(Papers::Founding(_) | Papers::Joined(_) | Papers::Member(_)) => {}
+            None => *papers = Some(self.keep(IdentityFile::found(shard_count))?),
+            Some(IdentityFile::Joining { .. }) => return Err(ShardError::Joining { path: self.folder.clone().unwrap_or_default() }),
+            Some(IdentityFile::Founding(_) | IdentityFile::Joined(_) | IdentityFile::Member(_)) => {}
         }
-        let identity = papers.as_ref().and_then(Papers::identity).cloned().ok_or(ShardError::NoCluster)?;
+        let identity = papers.as_ref().and_then(IdentityFile::identity).cloned().ok_or(ShardError::NoCluster)?;
         if identity.shards != shard_count {
             let path = self.folder.clone().unwrap_or_default();
             return Err(ShardError::ShardCount { path, stored: identity.shards, configured: shard_count });
@@ -102,9 +102,9 @@ impl Home {
     /// The disk's.
     pub fn give_up_join(&self) -> Result<(), ShardError> {
         let mut papers = self.papers();
-        if matches!(*papers, Some(Papers::Joining { .. })) {
+        if matches!(*papers, Some(IdentityFile::Joining { .. })) {
             if let Some(folder) = &self.folder {
-                Papers::remove(folder)?;
+                IdentityFile::remove(folder)?;
             }
             *papers = None;
         }
@@ -118,7 +118,7 @@ impl Home {
     pub fn prepare_join(&self) -> Result<String, ShardError> {
         let mut papers = self.papers();
         if papers.is_none() {
-            *papers = Some(self.keep(Papers::join())?);
+            *papers = Some(self.keep(IdentityFile::join())?);
         }
         papers.as_ref().map(|papers| papers.node_uuid().to_owned()).ok_or(ShardError::NoCluster)
     }
@@ -131,10 +131,10 @@ impl Home {
         let mut papers = self.papers();
         let node_uuid = papers.as_ref().ok_or(ShardError::NoCluster)?.node_uuid().to_owned();
         let identity = Identity { cluster_id: cluster_id.to_owned(), node_uuid, node_id, shards: shard_count };
-        match papers.as_ref().and_then(Papers::identity) {
+        match papers.as_ref().and_then(IdentityFile::identity) {
             Some(known) if *known == identity => {}
             Some(known) => return Err(ShardError::OtherCluster { cluster_id: known.cluster_id.clone() }),
-            None => *papers = Some(self.keep(Papers::Joined(identity.clone()))?),
+            None => *papers = Some(self.keep(IdentityFile::Joined(identity.clone()))?),
         }
         Ok(identity)
     }
@@ -142,7 +142,7 @@ impl Home {
     /// This node has founded its cluster, or was restored as one, and has not seen yet that all groups are on the disk.
     #[must_use]
     pub fn is_founding(&self) -> bool {
-        matches!(*self.papers(), Some(Papers::Founding(_)))
+        matches!(*self.papers(), Some(IdentityFile::Founding(_)))
     }
 
     /// All groups are on the disk: from now on a log that is gone is a loss, and never made anew. Blocks for a sync.
@@ -151,10 +151,10 @@ impl Home {
         let lock = self.lock.lock().expect("no holder panics");
         let is_closed = lock.is_none() && self.folder.is_some() && self.ram.is_none();
         let mut papers = self.papers();
-        if let Some(Papers::Founding(identity)) = &*papers
+        if let Some(IdentityFile::Founding(identity)) = &*papers
             && !is_closed
         {
-            *papers = Some(self.keep(Papers::Member(identity.clone()))?);
+            *papers = Some(self.keep(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
@@ -165,8 +165,8 @@ impl Home {
         let (opening, ram) = (path.clone(), self.ram.clone());
         // Nothing was ever answered from it. Who founds a cluster serves before it is noted that all is on the disk.
         let is_new = match &*self.papers() {
-            Some(Papers::Joined(_)) => true,
-            Some(Papers::Founding(_)) => high_water::is_blank(&path),
+            Some(IdentityFile::Joined(_)) => true,
+            Some(IdentityFile::Founding(_)) => high_water::is_blank(&path),
             _ => false,
         };
         let opened = blocking::run(move || {
@@ -205,8 +205,8 @@ impl Home {
     /// A log that is gone later is a loss, and never made anew.
     fn log_is_open(&self) -> Result<(), ShardError> {
         let mut papers = self.papers();
-        if let Some(Papers::Joined(identity)) = &*papers {
-            *papers = Some(self.keep(Papers::Member(identity.clone()))?);
+        if let Some(IdentityFile::Joined(identity)) = &*papers {
+            *papers = Some(self.keep(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
@@ -220,11 +220,11 @@ impl Home {
         self.lock.lock().expect("no holder panics").take();
     }
 
-    fn papers(&self) -> MutexGuard<'_, Option<Papers>> {
+    fn papers(&self) -> MutexGuard<'_, Option<IdentityFile>> {
         self.papers.lock().expect("no holder panics")
     }
 
-    fn keep(&self, papers: Papers) -> Result<Papers, ShardError> {
+    fn keep(&self, papers: IdentityFile) -> Result<IdentityFile, ShardError> {
         if let Some(folder) = &self.folder {
             papers.write(folder)?;
         }
@@ -238,10 +238,10 @@ fn make_disk_anew(path: &Path) -> Result<Disk, ShardError> {
     Disk::open(path)
 }
 
-fn open(data_dir: &Path, ram: Option<&RamDisk>) -> Result<(Option<FolderLock>, Option<Papers>), ShardError> {
+fn open(data_dir: &Path, ram: Option<&RamDisk>) -> Result<(Option<FolderLock>, Option<IdentityFile>), ShardError> {
     // What a simulated node that crashed has left open would lock it out.
     let lock = if ram.is_some() { None } else { Some(FolderLock::take(data_dir)?) };
-    let papers = Papers::read(data_dir)?;
+    let papers = IdentityFile::read(data_dir)?;
     let restoring = data_dir.join(set_aside::RESTORING);
     if papers.is_none() && restoring.exists() {
         return Err(ShardError::RestoreCutShort { path: restoring });
@@ -253,7 +253,7 @@ fn open(data_dir: &Path, ram: Option<&RamDisk>) -> Result<(Option<FolderLock>, O
             let reason = format!("it is missing, but {} exists", log.display());
             Err(ShardError::Identity { path: data_dir.join("node.json"), reason })
         }
-        (Some(Papers::Member(_)), false) => Err(ShardError::LogMissing { path: log }),
+        (Some(IdentityFile::Member(_)), false) => Err(ShardError::LogMissing { path: log }),
         _ => Ok((lock, papers)),
     }
 }

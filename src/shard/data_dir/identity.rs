@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::files;
 use crate::ports::peers::NodeId;
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::shard::error::ShardError;
 
 /// The second had no checksum.
@@ -34,7 +34,7 @@ pub struct Identity {
 
 /// What `node.json` holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Papers {
+pub(crate) enum IdentityFile {
     /// The first node of a cluster, which has not written all its groups yet.
     Founding(Identity),
     /// It has asked to join a cluster, or is about to.
@@ -71,33 +71,33 @@ impl Versioned {
     }
 }
 
-impl Papers {
+impl IdentityFile {
     /// A new node that is a cluster of one.
-    pub fn found(shard_count: u16) -> Papers {
-        Papers::Founding(Identity { cluster_id: random_hex(), node_uuid: random_hex(), node_id: FIRST_NODE, shards: shard_count })
+    pub fn found(shard_count: u16) -> IdentityFile {
+        IdentityFile::Founding(Identity { cluster_id: random_hex(), node_uuid: random_hex(), node_id: FIRST_NODE, shards: shard_count })
     }
 
     /// A new node that is to join a cluster.
-    pub fn join() -> Papers {
-        Papers::Joining { node_uuid: random_hex() }
+    pub fn join() -> IdentityFile {
+        IdentityFile::Joining { node_uuid: random_hex() }
     }
 
     pub fn node_uuid(&self) -> &str {
         match self {
-            Papers::Founding(identity) | Papers::Joined(identity) | Papers::Member(identity) => &identity.node_uuid,
-            Papers::Joining { node_uuid } => node_uuid,
+            IdentityFile::Founding(identity) | IdentityFile::Joined(identity) | IdentityFile::Member(identity) => &identity.node_uuid,
+            IdentityFile::Joining { node_uuid } => node_uuid,
         }
     }
 
     pub fn identity(&self) -> Option<&Identity> {
         match self {
-            Papers::Founding(identity) | Papers::Joined(identity) | Papers::Member(identity) => Some(identity),
-            Papers::Joining { .. } => None,
+            IdentityFile::Founding(identity) | IdentityFile::Joined(identity) | IdentityFile::Member(identity) => Some(identity),
+            IdentityFile::Joining { .. } => None,
         }
     }
 
     /// Reads those in `folder`; none where it has none.
-    pub fn read(folder: &Path) -> Result<Option<Papers>, ShardError> {
+    pub fn read(folder: &Path) -> Result<Option<IdentityFile>, ShardError> {
         let path = path_in(folder);
         let text = match std::fs::read_to_string(&path) {
             Ok(text) => text,
@@ -116,10 +116,10 @@ impl Papers {
     /// Keeps them in `folder`. What was there before stays where this fails.
     pub fn write(&self, folder: &Path) -> Result<(), ShardError> {
         let papers = match self.clone() {
-            Papers::Founding(identity) => Written::Founding(identity),
-            Papers::Joining { node_uuid } => Written::Joining { node_uuid },
-            Papers::Joined(identity) => Written::Joined(identity),
-            Papers::Member(identity) => Written::Member(identity),
+            IdentityFile::Founding(identity) => Written::Founding(identity),
+            IdentityFile::Joining { node_uuid } => Written::Joining { node_uuid },
+            IdentityFile::Joined(identity) => Written::Joined(identity),
+            IdentityFile::Member(identity) => Written::Member(identity),
         };
         let mut versioned = Versioned { version: VERSION, papers, checksum: None };
         versioned.checksum = Some(versioned.sum());
@@ -129,13 +129,13 @@ impl Papers {
     }
 }
 
-impl Papers {
-    fn of(written: Written) -> Papers {
+impl IdentityFile {
+    fn of(written: Written) -> IdentityFile {
         match written {
-            Written::Founding(identity) => Papers::Founding(identity),
-            Written::Joining { node_uuid } => Papers::Joining { node_uuid },
-            Written::Joined(identity) => Papers::Joined(identity),
-            Written::Member(identity) => Papers::Member(identity),
+            Written::Founding(identity) => IdentityFile::Founding(identity),
+            Written::Joining { node_uuid } => IdentityFile::Joining { node_uuid },
+            Written::Joined(identity) => IdentityFile::Joined(identity),
+            Written::Member(identity) => IdentityFile::Member(identity),
         }
     }
 }
@@ -144,21 +144,21 @@ fn path_in(folder: &Path) -> PathBuf {
     folder.join("node.json")
 }
 
-fn parse(text: &str, path: &Path) -> Result<Papers, ShardError> {
+fn parse(text: &str, path: &Path) -> Result<IdentityFile, ShardError> {
     let refused = |reason: String| ShardError::Identity { path: path.to_owned(), reason };
     let damaged = |error: serde_json::Error| refused(error.to_string());
     let value: serde_json::Value = serde_json::from_str(text).map_err(damaged)?;
     let has_checksum = value.get("checksum").is_some();
     match value["version"].as_u64() {
         // Written by the first version, which knew clusters of one only.
-        Some(1) if !has_checksum => Ok(Papers::Member(serde_json::from_value(value).map_err(damaged)?)),
+        Some(1) if !has_checksum => Ok(IdentityFile::Member(serde_json::from_value(value).map_err(damaged)?)),
         Some(version @ 1..=3) => {
             let written: Versioned = serde_json::from_value(value).map_err(damaged)?;
             // A version with a flipped bit must not be a way around it.
             if (has_checksum || version > 2) && written.checksum.as_ref() != Some(&written.sum()) {
                 return Err(refused("its checksum does not match".to_owned()));
             }
-            Ok(Papers::of(written.papers))
+            Ok(IdentityFile::of(written.papers))
         }
         Some(found) if !has_checksum || found > u64::from(VERSION) => {
             Err(ShardError::OtherVersion { path: path.to_owned(), found: u32::try_from(found).unwrap_or(u32::MAX) })
@@ -169,7 +169,7 @@ fn parse(text: &str, path: &Path) -> Result<Papers, ShardError> {
 }
 
 fn random_hex() -> String {
-    format!("{:032x}", dice().random::<u128>())
+    format!("{:032x}", rng().random::<u128>())
 }
 
 /// Held while the node runs, so that no second process uses the same data directory. The system lets go of it when the process dies.
@@ -204,20 +204,25 @@ mod tests {
     #[test]
     fn papers_are_read_as_they_were_written() {
         let folder = tempfile::tempdir().unwrap();
-        assert_eq!(Papers::read(folder.path()).unwrap(), None);
-        let Papers::Founding(identity) = Papers::found(16) else { panic!("it founds") };
-        for papers in [Papers::Founding(identity.clone()), Papers::join(), Papers::Joined(identity.clone()), Papers::Member(identity)] {
+        assert_eq!(IdentityFile::read(folder.path()).unwrap(), None);
+        let IdentityFile::Founding(identity) = IdentityFile::found(16) else { panic!("it founds") };
+        for papers in [
+            IdentityFile::Founding(identity.clone()),
+            IdentityFile::join(),
+            IdentityFile::Joined(identity.clone()),
+            IdentityFile::Member(identity),
+        ] {
             papers.write(folder.path()).unwrap();
-            assert_eq!(Papers::read(folder.path()).unwrap(), Some(papers));
+            assert_eq!(IdentityFile::read(folder.path()).unwrap(), Some(papers));
         }
-        assert_ne!(Papers::found(16).node_uuid(), Papers::found(16).node_uuid());
+        assert_ne!(IdentityFile::found(16).node_uuid(), IdentityFile::found(16).node_uuid());
     }
 
     #[test]
     fn papers_of_the_first_version_are_those_of_a_member() {
         let text = r#"{"version":1,"cluster_id":"c","node_uuid":"u","node_id":1,"shards":8}"#;
         let identity = Identity { cluster_id: "c".to_owned(), node_uuid: "u".to_owned(), node_id: NodeId(1), shards: 8 };
-        assert_eq!(parse(text, Path::new("node.json")).unwrap(), Papers::Member(identity));
+        assert_eq!(parse(text, Path::new("node.json")).unwrap(), IdentityFile::Member(identity));
     }
 
     #[test]
@@ -232,8 +237,8 @@ mod tests {
     #[test]
     fn any_changed_bit_of_the_papers_is_refused_or_means_nothing() {
         let folder = tempfile::tempdir().unwrap();
-        let Papers::Founding(identity) = Papers::found(16) else { panic!("it founds") };
-        let papers = Papers::Member(identity);
+        let IdentityFile::Founding(identity) = IdentityFile::found(16) else { panic!("it founds") };
+        let papers = IdentityFile::Member(identity);
         papers.write(folder.path()).unwrap();
         let good = std::fs::read(path_in(folder.path())).unwrap();
         for bit in 0..good.len() * 8 {

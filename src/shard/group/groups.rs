@@ -7,7 +7,7 @@ use arc_swap::{ArcSwap, Guard};
 use super::meta_group::MetaGroup;
 use super::shard_group::Group;
 use crate::ledger::model::ids::ShardId;
-use crate::shard::replication::service::Seat;
+use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::types::META_GROUP;
 
 /// The shards' groups and the meta group.
@@ -55,7 +55,7 @@ impl Groups {
     }
 
     /// What takes messages from other nodes for a group.
-    pub fn seat(&self, id: ShardId) -> Option<Seat> {
+    pub fn seat(&self, id: ShardId) -> Option<GroupEndpoint> {
         if id == META_GROUP {
             return Some(self.meta.core.seat());
         }

@@ -13,7 +13,7 @@ use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::ports::{Done, ProposeError};
-use crate::shard::replication::deferred_follower::Patience;
+use crate::shard::replication::deferred_follower::CommitDeadline;
 use crate::shard::types::{Replies, WriteReceiver, WriteResult, group_name};
 use crate::telemetry::names;
 
@@ -50,7 +50,7 @@ pub enum Note {
 /// The entries of one shard that are under way.
 pub struct InFlight {
     entries: VecDeque<Entry>,
-    patience: Patience,
+    patience: CommitDeadline,
     commit_seconds: Histogram,
     entry_commands: Histogram,
     applied: Counter,
@@ -66,7 +66,7 @@ impl InFlight {
     pub fn new(shard: ShardId) -> InFlight {
         InFlight {
             entries: VecDeque::new(),
-            patience: Patience::default(),
+            patience: CommitDeadline::default(),
             commit_seconds: histogram!(names::COMMIT_SECONDS, "shard" => group_name(shard)),
             entry_commands: histogram!(names::ENTRY_COMMANDS),
             applied: proposals("applied"),

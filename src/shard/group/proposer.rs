@@ -21,10 +21,10 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ports::peers::Peers;
 use crate::ports::{CarryOut, ProposeError};
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
-use crate::shard::replication::deferred_follower::{HELD_ENTRIES_MAX, Reserve};
+use crate::shard::replication::deferred_follower::{Deferral, HELD_ENTRIES_MAX};
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
@@ -52,7 +52,7 @@ pub struct ProposerParts {
     pub machine: Arc<MachineShared>,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
-    pub reserve: Reserve,
+    pub reserve: Deferral,
     pub effects: Arc<dyn CarryOut>,
     pub peers: Arc<dyn Peers>,
     pub settings: Settings,
@@ -60,7 +60,7 @@ pub struct ProposerParts {
     /// The term in which this node leads, if it does.
     pub leading: watch::Receiver<Option<u64>>,
     /// How this node owns the shard, if it does.
-    pub serving: watch::Sender<Option<Reign>>,
+    pub serving: watch::Sender<Option<Leadership>>,
     /// Changes whenever this node begins or ceases to own some shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
     /// Asks to hold back what comes.
@@ -69,7 +69,7 @@ pub struct ProposerParts {
 
 /// This node owns the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reign {
+pub struct Leadership {
     pub term: u64,
     /// When the takeover was proposed, in monotonic ms: a majority stood behind this node then, or later.
     pub proposed_ms: u64,
@@ -80,7 +80,7 @@ pub struct Proposer {
     parts: ProposerParts,
     stage: Stage,
     stamper: Stamper,
-    jumps: Jumps,
+    jumps: ClockJumps,
     in_flight: InFlight,
     /// Entries that were ever proposed.
     entry_count: u64,
@@ -93,7 +93,7 @@ pub struct Proposer {
     /// They are to go up. Until that is applied, each entry says so ahead of what is waiting: one that is refused takes its word along.
     is_upgrading: bool,
     /// Before that goes up by itself.
-    rest: Rest,
+    rest: UpgradeDelay,
     /// It was the owner before.
     has_served: bool,
 }
@@ -101,16 +101,16 @@ pub struct Proposer {
 /// How often the wall clock has jumped ahead, and up to which jump all leases have begun anew. Until they have, each entry begins with that: it may be the first that is
 /// applied, and a lease is a span of real time, whatever the clock does (G6).
 #[derive(Clone, Copy, Debug, Default)]
-struct Jumps {
+struct ClockJumps {
     seen: u64,
     renewed: u64,
 }
 
 /// Since when the owner of a shard has seen that all members know newer rules than the ledger's.
 #[derive(Clone, Copy, Debug, Default)]
-struct Rest(Option<Instant>);
+struct UpgradeDelay(Option<Instant>);
 
-impl Rest {
+impl UpgradeDelay {
     /// Whether that is so for long enough that nobody is likely to go back any more.
     fn is_over(&mut self, (version, known_to_all): (Version, Version), now: Instant) -> bool {
         self.0 = self.0.or(Some(now)).filter(|_| known_to_all > version);
@@ -150,7 +150,7 @@ impl Proposer {
             parts,
             stage: Stage::Following,
             stamper,
-            jumps: Jumps::default(),
+            jumps: ClockJumps::default(),
             in_flight,
             entry_count: 0,
             is_advance_in_flight: false,
@@ -158,7 +158,7 @@ impl Proposer {
             holding: None,
             version: Version::RELEASED,
             is_upgrading: false,
-            rest: Rest::default(),
+            rest: UpgradeDelay::default(),
             has_served: false,
         }
     }
@@ -291,7 +291,7 @@ impl Proposer {
             return;
         };
         if mutant!(TakeoverSkipped) {
-            return self.serve(Reign { term, proposed_ms: clock::monotonic_ms() }, Vec::new());
+            return self.serve(Leadership { term, proposed_ms: clock::monotonic_ms() }, Vec::new());
         }
         self.stage = Stage::TakingOver { term, delay, proposed_ms: clock::monotonic_ms() };
         self.stamper.go_on_from(self.parts.ledger.time());
@@ -299,7 +299,7 @@ impl Proposer {
         // A new shard begins with the newest rules that all members know; another one goes on with its own, and is raised when it serves.
         let own = self.parts.ledger.read(|ledger| ledger.settings().version);
         let version = if is_new { self.parts.peers.version() } else { own };
-        let outcomes_behind = if is_new { dice().random_range(OUTCOMES_BEHIND) } else { 0 };
+        let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
         let settings = Settings { version, outcomes_behind, ..self.parts.settings.clone() };
         let takeover = Command::take_over(settings);
         let at = self.stamp();
@@ -482,7 +482,7 @@ impl Proposer {
                 }
                 (Note::Upgraded { version }, _) => self.note_upgrade(version),
                 (Note::TakenOver { term, effects }, Stage::TakingOver { term: current, proposed_ms, .. }) if term == current => {
-                    self.serve(Reign { term, proposed_ms }, effects);
+                    self.serve(Leadership { term, proposed_ms }, effects);
                 }
                 (Note::NotTakenOver { term }, Stage::TakingOver { term: current, delay, .. }) if term == current => {
                     let delay = (delay * 2).clamp(TAKEOVER_RETRY_FIRST, TAKEOVER_RETRY_MAX);
@@ -499,12 +499,12 @@ impl Proposer {
         }
     }
 
-    fn serve(&mut self, reign: Reign, effects: Vec<Effect>) {
+    fn serve(&mut self, reign: Leadership, effects: Vec<Effect>) {
         let (shard, term) = (self.parts.shard, reign.term);
         self.stage = Stage::Serving { term };
         // Another owner may have seen an older member meanwhile.
         self.version = self.parts.ledger.read(|ledger| ledger.settings().version);
-        (self.is_upgrading, self.rest) = (false, Rest::default());
+        (self.is_upgrading, self.rest) = (false, UpgradeDelay::default());
         // A takeover renews all leases, and nothing was stamped after it.
         self.jumps.renewed = self.jumps.seen;
         // All that earlier leaders stamped is applied now.
@@ -543,7 +543,7 @@ mod tests {
     #[test]
     fn the_way_back_is_open_for_a_while_from_the_last_upgrade_of_a_member_on() {
         let start = clock::monotonic();
-        let (mut rest, minute) = (Rest::default(), Duration::from_secs(60));
+        let (mut rest, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
         let mut is_over = |known_to_all, minutes: u32| rest.is_over((Version::THIRD, known_to_all), start + minutes * minute);
         // This node owns the shard for long when the last member is upgraded.
         assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));

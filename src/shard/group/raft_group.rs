@@ -23,16 +23,16 @@ use crate::shard::error::ShardError;
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
 use crate::shard::log::recovery::{Recovery, is_behind};
-use crate::shard::replication::deferred_follower::Reserve;
+use crate::shard::replication::deferred_follower::Deferral;
 use crate::shard::replication::network::Network;
-use crate::shard::replication::rejoin_guard::{Far, RejoinGuard};
-use crate::shard::replication::service::Seat;
+use crate::shard::replication::rejoin_guard::{LeftAt, RejoinGuard};
+use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::runtime;
 use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
 use crate::shard::state::machine::{Machine, MachineShared};
-use crate::shard::throttle::Seldom;
+use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 
@@ -49,7 +49,7 @@ pub struct Common {
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub snapshot_turns: Arc<Semaphore>,
-    pub refused: Arc<Seldom>,
+    pub refused: Arc<LogThrottle>,
 }
 
 /// A group that is opened.
@@ -61,7 +61,7 @@ pub struct RaftGroup {
     pub log: Arc<LogShared>,
     pub snapshots: Arc<SnapshotStore>,
     pub guard: Arc<RejoinGuard>,
-    pub reserve: Reserve,
+    pub reserve: Deferral,
     pub tuning: Tuning,
     /// Held over a change of the membership and over a transfer: one at a time.
     pub changing: tokio::sync::Mutex<()>,
@@ -123,7 +123,7 @@ impl RaftGroup {
         }
         let log_shared = log.shared();
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
-        let (sending, reserve) = (Sending::default(), Reserve::new(log.shared()));
+        let (sending, reserve) = (Sending::default(), Deferral::new(log.shared()));
         let network = Network {
             group: id,
             peers: common.peers.clone(),
@@ -204,8 +204,8 @@ impl RaftGroup {
     }
 
     /// What takes messages from other nodes.
-    pub fn seat(&self) -> Seat {
-        Seat { raft: self.raft.clone(), snapshots: self.snapshots.clone(), guard: self.guard.clone() }
+    pub fn seat(&self) -> GroupEndpoint {
+        GroupEndpoint { raft: self.raft.clone(), snapshots: self.snapshots.clone(), guard: self.guard.clone() }
     }
 
     /// The group has failed for good.
@@ -288,7 +288,7 @@ struct Opened {
 pub struct Emptied {
     pub vote: Option<Vote>,
     /// How far the group was when the node left it.
-    pub far: Far,
+    pub far: LeftAt,
 }
 
 impl Opened {

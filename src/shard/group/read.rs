@@ -10,7 +10,7 @@ use super::shard_group::Group;
 use crate::blocking;
 use crate::clock;
 use crate::ledger::Ledger;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -115,7 +115,7 @@ impl Read for Shards {
         self.read_shard(shard, Ledger::feed_state).await
     }
 
-    async fn campaigns(&self, shard: ShardId, which: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         self.read_shard(shard, |ledger| ledger.campaigns(which)).await
     }
 

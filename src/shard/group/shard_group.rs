@@ -7,12 +7,12 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tracing::warn;
 
-use super::proposer::{Proposer, ProposerParts, Reign};
+use super::proposer::{Leadership, Proposer, ProposerParts};
 use super::queue::Queue;
 use super::raft_group::{Common, Emptied, RaftGroup};
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ports::ShardStatus;
 use crate::shard::error::ShardError;
 use crate::shard::replication::hand_over::Hold;
@@ -24,7 +24,7 @@ pub struct Group {
     pub core: RaftGroup,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
-    serving: watch::Receiver<Option<Reign>>,
+    serving: watch::Receiver<Option<Leadership>>,
     holds: mpsc::Sender<Hold>,
     /// The last moment, in monotonic ms, at which a majority is known to have stood behind this node, and its term.
     backed: Mutex<(u64, u64)>,
@@ -39,7 +39,7 @@ struct Stopping {
 
 /// What a group knows when it starts.
 #[derive(Clone, Copy)]
-pub enum Life {
+pub enum StartState {
     /// What is on the disk.
     First,
     /// It was emptied while the node runs, but for its vote.
@@ -58,10 +58,10 @@ pub struct Owned {
 
 impl Group {
     /// Starts a group.
-    pub async fn start(shard: ShardId, life: Life, common: Arc<Common>) -> Result<Group, ShardError> {
+    pub async fn start(shard: ShardId, life: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
         let emptied = match life {
-            Life::First => None,
-            Life::Emptied(emptied) => Some(emptied),
+            StartState::First => None,
+            StartState::Emptied(emptied) => Some(emptied),
         };
         let ledger = Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
         let (core, leading) = RaftGroup::open(shard, (ledger.clone(), emptied), &common).await?;
@@ -95,9 +95,9 @@ impl Group {
         let stopping = Mutex::new(Some(Stopping { stop, proposer_done }));
         let group = Group { core, ledger, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
         let begun = match life {
-            Life::First => group.core.begin(&common).await,
+            StartState::First => group.core.begin(&common).await,
             // It was a member once: it waits to be one again.
-            Life::Emptied(_) => Ok(()),
+            StartState::Emptied(_) => Ok(()),
         };
         match begun {
             Ok(()) => Ok(group),
@@ -169,7 +169,7 @@ impl Group {
         } else {
             self.ledger.read(|ledger| {
                 let outcomes = ledger.outcomes();
-                (ledger.counts(), What::ALL.map(|what| outcomes.total(what)).to_vec(), outcomes.last(), ledger.merging_count())
+                (ledger.counts(), OutcomeKind::ALL.map(|what| outcomes.total(what)).to_vec(), outcomes.last(), ledger.merging_count())
             })
         };
         let owned = self.owned();

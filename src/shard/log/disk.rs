@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode, Readable, Slice};
 
-use super::high_water::{Ends, Witness};
+use super::high_water::{Ends, HighWaterMark};
 use super::record;
 use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index_of};
 use super::slow_disk;
@@ -35,7 +35,7 @@ pub struct Disk {
     path: PathBuf,
     /// None once it is closed.
     open: RwLock<Option<Open>>,
-    witness: Witness,
+    witness: HighWaterMark,
     /// When the write began that is under way, in monotonic ms; 0: none is.
     writing_since_ms: AtomicU64,
 }
@@ -66,7 +66,12 @@ impl Disk {
         let entries = keyspace("entries", ENTRIES_MAX_BYTES)?;
         let marks = keyspace("marks", MARKS_MAX_BYTES)?;
         let open = Open { database, entries, marks };
-        Ok(Disk { path: path.to_owned(), open: RwLock::new(Some(open)), witness: Witness::open(path), writing_since_ms: AtomicU64::new(0) })
+        Ok(Disk {
+            path: path.to_owned(),
+            open: RwLock::new(Some(open)),
+            witness: HighWaterMark::open(path),
+            writing_since_ms: AtomicU64::new(0),
+        })
     }
 
     fn opened(&self) -> Result<Open, ShardError> {

@@ -29,16 +29,16 @@ const REST_BYTES: u64 = 1;
 
 /// What is known of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Noted {
+struct GroupMark {
     vote: Option<Vote>,
     /// The last entry that was synced, and not truncated since.
     end: Option<LogId>,
 }
 
-type Notes = BTreeMap<ShardId, Noted>;
+type Notes = BTreeMap<ShardId, GroupMark>;
 
 /// The note of one database.
-pub struct Witness {
+pub struct HighWaterMark {
     /// Of the database.
     log: PathBuf,
     state: Mutex<State>,
@@ -64,9 +64,9 @@ fn path_of(log: &Path) -> PathBuf {
     log.with_extension("witness")
 }
 
-impl Witness {
+impl HighWaterMark {
     /// Reads the note beside the database in `log`. A note that can't be read tells nothing.
-    pub fn open(log: &Path) -> Witness {
+    pub fn open(log: &Path) -> HighWaterMark {
         let (path, is_blank) = (path_of(log), is_blank(log));
         let notes = read(&path).unwrap_or_else(|reason| {
             warn!(path = %path.display(), reason, "the note on how far the log had come can't be read");
@@ -74,15 +74,15 @@ impl Witness {
         });
         let file = File::options().create(true).truncate(false).write(true).open(&path);
         let file = file.inspect_err(|error| give_up(&path, error)).ok();
-        Witness { log: log.to_owned(), state: Mutex::new(State { notes, file, is_blank }) }
+        HighWaterMark { log: log.to_owned(), state: Mutex::new(State { notes, file, is_blank }) }
     }
 
     /// Refuses a log that ends before what was noted.
     pub fn check(&self, shard: ShardId, vote: Option<Vote>, last: Option<LogId>) -> Result<(), ShardError> {
         let noted = self.state().notes.get(&shard).copied().unwrap_or_default();
         let place = match noted {
-            Noted { end: Some(end), .. } if last < Some(end) => LogPlace::Entry { shard, index: end.index },
-            Noted { vote: noted, .. } if vote < noted => LogPlace::Mark { shard, mark: "vote" },
+            GroupMark { end: Some(end), .. } if last < Some(end) => LogPlace::Entry { shard, index: end.index },
+            GroupMark { vote: noted, .. } if vote < noted => LogPlace::Mark { shard, mark: "vote" },
             _ => return Ok(()),
         };
         Err(ShardError::LogDamaged { path: self.log.clone(), place, reason: "it was synced, and is gone".to_owned() })
@@ -207,7 +207,7 @@ mod tests {
         LogId::new(CommittedLeader::new(term), index)
     }
 
-    fn write(witness: &Witness, vote: Option<Vote>, end: Option<LogId>) {
+    fn write(witness: &HighWaterMark, vote: Option<Vote>, end: Option<LogId>) {
         let marks = vote.into_iter().map(|vote| (SHARD, Mark::Vote(vote))).collect();
         let write = Write { entries: Vec::new(), marks, ends: vec![(SHARD, end)], durability: Durability::Synced, sync_count: None };
         witness.about_to_write(&write);
@@ -219,8 +219,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         let vote = Vote::new_committed(2, 1);
-        write(&Witness::open(&log), Some(vote), Some(id(2, 9)));
-        let witness = Witness::open(&log);
+        write(&HighWaterMark::open(&log), Some(vote), Some(id(2, 9)));
+        let witness = HighWaterMark::open(&log);
         assert!(witness.check(SHARD, Some(vote), Some(id(2, 9))).is_ok());
         assert!(witness.check(SHARD, Some(vote), Some(id(3, 4))).is_ok(), "a later term has taken its place");
         assert!(witness.check(ShardId(4), None, None).is_ok());
@@ -234,13 +234,13 @@ mod tests {
     fn a_log_that_was_cut_shorter_on_purpose_is_not_asked_for_its_old_end() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
-        let witness = Witness::open(&log);
+        let witness = HighWaterMark::open(&log);
         write(&witness, None, Some(id(2, 9)));
         let cut = Write { ends: vec![(SHARD, Some(id(1, 5)))], ..Write::default() };
         // The process may end before the log is cut, or after.
         witness.about_to_write(&cut);
         for last in [id(2, 9), id(1, 5)] {
-            assert!(Witness::open(&log).check(SHARD, None, Some(last)).is_ok());
+            assert!(HighWaterMark::open(&log).check(SHARD, None, Some(last)).is_ok());
         }
     }
 
@@ -249,25 +249,25 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         assert!(is_blank(&log));
-        let witness = Witness::open(&log);
+        let witness = HighWaterMark::open(&log);
         assert!(is_blank(&log));
         write(&witness, None, Some(id(2, 9)));
         // What is opened to be read takes nothing.
         witness.state().file = Some(File::open(path_of(&log)).unwrap());
         write(&witness, None, Some(id(1, 5)));
         assert!(!is_blank(&log), "the log is no new one");
-        let next = Witness::open(&log);
+        let next = HighWaterMark::open(&log);
         assert!(next.check(SHARD, None, Some(id(1, 5))).is_ok());
         write(&next, None, Some(id(2, 7)));
-        assert!(Witness::open(&log).check(SHARD, None, Some(id(1, 5))).is_err(), "it is noted again");
+        assert!(HighWaterMark::open(&log).check(SHARD, None, Some(id(1, 5))).is_err(), "it is noted again");
     }
 
     #[test]
     fn a_note_that_is_damaged_or_not_there_tells_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
-        assert!(Witness::open(&log).check(SHARD, None, None).is_ok());
-        write(&Witness::open(&log), None, Some(id(2, 9)));
+        assert!(HighWaterMark::open(&log).check(SHARD, None, None).is_ok());
+        write(&HighWaterMark::open(&log), None, Some(id(2, 9)));
         let path = log.with_extension("witness");
         let good = std::fs::read(&path).unwrap();
         for position in 0..good.len() {
@@ -277,7 +277,7 @@ mod tests {
             assert!(parse(&good[..position]).is_err(), "length {position}");
         }
         std::fs::write(&path, &good[..good.len() / 2]).unwrap();
-        assert!(Witness::open(&log).check(SHARD, None, None).is_ok());
+        assert!(HighWaterMark::open(&log).check(SHARD, None, None).is_ok());
         // What a longer note has left behind this one does no harm.
         assert!(parse(&[&good[..], b"left"].concat()).is_ok());
     }

@@ -21,20 +21,20 @@ const PATIENCE_MIN: Duration = Duration::from_millis(1);
 
 /// What the proposer of a group says to the streams to its followers.
 #[derive(Clone)]
-pub struct Reserve {
+pub struct Deferral {
     log: Arc<LogShared>,
     /// All followers are to get their entries at once. Also marked as changed when many entries may be waiting.
     is_called: watch::Sender<bool>,
 }
 
-impl Reserve {
-    pub fn new(log: Arc<LogShared>) -> Reserve {
-        Reserve { log, is_called: watch::Sender::new(false) }
+impl Deferral {
+    pub fn new(log: Arc<LogShared>) -> Deferral {
+        Deferral { log, is_called: watch::Sender::new(false) }
     }
 
     /// The duty of one follower, for one stream of appends. It is needed until its answers tell otherwise.
-    pub fn duty(&self) -> Duty {
-        Duty { log: self.log.clone(), is_called: self.is_called.subscribe(), is_in_reserve: Arc::default() }
+    pub fn duty(&self) -> FollowerRole {
+        FollowerRole { log: self.log.clone(), is_called: self.is_called.subscribe(), is_in_reserve: Arc::default() }
     }
 
     /// Whether to call the reserve could change anything: there are followers, and they are not called yet.
@@ -60,13 +60,13 @@ impl Reserve {
 
 /// Whether one follower is needed for commits. Clones share it.
 #[derive(Clone)]
-pub struct Duty {
+pub struct FollowerRole {
     log: Arc<LogShared>,
     is_called: watch::Receiver<bool>,
     is_in_reserve: Arc<AtomicBool>,
 }
 
-impl Duty {
+impl FollowerRole {
     /// The follower has answered for the entries up to `last`, which openraft has not heard yet.
     pub fn answered(&self, last: LogId) {
         let is_in_reserve = self.log.committed() >= Some(last);
@@ -76,7 +76,7 @@ impl Duty {
         }
     }
 
-    /// Whether the entries from `first_index` on may be held back, until [`Duty::released`] at the latest.
+    /// Whether the entries from `first_index` on may be held back, until [`FollowerRole::released`] at the latest.
     pub fn may_hold(&mut self, first_index: u64) -> bool {
         self.is_in_reserve.load(Ordering::Relaxed)
             && !*self.is_called.borrow_and_update()
@@ -95,11 +95,11 @@ impl Duty {
 
 /// How long a commit may take before it is overdue: twice as long as those of late, whatever the network and the disks are like.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Patience {
+pub struct CommitDeadline {
     usual: Duration,
 }
 
-impl Patience {
+impl CommitDeadline {
     /// A commit that takes longer is overdue.
     pub fn limit(self) -> Duration {
         (2 * self.usual).max(PATIENCE_MIN)
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn patience_follows_what_commits_usually_take_and_hardly_heeds_one_stall() {
-        let mut patience = Patience::default();
+        let mut patience = CommitDeadline::default();
         let mut after = |count, took_us| {
             (0..count).for_each(|_| patience.note(Duration::from_micros(took_us)));
             patience.limit().as_millis()

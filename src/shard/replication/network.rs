@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
-use super::deferred_follower::{Duty, Reserve};
+use super::deferred_follower::{Deferral, FollowerRole};
 use super::postpone::postponed;
 use super::wire::{self, GroupRefusal, Kind};
 use crate::ledger::model::ids::ShardId;
@@ -25,7 +25,7 @@ use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::shard::snapshot::data::SnapshotData;
 use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::sender::SnapshotSender;
-use crate::shard::throttle::Seldom;
+use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
 
 /// A node that can't be reached is tried again after that long; asking for the link costs nothing.
@@ -43,8 +43,8 @@ pub struct Network {
     pub peers: Arc<dyn Peers>,
     /// What the group's maintenance must know of.
     pub sending: Sending,
-    pub reserve: Reserve,
-    pub refused: Arc<Seldom>,
+    pub reserve: Deferral,
+    pub refused: Arc<LogThrottle>,
 }
 
 /// The way from one group to its replica on another node.
@@ -52,7 +52,7 @@ pub struct Client {
     network: Network,
     target: NodeId,
     /// Of the replica, in the last stream of appends.
-    duty: Option<Duty>,
+    duty: Option<FollowerRole>,
 }
 
 /// Why there is no answer to a message.

@@ -8,7 +8,7 @@ use futures_util::stream::{self, BoxStream, Fuse};
 use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use openraft::raft::AppendEntriesRequest;
 
-use super::deferred_follower::Duty;
+use super::deferred_follower::FollowerRole;
 use crate::clock;
 use crate::shard::runtime;
 use crate::shard::types::{LogId, TypeConfig};
@@ -19,14 +19,14 @@ const PUT_OFF: Duration = Duration::from_millis(50);
 type Append = AppendEntriesRequest<TypeConfig>;
 
 /// The appends of one stream to one follower, as they are to go out. They must be taken one by one: each when the one before was answered.
-pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static, duty: Duty) -> BoxStream<'static, Append> {
+pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static, duty: FollowerRole) -> BoxStream<'static, Append> {
     let postponed = Postponed { appends: appends.fuse(), duty, told: None };
     stream::unfold(postponed, |mut postponed| async move { Some((postponed.next().await?, postponed)) }).boxed()
 }
 
 struct Postponed<S> {
     appends: Fuse<S>,
-    duty: Duty,
+    duty: FollowerRole,
     /// What the follower was told last of the commits, and when; none before the first append.
     told: Option<(Option<LogId>, Instant)>,
 }
@@ -92,7 +92,7 @@ mod tests {
 
     use crate::ledger::model::ids::ShardId;
     use crate::shard::log::raft_log::GroupLog;
-    use crate::shard::replication::deferred_follower::{HELD_ENTRIES_MAX, Reserve};
+    use crate::shard::replication::deferred_follower::{Deferral, HELD_ENTRIES_MAX};
     use crate::shard::types::{CommittedLeader, Entry, LogId, Vote};
 
     fn at(index: u64) -> LogId {
@@ -114,15 +114,15 @@ mod tests {
 
     /// A stream to a follower that is needed.
     fn stream() -> Ends {
-        stream_with(Reserve::new(GroupLog::in_memory(ShardId(0), None).shared()).duty())
+        stream_with(Deferral::new(GroupLog::in_memory(ShardId(0), None).shared()).duty())
     }
 
     /// A stream to a follower that answered for entry 1 when that was committed already, of a log that goes up to `last`.
-    async fn stream_to_reserve(last: u64) -> (Reserve, Duty, Ends) {
+    async fn stream_to_reserve(last: u64) -> (Deferral, FollowerRole, Ends) {
         let mut log = GroupLog::in_memory(ShardId(0), None);
         log.append((0..=last).map(|index| Entry::new_blank(at(index))), IOFlushed::noop()).await.unwrap();
         log.save_committed(Some(at(1))).await.unwrap();
-        let reserve = Reserve::new(log.shared());
+        let reserve = Deferral::new(log.shared());
         let duty = reserve.duty();
         let (sender, mut postponed) = stream_with(duty.clone());
         sender.send(append(0, 1, 0)).unwrap();
@@ -131,7 +131,7 @@ mod tests {
         (reserve, duty, (sender, postponed))
     }
 
-    fn stream_with(duty: Duty) -> Ends {
+    fn stream_with(duty: FollowerRole) -> Ends {
         let (sender, receiver) = mpsc::unbounded_channel();
         let appends = Box::pin(futures_util::stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver))));
         (sender, postponed(appends, duty))

@@ -19,14 +19,14 @@ const VERSION: u32 = 1;
 
 /// How far a group was when a node left it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Far {
+pub struct LeftAt {
     /// What the owner had applied when it said that the node is no member.
     pub index: u64,
     /// The last entry that the node held itself. With its term: who led in vain may have a longer log of an older one.
     pub held: Option<LogId>,
 }
 
-impl Far {
+impl LeftAt {
     /// Whether a log that ends there has all that the node's vote stood for.
     pub fn is_reached_by(self, last: Option<LogId>) -> bool {
         last >= self.held && last.is_some_and(|last| last.index >= self.index)
@@ -38,19 +38,19 @@ impl Far {
 pub struct RejoinGuard {
     /// None in memory: there, a node that starts anew is another one.
     path: Option<PathBuf>,
-    far: RwLock<Option<Far>>,
+    far: RwLock<Option<LeftAt>>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Kept {
     version: u32,
-    far: Far,
+    far: LeftAt,
     /// A number with a flipped bit is a number still.
     checksum: String,
 }
 
 impl Kept {
-    fn of(far: Far) -> Kept {
+    fn of(far: LeftAt) -> Kept {
         let bytes = serde_json::to_vec(&far).expect("it is plain data");
         Kept { version: VERSION, far, checksum: format!("{:016x}", xxh3_64(&bytes)) }
     }
@@ -65,21 +65,21 @@ impl RejoinGuard {
     }
 
     /// Of a group that was emptied while the node runs.
-    pub fn in_memory(far: Option<Far>) -> RejoinGuard {
+    pub fn in_memory(far: Option<LeftAt>) -> RejoinGuard {
         RejoinGuard { path: None, far: RwLock::new(far) }
     }
 
     /// How far the group was at least when this node left it, if that still matters.
-    pub fn far(&self) -> Option<Far> {
+    pub fn far(&self) -> Option<LeftAt> {
         *self.far.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn set(&self, far: Option<Far>) {
+    fn set(&self, far: Option<LeftAt>) {
         *self.far.write().unwrap_or_else(PoisonError::into_inner) = far;
     }
 
     /// The node is about to empty its log: the group is that far. Blocks for a sync.
-    pub fn note(&self, far: Far) -> io::Result<()> {
+    pub fn note(&self, far: LeftAt) -> io::Result<()> {
         if let Some(path) = &self.path {
             let kept = serde_json::to_vec(&Kept::of(far)).expect("it is plain data");
             if let Some(folder) = path.parent() {
@@ -105,7 +105,7 @@ fn path_of(data_dir: &Path, group: ShardId) -> PathBuf {
     data_dir.join("left").join(format!("{}.json", group_name(group)))
 }
 
-fn read(path: &Path) -> Result<Option<Far>, ShardError> {
+fn read(path: &Path) -> Result<Option<LeftAt>, ShardError> {
     let text = match fs::read(path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -126,7 +126,7 @@ fn read(path: &Path) -> Result<Option<Far>, ShardError> {
 mod tests {
     use super::*;
 
-    const FAR: Far = Far { index: 41, held: None };
+    const FAR: LeftAt = LeftAt { index: 41, held: None };
 
     #[test]
     fn what_was_left_is_kept_until_the_node_is_a_member_again() {

@@ -18,7 +18,7 @@ use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 use crate::shard::group::groups::Groups;
 use crate::shard::snapshot::receiver::SnapshotReceiver;
 use crate::shard::snapshot::store::SnapshotStore;
-use crate::shard::throttle::Seldom;
+use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Raft, TypeConfig, group_name};
 
 /// Messages under way at a time for one group: a heartbeat, an append and a vote of several nodes.
@@ -32,14 +32,14 @@ struct ServiceParts {
     runtime: Handle,
     places: BTreeMap<ShardId, Arc<Semaphore>>,
     snapshots: SnapshotReceiver,
-    is_full: Seldom,
-    unread: Seldom,
+    is_full: LogThrottle,
+    unread: LogThrottle,
 }
 
 impl RaftService {
     pub fn new(groups: Arc<Groups>, runtime: Handle) -> RaftService {
         let places = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
-        let (is_full, unread) = (Seldom::default(), Seldom::default());
+        let (is_full, unread) = (LogThrottle::default(), LogThrottle::default());
         RaftService(Arc::new(ServiceParts { groups, runtime, places, snapshots: SnapshotReceiver::new(), is_full, unread }))
     }
 }
@@ -96,7 +96,7 @@ impl ServiceParts {
 
     async fn answer(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRefusal> {
         let seat = self.groups.seat(group).ok_or(GroupRefusal::NoGroup)?;
-        let Seat { raft, guard, .. } = &seat;
+        let GroupEndpoint { raft, guard, .. } = &seat;
         match kind {
             Kind::Append => {
                 let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
@@ -135,11 +135,11 @@ fn finish<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRefusal> 
 
 #[test]
 fn who_has_less_than_there_was_when_the_node_left_gets_no_vote() {
-    use super::rejoin_guard::Far;
+    use super::rejoin_guard::LeftAt;
     use crate::shard::types::{CommittedLeader, LogId};
     let id = |(term, index)| LogId::new(CommittedLeader::new(term), index);
     let may = |guard: Option<u64>, last: Option<(u64, u64)>| {
-        let far = guard.map(|index| Far { index, held: Some(id((3, 30))) });
+        let far = guard.map(|index| LeftAt { index, held: Some(id((3, 30))) });
         let vote = openraft::alias::VoteOf::<TypeConfig>::new(9, 1);
         let request = VoteRequest { vote, last_log_id: last.map(id), leadership_transfer: false };
         may_be_voted_for(&request, &RejoinGuard::in_memory(far)).is_ok()
@@ -151,7 +151,7 @@ fn who_has_less_than_there_was_when_the_node_left_gets_no_vote() {
 
 /// What takes the messages for one group.
 #[derive(Clone)]
-pub struct Seat {
+pub struct GroupEndpoint {
     pub raft: Raft,
     pub snapshots: Arc<SnapshotStore>,
     pub guard: Arc<RejoinGuard>,

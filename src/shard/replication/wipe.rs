@@ -8,11 +8,11 @@ use tokio::sync::oneshot;
 use tracing::{error, info};
 
 use super::changes::ChangeError;
-use super::rejoin_guard::Far;
+use super::rejoin_guard::LeftAt;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::group::raft_group::{Common, Emptied};
-use crate::shard::group::shard_group::{Group, Life};
+use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, Request};
 use crate::shard::log::raft_log::LogShared;
 use crate::shard::shards::Shards;
@@ -101,10 +101,10 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
             let reason = "it became a member again while it was being emptied".to_owned();
             return Err(ShardError::Raft { shard, reason });
         }
-        return Group::start(shard, Life::First, common.clone()).await.map(|group| (group, false));
+        return Group::start(shard, StartState::First, common.clone()).await.map(|group| (group, false));
     }
     let failed = |error: std::io::Error| ShardError::Raft { shard, reason: error.to_string() };
-    let (guard, far) = (old.core.guard.clone(), Far { index: leave.owner_index, held: old.core.log.last() });
+    let (guard, far) = (old.core.guard.clone(), LeftAt { index: leave.owner_index, held: old.core.log.last() });
     // Before anything is gone.
     blocking(move || guard.note(far)).await.map_err(failed)?;
     if let Some(disk) = &common.disk {
@@ -112,7 +112,7 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     }
     let snapshots = old.core.snapshots.clone();
     blocking(move || snapshots.remove()).await.map_err(failed)?;
-    Group::start(shard, Life::Emptied(Emptied { vote: old.core.log.vote(), far }), common.clone()).await.map(|group| (group, true))
+    Group::start(shard, StartState::Emptied(Emptied { vote: old.core.log.vote(), far }), common.clone()).await.map(|group| (group, true))
 }
 
 /// Newest first, so that a crash in between leaves a log that is merely shorter.

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::snapshot::SnapshotError;
-use crate::shard::state::content::{Rebuild, Whole};
+use crate::shard::state::content::{DetachedState, Rebuild};
 use crate::shard::types::SnapshotMeta;
 
 const MAGIC: [u8; 4] = *b"ENGS";
@@ -84,7 +84,7 @@ fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) ->
 }
 
 /// Reads and checks a whole snapshot of `shard`.
-pub fn read(input: &mut impl Read, shard: ShardId, mut rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, Whole), ReadError> {
+pub fn read(input: &mut impl Read, shard: ShardId, mut rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
     let (mut reader, header) = ChunkReader::begin(input)?;
     if header.shard != shard {
         return Err(ReadError::OtherShard(header.shard));

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::ports::peers::NodeId;
-use crate::shard::throttle::Seldom;
+use crate::shard::throttle::LogThrottle;
 
 /// What one group sends to its replicas.
 #[derive(Clone, Debug, Default)]
@@ -18,18 +18,18 @@ struct SendingParts {
     snapshots: AtomicUsize,
     /// Replicas for which the log is kept no longer.
     too_far_behind: Mutex<BTreeSet<NodeId>>,
-    refused: Seldom,
+    refused: LogThrottle,
 }
 
 /// A snapshot on its way, until it is dropped.
-pub struct OnItsWay(Sending);
+pub struct TransferGuard(Sending);
 
 impl Sending {
     /// One more snapshot, to that node.
-    pub fn begin(&self, node: NodeId) -> OnItsWay {
+    pub fn begin(&self, node: NodeId) -> TransferGuard {
         self.0.snapshots.fetch_add(1, Ordering::AcqRel);
         self.too_far_behind().remove(&node);
-        OnItsWay(self.clone())
+        TransferGuard(self.clone())
     }
 
     /// Whether a snapshot is on its way.
@@ -57,7 +57,7 @@ impl Sending {
     }
 }
 
-impl Drop for OnItsWay {
+impl Drop for TransferGuard {
     fn drop(&mut self) {
         self.0.0.snapshots.fetch_sub(1, Ordering::AcqRel);
     }

@@ -13,7 +13,7 @@ use super::data::{SnapshotData, Spool};
 use super::format::{self, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer};
-use crate::shard::replication::service::Seat;
+use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::replication::wire::{self, GroupRefusal, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
 use crate::shard::types::group_name;
@@ -51,7 +51,7 @@ enum Step {
 struct Transfer {
     begin: SnapshotBegin,
     group: ShardId,
-    seat: Seat,
+    seat: GroupEndpoint,
     spool: Spool,
     received_bytes: u64,
     _place: OwnedSemaphorePermit,
@@ -63,7 +63,7 @@ impl SnapshotReceiver {
     }
 
     /// A node announces a snapshot. An earlier one of the group is dropped.
-    pub async fn begin(&self, (from, group): (NodeId, ShardId), message: &[u8], seat: Seat) -> Result<Bytes, GroupRefusal> {
+    pub async fn begin(&self, (from, group): (NodeId, ShardId), message: &[u8], seat: GroupEndpoint) -> Result<Bytes, GroupRefusal> {
         let begin: SnapshotBegin = wire::message(message)?;
         if begin.length_bytes > LENGTH_MAX_BYTES {
             return Err(GroupRefusal::Damaged);

@@ -19,7 +19,7 @@ use tracing::info;
 use super::data::SnapshotData;
 use crate::clock;
 use crate::ports::peers::{Lane, NodeId, Service};
-use crate::rng::dice;
+use crate::rng::rng;
 use crate::shard::replication::network::{AskError, Network};
 use crate::shard::replication::wire::{self, GroupRefusal, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
@@ -48,7 +48,7 @@ type Sent = Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>>;
 
 impl SnapshotSender {
     pub fn new(network: Network, target: NodeId, install_timeout: Duration) -> SnapshotSender {
-        SnapshotSender { network, target, id: dice().random(), install_timeout }
+        SnapshotSender { network, target, id: rng().random(), install_timeout }
     }
 
     /// Sends all of it, or stops when `cancel` says so.
@@ -103,7 +103,7 @@ impl SnapshotSender {
             if answer != Err(AskError::Refused(GroupRefusal::Busy)) || clock::monotonic() >= give_up_at {
                 return answer.map_err(|error| RPCError::from(error).into());
             }
-            tokio::time::sleep(pause.mul_f64(dice().random_range(0.5..1.0))).await;
+            tokio::time::sleep(pause.mul_f64(rng().random_range(0.5..1.0))).await;
             pause = (pause * 2).min(PLACE_PAUSE_MAX);
         }
     }

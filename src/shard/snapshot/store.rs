@@ -12,7 +12,7 @@ use super::format::{self, Header, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::data_dir::files;
 use crate::shard::error::ShardError;
-use crate::shard::state::content::{Content, Rebuild, Whole};
+use crate::shard::state::content::{Content, DetachedState, Rebuild};
 use crate::shard::types::SnapshotMeta;
 
 /// Where a group's snapshot is kept.
@@ -101,7 +101,7 @@ impl SnapshotStore {
     }
 
     /// Reads and checks a snapshot that came from elsewhere, and keeps it.
-    pub fn install(&self, meta: &SnapshotMeta, data: SnapshotData, rebuild: Box<dyn Rebuild>) -> Result<Whole, ReadError> {
+    pub fn install(&self, meta: &SnapshotMeta, data: SnapshotData, rebuild: Box<dyn Rebuild>) -> Result<DetachedState, ReadError> {
         let mut input = data.into_reader();
         let mut read = Err(ReadError::Stale);
         let written = self.replace(meta, |out| {

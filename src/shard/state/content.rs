@@ -38,7 +38,7 @@ pub trait Content: Send + Sync + 'static {
     ///
     /// # Errors
     /// The state was written by another version of the program.
-    fn replace(&self, whole: Whole) -> io::Result<Whole>;
+    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState>;
     /// An apply has panicked: the state may be half-changed and must not be used.
     fn is_broken(&self) -> bool;
 }
@@ -54,11 +54,11 @@ pub trait Rebuild: Send {
     ///
     /// # Errors
     /// [`ReadError`], where some are missing.
-    fn finish(self: Box<Self>) -> Result<Whole, ReadError>;
+    fn finish(self: Box<Self>) -> Result<DetachedState, ReadError>;
 }
 
 /// A whole state that is not in use.
-pub enum Whole {
+pub enum DetachedState {
     Ledger(Box<Ledger>),
     Opaque(Vec<u8>),
 }

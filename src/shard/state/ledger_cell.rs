@@ -10,13 +10,13 @@ use bytes::Bytes;
 use metrics::{Counter, counter};
 use tokio::sync::watch;
 
-use super::content::{Content, Frozen, Proposed, Rebuild, Whole};
+use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
 use crate::clock;
 use crate::ledger::Ledger;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::log::Spillable;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ledger::storage::snapshot::{Restore, View};
 use crate::shard::snapshot::format::ReadError;
 use crate::shard::types::{Batch, Data, Replies};
@@ -36,8 +36,8 @@ pub struct LedgerCell {
     told_outcome: AtomicU64,
     /// Changes whenever some shard has new outcomes.
     outcomes_changed: Arc<watch::Sender<u64>>,
-    /// What came of the commands that this process proposed, by [`What`]; of all shards together.
-    outcomes_made: [Counter; What::ALL.len()],
+    /// What came of the commands that this process proposed, by [`OutcomeKind`]; of all shards together.
+    outcomes_made: [Counter; OutcomeKind::ALL.len()],
 }
 
 impl LedgerCell {
@@ -49,7 +49,7 @@ impl LedgerCell {
             known_ms: AtomicU64::new(clock::monotonic_ms()),
             told_outcome: AtomicU64::new(0),
             outcomes_changed,
-            outcomes_made: What::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
+            outcomes_made: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
         }
     }
 
@@ -94,8 +94,8 @@ impl LedgerCell {
 }
 
 /// The outcomes that a ledger ever had.
-fn totals(ledger: &Ledger) -> [u64; What::ALL.len()] {
-    What::ALL.map(|what| ledger.outcomes().total(what))
+fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
+    OutcomeKind::ALL.map(|what| ledger.outcomes().total(what))
 }
 
 impl Content for LedgerCell {
@@ -131,11 +131,11 @@ impl Content for LedgerCell {
         Box::new(Rebuilding(Restore::default()))
     }
 
-    fn replace(&self, whole: Whole) -> io::Result<Whole> {
-        let Whole::Ledger(new) = whole else { return Err(io::Error::other("a snapshot of the meta group is in a shard's place")) };
+    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState> {
+        let DetachedState::Ledger(new) = whole else { return Err(io::Error::other("a snapshot of the meta group is in a shard's place")) };
         let mut ledger = self.ledger();
         self.note(&new);
-        Ok(Whole::Ledger(Box::new(mem::replace(&mut ledger, *new))))
+        Ok(DetachedState::Ledger(Box::new(mem::replace(&mut ledger, *new))))
     }
 
     fn is_broken(&self) -> bool {
@@ -156,7 +156,7 @@ impl Rebuild for Rebuilding {
         Ok(self.0.push(chunk)?)
     }
 
-    fn finish(self: Box<Self>) -> Result<Whole, ReadError> {
-        Ok(Whole::Ledger(Box::new(self.0.finish()?)))
+    fn finish(self: Box<Self>) -> Result<DetachedState, ReadError> {
+        Ok(DetachedState::Ledger(Box::new(self.0.finish()?)))
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::content::{Content, Frozen, Proposed, Rebuild, Whole};
+use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
 use crate::shard::snapshot::format::ReadError;
 use crate::shard::types::{Data, Replies};
 
@@ -50,13 +50,15 @@ impl Content for Opaque {
     }
 
     fn rebuild(&self) -> Box<dyn Rebuild> {
-        Box::new(Gathering(Vec::new()))
+        Box::new(OpaqueBuilder(Vec::new()))
     }
 
-    fn replace(&self, whole: Whole) -> io::Result<Whole> {
-        let Whole::Opaque(saved) = whole else { return Err(io::Error::other("a snapshot of a shard is in the meta group's place")) };
+    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState> {
+        let DetachedState::Opaque(saved) = whole else {
+            return Err(io::Error::other("a snapshot of a shard is in the meta group's place"));
+        };
         self.0.restore(&saved).map_err(io::Error::other)?;
-        Ok(Whole::Opaque(saved))
+        Ok(DetachedState::Opaque(saved))
     }
 
     fn is_broken(&self) -> bool {
@@ -72,9 +74,9 @@ impl Frozen for Saved {
     }
 }
 
-struct Gathering(Vec<u8>);
+struct OpaqueBuilder(Vec<u8>);
 
-impl Rebuild for Gathering {
+impl Rebuild for OpaqueBuilder {
     fn push(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
         if self.0.len() + chunk.len() > STATE_MAX_BYTES {
             return Err(ReadError::Encoding(format!("a state of more than {STATE_MAX_BYTES} bytes")));
@@ -83,7 +85,7 @@ impl Rebuild for Gathering {
         Ok(())
     }
 
-    fn finish(self: Box<Self>) -> Result<Whole, ReadError> {
-        Ok(Whole::Opaque(self.0))
+    fn finish(self: Box<Self>) -> Result<DetachedState, ReadError> {
+        Ok(DetachedState::Opaque(self.0))
     }
 }

@@ -22,7 +22,7 @@ use crate::ports::peers::NodeId;
 use crate::ports::{CarryOut, Propose, ProposeError, Read};
 use crate::shard::group::shard_group::Group;
 use crate::shard::log::ram_disk::RamDisk;
-use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, Seams, Shards, ShardsConfig};
+use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, ShardPorts, Shards, ShardsConfig};
 
 /// What a node's actors were told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,9 +34,9 @@ pub enum Told {
 
 /// Keeps it.
 #[derive(Default)]
-pub struct Ear(pub Mutex<Vec<Told>>);
+pub struct EffectRecorder(pub Mutex<Vec<Told>>);
 
-impl CarryOut for Ear {
+impl CarryOut for EffectRecorder {
     fn carry_out(&self, _effects: Vec<Effect>) {
         self.0.lock().unwrap().push(Told::Effects);
     }
@@ -70,7 +70,7 @@ impl Replicated for Words {
 pub struct TestNode {
     pub id: NodeId,
     pub shards: Arc<Shards>,
-    pub ear: Arc<Ear>,
+    pub ear: Arc<EffectRecorder>,
     pub words: Arc<Words>,
     config: ShardsConfig,
 }
@@ -181,9 +181,9 @@ impl Cluster {
     }
 
     async fn run_node(&self, id: NodeId, config: ShardsConfig, home: Home) -> TestNode {
-        let (ear, words) = (Arc::new(Ear::default()), Arc::new(Words::default()));
+        let (ear, words) = (Arc::new(EffectRecorder::default()), Arc::new(Words::default()));
         let peers = Arc::new(Port { net: self.net.clone(), me: id });
-        let seams = Seams { peers, effects: ear.clone(), meta: words.clone() };
+        let seams = ShardPorts { peers, effects: ear.clone(), meta: words.clone() };
         let shards = Shards::start(config.clone(), home, seams, Handle::current()).await.unwrap();
         self.net.plug(id, shards.raft_service());
         TestNode { id, shards, ear, words, config }

@@ -15,7 +15,7 @@ use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::raft_group::{Common, raft_config};
-use crate::shard::group::shard_group::{Group, Life};
+use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, Request};
 use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::LogDisk;
@@ -163,7 +163,7 @@ async fn a_disk_that_fails_ends_the_group_and_nothing_unwritten_is_confirmed() {
         snapshot_turns: Arc::new(Semaphore::new(1)),
         config,
     };
-    let group = Group::start(ShardId(0), Life::First, Arc::new(common)).await.unwrap();
+    let group = Group::start(ShardId(0), StartState::First, Arc::new(common)).await.unwrap();
     group.wait_until_served(Duration::from_secs(30)).await.unwrap();
     let written = Arc::new(AtomicBool::new(false));
     is_failing.store(true, Ordering::SeqCst);

@@ -7,7 +7,7 @@ use tokio::runtime::Handle;
 
 use super::support::*;
 use crate::ports::peers::NodeId;
-use crate::shard::{Home, Seams, ShardError, Shards};
+use crate::shard::{Home, ShardError, ShardPorts, Shards};
 
 #[test]
 fn an_interrupted_join_goes_on_under_the_same_uuid() {
@@ -76,7 +76,7 @@ async fn that_a_cluster_is_founded_is_noted_as_soon_as_the_disk_takes_it() {
     // No file takes the place of a folder.
     std::fs::remove_file(&papers).unwrap();
     std::fs::create_dir(&papers).unwrap();
-    let seams = Seams::alone(Arc::new(Kept::default()));
+    let seams = ShardPorts::alone(Arc::new(Kept::default()));
     let shards = Shards::start(config(Some(folder.path())), home, seams, Handle::current()).await.unwrap();
     for _ in 0..2 {
         eventually("it is tried", async || std::fs::remove_file(&unfinished).is_ok()).await;
@@ -96,7 +96,7 @@ fn a_node_in_memory_is_a_new_one_every_time() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn shards_do_not_start_before_it_is_known_who_they_are() {
-    let start = |home| Shards::start(config(None), home, Seams::alone(Arc::new(Kept::default())), Handle::current());
+    let start = |home| Shards::start(config(None), home, ShardPorts::alone(Arc::new(Kept::default())), Handle::current());
     assert!(matches!(start(Home::open(None).unwrap()).await, Err(ShardError::NoCluster)));
     let home = Home::open(None).unwrap();
     home.prepare_join().unwrap();

@@ -17,7 +17,7 @@ use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
 use crate::shard::alone::NoPeers;
 use crate::shard::group::raft_group::{Common, raft_config};
-use crate::shard::group::shard_group::{Group, Life};
+use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::{Committer, CommitterThread, Request};
 use crate::shard::log::disk::Disk;
 use crate::shard::log::raft_log::LogDisk;
@@ -101,7 +101,7 @@ impl Held {
             snapshot_turns: Arc::new(Semaphore::new(1)),
             config,
         });
-        let group = Group::start(SHARD, Life::First, common.clone()).await.unwrap();
+        let group = Group::start(SHARD, StartState::First, common.clone()).await.unwrap();
         group.wait_until_served(Duration::from_secs(30)).await.unwrap();
         store.hold_up(true);
         // openraft waits for the disk with its vote, and can't end before.

@@ -20,7 +20,7 @@ use crate::ledger::model::view::DeliveryView;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::{Applied, Command};
 use crate::ports::{CarryOut, Propose, ProposeError, Read};
-use crate::shard::{Home, Seams, ShardError, Shards, ShardsConfig};
+use crate::shard::{Home, ShardError, ShardPorts, Shards, ShardsConfig};
 
 /// No wait in a test is longer.
 const DEADLINE: Duration = Duration::from_secs(120);
@@ -54,7 +54,7 @@ pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
 pub async fn start_with(config: ShardsConfig, effects: Arc<dyn CarryOut>) -> Result<Arc<Shards>, ShardError> {
     let home = Home::open(config.data_dir.as_deref())?;
     home.found(config.shard_count)?;
-    let shards = Shards::start(config, home, Seams::alone(effects), Handle::current()).await?;
+    let shards = Shards::start(config, home, ShardPorts::alone(effects), Handle::current()).await?;
     match shards.wait_until_led(DEADLINE).await {
         Ok(()) => Ok(shards),
         Err(error) => {

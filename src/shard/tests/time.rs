@@ -7,7 +7,7 @@ use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::Millis;
-use crate::ledger::outcomes::outcome::What;
+use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ports::Read;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -25,7 +25,7 @@ async fn what_is_due_is_done_and_its_effects_are_carried_out() {
     let shard = shards.shard_of(&user("ann"));
     let before_oldest = shards.outcomes_before_oldest(shard).await.unwrap();
     let outcomes = shards.outcomes(shard, before_oldest, 100).await.unwrap().unwrap();
-    assert_eq!(outcomes.last().unwrap().1.what, What::Expired);
+    assert_eq!(outcomes.last().unwrap().1.what, OutcomeKind::Expired);
     shards.stop().await;
 }
 

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::balancer::ops::{GroupMembers, LeaderQuestion, OpError};
-use super::directory::heartbeat::Pulse;
+use super::directory::heartbeat::Heartbeat;
 use super::format::{self, Unreadable};
 use super::forward::wire::{Call, Found, encode_answer};
 use super::membership::wire::{Decision, JoinAnswer, JoinRequest, Request};
@@ -29,7 +29,7 @@ pub fn node_message(data: &[u8]) {
             }
             again::<Result<Found, CallError>>(body);
         }
-        2 => again::<Pulse>(body),
+        2 => again::<Heartbeat>(body),
         3 => again::<LeaderQuestion>(body),
         4 => again::<Result<GroupMembers, OpError>>(body),
         5 => again::<Request>(body),
@@ -80,7 +80,7 @@ mod tests {
     use super::super::meta::Placed;
     use super::*;
     use crate::cluster::balancer::ops::{Group, Step};
-    use crate::cluster::directory::heartbeat::{About, Echo, Owned};
+    use crate::cluster::directory::heartbeat::{Echo, NodeReport, Owned};
     use crate::cluster::forward::wire::Question as Asked;
     use crate::cluster::membership::wire::Welcome;
     use crate::cluster::meta::command::{MetaRefusal, Reach};
@@ -125,13 +125,14 @@ mod tests {
             ..GroupMembers::default()
         };
         let owned = Owned { term: 3, quorum_age_ms: 4, members: members.clone(), applied_index: 77, user_count: 5 };
-        let about = About { run: EdgeId(8), http: "h:1".to_owned(), owned: BTreeMap::from([(ShardId(0), owned)]), ..About::default() };
+        let about =
+            NodeReport { run: EdgeId(8), http: "h:1".to_owned(), owned: BTreeMap::from([(ShardId(0), owned)]), ..NodeReport::default() };
         let echo = Some(Echo { run: EdgeId(9), sent_at_ms: 4 });
         let join = JoinRequest { introduction: introduction("n4", 4), settings: settings() };
         let welcome =
             Welcome { cluster_id: "c".to_owned(), node: NodeId(4), settings: settings(), members: vec![(NodeId(1), "a:1".to_owned())] };
         vec![
-            ("pulse", body(2, &Pulse { sent_at_ms: 5, echo, about })),
+            ("pulse", body(2, &Heartbeat { sent_at_ms: 5, echo, about })),
             ("step", body(3, &LeaderQuestion { group: Group::Shard(ShardId(2)), step: Some(Step::SetVoters { voters: vec![NodeId(1)] }) })),
             ("members", body(4, &Ok::<_, OpError>(members))),
             ("meta_request", body(5, &Request::Drain { name: "n1".to_owned() })),

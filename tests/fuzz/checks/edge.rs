@@ -76,7 +76,7 @@ mod tests {
     use crate::ledger::model::engagement::{Payload, Scope};
     use crate::ledger::model::ids::{DeviceId, EngagementId, ShardId};
     use crate::ledger::model::time::LedgerTime;
-    use crate::ports::session::{AttachRefused, Attempt, Item, Said, ToEdge, ToOwner};
+    use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, ToEdge, ToOwner};
 
     #[test]
     fn websocket_frames_of_the_corpus_are_read_or_refused() {
@@ -100,10 +100,10 @@ mod tests {
         let mut with_data = ack("a");
         with_data.data = Some(Payload("{\"a\":1}".into()));
         let said = vec![
-            Said::Ack { ack: with_data, number: 7 },
-            Said::Dismiss { key: Key { id: ack("b").id, window: ack("b").window }, number: 8 },
-            Said::Visible(Visibility::Hidden),
-            Said::Seen(EngagementId::parse("flash").unwrap()),
+            DeviceMessage::Ack { ack: with_data, number: 7 },
+            DeviceMessage::Dismiss { key: Key { id: ack("b").id, window: ack("b").window }, number: 8 },
+            DeviceMessage::Visible(Visibility::Hidden),
+            DeviceMessage::Seen(EngagementId::parse("flash").unwrap()),
         ];
         let (user, device) = (user("u1"), DeviceId::parse("d").unwrap());
         let items = vec![

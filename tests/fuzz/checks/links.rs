@@ -13,7 +13,7 @@ use super::frame::{FRAGMENT_MAX_BYTES, Header, Rest};
 use super::guest_frame;
 use super::handshake::{self, DialRequest, HandshakeError, Me};
 use super::hello::{
-    BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, Identity, PREFIX_BYTES, Postscript, Role, read_challenge, read_identity, read_prefix,
+    BODY_MAX_BYTES, CHALLENGE_BYTES, Hello, HelloExtension, Identity, PREFIX_BYTES, Role, read_challenge, read_identity, read_prefix,
     write_identity,
 };
 use super::inbox::{Inbox, InboxError};
@@ -74,7 +74,7 @@ pub fn handshake(data: &[u8]) {
     read_parts(data);
     let secret = LinkSecret::new("the secret of the cluster");
     let identity =
-        Identity { cluster_id: "c1", node: NodeId(1), uuid: "u1", run: EdgeId(5), name: "n1", postscript: Postscript::default() };
+        Identity { cluster_id: "c1", node: NodeId(1), uuid: "u1", run: EdgeId(5), name: "n1", postscript: HelloExtension::default() };
     let me = Me { identity, secret: &secret };
     for proves in [None, Some(Side::Dialer)] {
         let mut stream = Script { proves, ..Script::of(data) };
@@ -217,7 +217,8 @@ mod tests {
     }
 
     fn hello_of(role: Role, node: u64, cluster_id: &str) -> Vec<u8> {
-        let from = Identity { cluster_id, node: NodeId(node), uuid: "u2", run: EdgeId(9), name: "n2", postscript: Postscript::default() };
+        let from =
+            Identity { cluster_id, node: NodeId(node), uuid: "u2", run: EdgeId(9), name: "n2", postscript: HelloExtension::default() };
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
         let len = Hello { role, to: NodeId(1), from, nonce: [3; NONCE_BYTES] }.write(&mut buffer).unwrap();
         buffer[..len].to_vec()
@@ -245,7 +246,7 @@ mod tests {
     fn handshakes_of_the_corpus_are_read_or_refused() {
         let mut identity = [0; BODY_MAX_BYTES];
         let from =
-            Identity { cluster_id: "c1", node: NodeId(2), uuid: "u2", run: EdgeId(9), name: "n2", postscript: Postscript::default() };
+            Identity { cluster_id: "c1", node: NodeId(2), uuid: "u2", run: EdgeId(9), name: "n2", postscript: HelloExtension::default() };
         let len = write_identity(&from, &mut identity).unwrap();
         let head = [0, 0, u8::try_from(len).unwrap(), 0];
         let verdict = [&write_challenge(1, Ok(&[4; NONCE_BYTES]))[..], &head, &identity[..len]].concat();

@@ -19,7 +19,7 @@ use super::log::store::Loaded;
 use super::log::tail::Found;
 use super::replication::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use super::snapshot::format::{self, Header, ReadError};
-use super::state::content::{Content, Whole};
+use super::state::content::{Content, DetachedState};
 use super::state::ledger_cell::LedgerCell;
 use super::types::{Entry, SnapshotMeta, TypeConfig, Vote};
 use crate::ledger::Ledger;
@@ -177,11 +177,11 @@ pub fn snapshot(data: &[u8]) {
     }
     let verified = format::verify(&mut &*data, SHARD);
     match format::read(&mut &*data, SHARD, empty().rebuild()) {
-        Ok((meta, Whole::Ledger(ledger))) => {
+        Ok((meta, DetachedState::Ledger(ledger))) => {
             assert_eq!(verified.expect("what is read passes all checksums"), meta);
             check_ledger(&ledger, &meta);
         }
-        Ok((_, Whole::Opaque(_))) => panic!("a ledger was put together"),
+        Ok((_, DetachedState::Opaque(_))) => panic!("a ledger was put together"),
         Err(error) => assert!(!error.to_string().is_empty()),
     }
 }
@@ -210,7 +210,7 @@ fn check_ledger(ledger: &Ledger, meta: &SnapshotMeta) {
     let length = format::write(&mut file, &header, ledger.view().chunks()).expect("memory takes it");
     assert_eq!(length, file.len() as u64);
     let (meta_again, whole) = format::read(&mut &file[..], SHARD, empty().rebuild()).expect("what was written is read");
-    let Whole::Ledger(second) = whole else { panic!("a ledger was put together") };
+    let DetachedState::Ledger(second) = whole else { panic!("a ledger was put together") };
     assert_eq!(meta_again, *meta);
     assert!(second.view().chunks().eq(ledger.view().chunks()), "the same ledger gives the same bytes");
     assert_eq!(second.counts(), ledger.counts());

@@ -49,7 +49,7 @@ impl Model {
     }
 
     /// Does all there is to do; learners catch up when there is nothing else.
-    fn settle(&mut self, wanted: &Wanted, live: &Live) -> Vec<Step> {
+    fn settle(&mut self, wanted: &GroupTarget, live: &Live) -> Vec<Step> {
         let mut steps = Vec::new();
         for _ in 0..50 {
             match next_step(wanted, self.leader, &self.members, live) {
@@ -65,8 +65,8 @@ impl Model {
     }
 }
 
-fn wanted(voters: &[u64], leader: u64) -> Wanted {
-    Wanted { voters: ids(voters), learners: BTreeSet::new(), leader: Some(N(leader)) }
+fn wanted(voters: &[u64], leader: u64) -> GroupTarget {
+    GroupTarget { voters: ids(voters), learners: BTreeSet::new(), leader: Some(N(leader)) }
 }
 
 fn live(reachable: &[u64]) -> Live {
@@ -165,7 +165,7 @@ fn a_learner_that_nobody_wants_is_removed_and_one_that_is_wanted_stays() {
     let mut group = Model::of(&[1], 1);
     group.members.learners = ids(&[2, 3]);
     group.members.lags.extend([(N(2), 0), (N(3), 0)]);
-    let wanted = Wanted { voters: ids(&[1]), learners: ids(&[3]).into_iter().collect(), leader: None };
+    let wanted = GroupTarget { voters: ids(&[1]), learners: ids(&[3]).into_iter().collect(), leader: None };
     assert_eq!(group.settle(&wanted, &live(&[1, 2, 3])), [Step::RemoveLearner { node: N(2) }]);
 }
 

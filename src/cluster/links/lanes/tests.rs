@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Lanes, NoRoom, Outgoing, Piece, WRITE_BYTES};
+use super::{Fragment, LaneFull, Lanes, Outgoing, WRITE_BYTES};
 use crate::cluster::links::config::LaneBound;
 use crate::cluster::links::frame::{FRAGMENT_MAX_BYTES, Header, Kind, Rest, index_of};
 use crate::ports::peers::Lane;
@@ -14,7 +14,7 @@ fn message(id: u64, len_bytes: usize) -> Outgoing {
     Outgoing { kind: Kind::Tell, service: 1, id, body: Bytes::from(vec![7; len_bytes]) }
 }
 
-fn next(lanes: &Lanes) -> Vec<Piece> {
+fn next(lanes: &Lanes) -> Vec<Fragment> {
     let mut write = Vec::new();
     assert!(lanes.next_write(&mut write).now_or_never().expect("something waits"));
     write
@@ -29,9 +29,9 @@ fn a_lane_is_bounded_in_bytes_and_in_frames() {
     }
     assert_eq!(taken, 100);
     assert_eq!(lanes.push(Lane::Session, message(0, 3 * 1024 * 1024)), Ok(()), "another lane has room of its own");
-    assert_eq!(lanes.push(Lane::Session, message(1, 2 * 1024 * 1024)), Err(NoRoom));
+    assert_eq!(lanes.push(Lane::Session, message(1, 2 * 1024 * 1024)), Err(LaneFull));
     assert_eq!(lanes.push(Lane::Snapshot, message(0, 5 * 1024 * 1024)), Ok(()), "an empty lane takes any frame");
-    assert_eq!(lanes.push(Lane::Snapshot, message(1, 1)), Err(NoRoom));
+    assert_eq!(lanes.push(Lane::Snapshot, message(1, 1)), Err(LaneFull));
 }
 
 #[test]

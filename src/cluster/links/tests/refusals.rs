@@ -11,7 +11,7 @@ use super::super::hello::{PREFIX_BYTES, Role};
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_timeout, until};
 use crate::cluster::testing::Logged;
-use crate::ports::network::Unheard;
+use crate::ports::network::IdentityRejection;
 
 /// Node 1, which knows 9.
 fn node() -> Node {
@@ -137,7 +137,7 @@ async fn a_copy_learns_that_nobody_hears_it_and_the_member_notices_nothing() {
         copy.links.know(NodeId(member), one.address.to_string());
         let mut unheard = copy.links.unheard();
         let why = tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap().clone();
-        assert_eq!(why, Some(Unheard::RunsElsewhere { address: two.address.to_string() }));
+        assert_eq!(why, Some(IdentityRejection::RunsElsewhere { address: two.address.to_string() }));
         assert!(copy.links.up().is_empty());
         assert_eq!(one.links.up()[0].link, 1, "the member keeps its link");
         assert_eq!(*two.links.unheard().borrow(), None);

@@ -10,7 +10,7 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::runtime::Handle;
 
 use super::super::handshake::{self, DialRequest, HandshakeError, Me, Peer};
-use super::super::hello::{Identity, Postscript, Role};
+use super::super::hello::{HelloExtension, Identity, Role};
 use super::super::*;
 use crate::clock;
 use crate::cluster::known_disks::KnownDisks;
@@ -226,7 +226,7 @@ impl Forged {
     pub async fn dial(&self, address: SocketAddr) -> Result<(TcpStream, Peer), HandshakeError> {
         let mut stream = TcpStream::connect(address).await?;
         let secret = LinkSecret::new(self.secret);
-        let postscript = Postscript { began_at: self.sync_count, sync_count: self.sync_count, address: "", other: "" };
+        let postscript = HelloExtension { began_at: self.sync_count, sync_count: self.sync_count, address: "", other: "" };
         let identity = Identity {
             cluster_id: self.cluster_id,
             node: NodeId(self.node),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::meta::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use crate::cluster::meta::{Difference, MetaState, NODES_MAX, Placed, Settings, Standing, TOMBSTONES_MAX};
+use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, Placed, Settings, TOMBSTONES_MAX};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -71,9 +71,9 @@ fn the_same_uuid_gets_the_same_id_and_ids_are_never_given_twice() {
 fn a_joining_node_is_ready_once_it_has_announced_itself() {
     let mut state = founded();
     let _ = add(&mut state, "n2", "u2");
-    assert_eq!(state.standing(N2), Some(Standing::Joining));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Joining));
     assert_eq!(announce(&mut state, N2, "n2", 4), Reply::Announced { changed: None });
-    assert_eq!((state.standing(N2), state.nodes[&N2].run), (Some(Standing::Ready), EdgeId(4)));
+    assert_eq!((state.standing(N2), state.nodes[&N2].run), (Some(MemberStatus::Ready), EdgeId(4)));
     let revision = state.nodes_revision;
     let _ = announce(&mut state, N2, "n2", 4);
     assert_eq!(state.nodes_revision, revision);
@@ -117,7 +117,7 @@ fn a_name_is_taken_over_only_from_a_node_that_does_not_answer() {
         assert_eq!(taken, Reply::Refused(MetaRefusal::NameTaken { name: "n2".to_owned() }));
     }
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
-    assert_eq!(state.standing(N2), Some(Standing::Leaving));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
     // From now on, the name means the new one.
     assert_eq!(state.named("n2").map(|(node, _)| node), Some(NodeId(3)));
     assert_eq!(announce(&mut state, NodeId(3), "n2", 1), Reply::Announced { changed: None });
@@ -128,7 +128,7 @@ fn a_node_that_died_while_it_joined_leaves_nothing_behind_when_it_joins_again() 
     let mut state = founded();
     let _ = add(&mut state, "n2", "u2");
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
-    assert_eq!(state.standing(N2), Some(Standing::Removed));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Removed));
     assert_eq!(announce(&mut state, N2, "n2", 1), Reply::Refused(MetaRefusal::Removed));
 }
 
@@ -146,9 +146,9 @@ fn a_draining_node_is_ready_again_after_a_restart_and_not_before() {
     assert_eq!(state.apply(Command::Drain { node: N2 }), Reply::Done);
     assert_eq!(state.apply(Command::Drain { node: N2 }), Reply::Done);
     let _ = announce(&mut state, N2, "n2", 1);
-    assert_eq!(state.standing(N2), Some(Standing::Draining));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Draining));
     let _ = announce(&mut state, N2, "n2", 2);
-    assert_eq!(state.standing(N2), Some(Standing::Ready));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Ready));
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn only_a_drained_or_dead_node_is_removed_and_it_stays_removed() {
     assert_eq!(state.apply(alive.clone()), Reply::Refused(MetaRefusal::NotDrained { name: "n2".to_owned() }));
     let _ = state.apply(Command::Drain { node: N2 });
     assert_eq!(state.apply(alive.clone()), Reply::Done);
-    assert_eq!(state.standing(N2), Some(Standing::Leaving));
+    assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
     // What is still wanted of it must go first.
     state.placement.insert(ShardId(0), Placed { voters: vec![N1, N2], leader: Some(N1) });
     assert_eq!(state.apply(Command::Gone { node: N2 }), Reply::Refused(MetaRefusal::Stale));

@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use tokio::sync::watch;
 
 use super::*;
-use crate::ledger::campaign::registry::{CampaignView, Which};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
@@ -64,7 +64,7 @@ impl Read for Shards {
         Err(ReadError)
     }
 
-    async fn campaigns(&self, _: ShardId, _: &Which) -> Result<Vec<CampaignView>, ReadError> {
+    async fn campaigns(&self, _: ShardId, _: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
         Err(ReadError)
     }
 

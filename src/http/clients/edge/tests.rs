@@ -17,7 +17,7 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 use super::*;
 use crate::edge::connections::Connections;
 use crate::edge::testing::fakes::{FakeLedger, effect, offer, until, user, yes, yes_and};
-use crate::edge::testing::harness::{FakeOwners, House};
+use crate::edge::testing::harness::{FakeOwners, TestNode};
 use crate::edge::token_keys::TokenKeys;
 use crate::http::server;
 use crate::http::server::socket::on_connect;
@@ -50,7 +50,7 @@ impl Drop for Node {
 }
 
 fn node(ledger: Arc<FakeLedger>, limits: Limits) -> Node {
-    let House { registry, sessions, owners, .. } = House::with(ledger.clone(), limits);
+    let TestNode { registry, sessions, owners, .. } = TestNode::with(ledger.clone(), limits);
     let limits = registry.limits();
     let connections = Connections::new(EdgeId(1), Arc::clone(&limits));
     let keys = TokenKeys::new(Verifier::from_secret(SECRET).unwrap());

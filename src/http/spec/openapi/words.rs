@@ -9,7 +9,7 @@ use utoipa::openapi::{Array, ArrayBuilder, Object, ObjectBuilder, OneOfBuilder, 
 use crate::ledger::campaign::CampaignState;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
-use crate::ledger::outcomes::outcome::{Reason, What};
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ports::members::NodeState;
 use crate::protocol::code::Code;
 
@@ -53,7 +53,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
             ),
         ),
         ("ItemStatus", one_of("As `PublishStatus`, or `error`: see `code`.", &of_item)),
-        ("Outcome", one_of("What happened to a delivery.", &What::ALL)),
+        ("Outcome", one_of("What happened to a delivery.", &OutcomeKind::ALL)),
         ("WaitsFor", one_of("What a delivery waits for.", &["not_before", "snooze", "spacing", "group"])),
         (
             "CampaignState",

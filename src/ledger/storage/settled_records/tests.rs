@@ -32,8 +32,8 @@ fn in_order(mut records: Vec<Settled>) -> Vec<Settled> {
     records
 }
 
-fn filled(count: u64) -> (Remembered, Vec<Settled>) {
-    let (mut remembered, mut records) = (Remembered::default(), Vec::new());
+fn filled(count: u64) -> (SettledRecords, Vec<Settled>) {
+    let (mut remembered, mut records) = (SettledRecords::default(), Vec::new());
     for number in 0..count {
         let record = record(number, 1_000 + number * 31 % 700);
         remembered.insert(&record, CARRY);
@@ -42,7 +42,7 @@ fn filled(count: u64) -> (Remembered, Vec<Settled>) {
     (remembered, in_order(records))
 }
 
-fn check(remembered: &Remembered, records: &[Settled]) {
+fn check(remembered: &SettledRecords, records: &[Settled]) {
     assert_eq!(remembered.iter().collect::<Vec<_>>(), records);
     assert_eq!((remembered.len(), remembered.is_empty()), (records.len(), records.is_empty()));
     assert_eq!(remembered.forget_due(), records.iter().map(|record| record.times.forget_at(CARRY)).min());
@@ -92,7 +92,7 @@ fn the_oldest_that_block_nothing_make_room() {
 fn what_is_written_reads_as_the_same_however_it_was_cut() {
     let (remembered, records) = filled(700);
     let bytes = postcard::to_allocvec(&remembered).expect("it encodes");
-    let mut back: Remembered = postcard::from_bytes(&bytes).expect("it decodes");
+    let mut back: SettledRecords = postcard::from_bytes(&bytes).expect("it decodes");
     back.reckon_due(CARRY);
     check(&back, &records);
     assert_eq!(back, remembered);
@@ -102,5 +102,5 @@ fn what_is_written_reads_as_the_same_however_it_was_cut() {
 #[test]
 fn what_is_not_settled_is_no_record() {
     let bytes = postcard::to_allocvec(&[Settled { state: State::Offered, ..record(1, 1) }][..]).expect("it encodes");
-    assert!(postcard::from_bytes::<Remembered>(&bytes).is_err());
+    assert!(postcard::from_bytes::<SettledRecords>(&bytes).is_err());
 }

@@ -98,7 +98,7 @@ impl Shard {
     }
 
     fn asleep_count(&self) -> usize {
-        self.store.buckets.iter().flat_map(|bucket| &bucket.asleep).map(Sleepers::count).sum()
+        self.store.buckets.iter().flat_map(|bucket| &bucket.asleep).map(ColdUsers::count).sum()
     }
 }
 
@@ -157,7 +157,7 @@ fn a_view_does_not_change_when_users_wake() {
 #[test]
 fn who_has_completed_a_campaign_takes_sixty_bytes() {
     let shard = Shard::of(people(1_200).into_iter());
-    let bytes: usize = shard.store.buckets.iter().flat_map(|bucket| &bucket.asleep).map(Sleepers::bytes).sum();
+    let bytes: usize = shard.store.buckets.iter().flat_map(|bucket| &bucket.asleep).map(ColdUsers::bytes).sum();
     let each = bytes / shard.asleep_count();
     assert!(each <= 60, "{each} bytes");
 }

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 
 /// A message of CONTRACT §8.
 #[derive(Debug, Deserialize)]
-pub(super) struct Said<'a> {
+pub(super) struct ServerMessage<'a> {
     #[serde(rename = "type", borrow)]
     pub(super) kind: Cow<'a, str>,
     #[serde(borrow, default)]
@@ -21,10 +21,10 @@ pub(super) struct Said<'a> {
     pub(super) retry: bool,
     /// The answers to the acks of a hello.
     #[serde(borrow, default)]
-    acks: Vec<Said<'a>>,
+    acks: Vec<ServerMessage<'a>>,
 }
 
-impl Said<'_> {
+impl ServerMessage<'_> {
     /// The id of the window that an offer or a confirm is of.
     pub(super) fn window(&self) -> &str {
         let quoted = self.window.map_or("", RawValue::get);
@@ -33,9 +33,9 @@ impl Said<'_> {
 }
 
 /// Hands over each message of a frame, and those in a welcome. What can't be read is handed over as nothing, and must be counted.
-pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(Option<Said<'a>>)) {
+pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(Option<ServerMessage<'a>>)) {
     if text.starts_with('[') {
-        match serde_json::from_str::<Vec<Said<'_>>>(text) {
+        match serde_json::from_str::<Vec<ServerMessage<'_>>>(text) {
             Ok(many) => many.into_iter().for_each(|one| open(one, &mut take)),
             Err(_) => take(None),
         }
@@ -47,7 +47,7 @@ pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(Option<Said<'a>>)) {
     }
 }
 
-fn open<'a>(mut said: Said<'a>, take: &mut impl FnMut(Option<Said<'a>>)) {
+fn open<'a>(mut said: ServerMessage<'a>, take: &mut impl FnMut(Option<ServerMessage<'a>>)) {
     let acks = std::mem::take(&mut said.acks);
     take(Some(said));
     acks.into_iter().for_each(|one| take(Some(one)));
