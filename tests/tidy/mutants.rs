@@ -1,4 +1,4 @@
-//! The mutants: each is planted, and stands in the table of docs/testing.md, with tests that there are.
+//! The mutants: each is planted, and stands in the table of tests/mutants/table.md, with tests that there are.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ fn text_of(path: &str) -> String {
 
 fn rows() -> Vec<Row> {
     let quoted = |cell: &str| cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
-    let page = text_of("docs/testing.md");
+    let page = text_of("tests/mutants/table.md");
     let section =
         page.split("\n## Mutants\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the page has a section about mutants");
     let lines = section.lines().filter(|line| line.starts_with("| `"));
@@ -40,8 +40,8 @@ fn each_mutant_is_planted_and_has_its_place_in_the_table() {
     let mut found: Vec<String> = unplanted.map(|name| format!("{name} is not planted")).collect();
     let in_table: BTreeSet<String> = rows().into_iter().map(|row| row.mutant).collect();
     let in_code: BTreeSet<String> = declared.into_iter().collect();
-    found.extend(in_code.symmetric_difference(&in_table).map(|name| format!("{name} stands in one of src/mutant.rs and docs/testing.md")));
-    nothing_in(&found, "plant it, and say in docs/testing.md which tests kill it");
+    found.extend(in_code.symmetric_difference(&in_table).map(|name| format!("{name} stands in one of src/mutant.rs and tests/mutants/table.md")));
+    nothing_in(&found, "plant it, and say in tests/mutants/table.md which tests kill it");
 }
 
 #[test]
