@@ -157,33 +157,33 @@ const goTo = (view) => page.getByRole("navigation", { name: "Views" }).getByRole
 const press = (name) => page.getByRole("button", { name, exact: true }).click();
 const dialog = () => page.getByRole("dialog");
 /** Opens the limits, or folds them away. */
-const unfold = () => dialog().getByText("Limits, asking again, and its place among others").click();
+const unfold = () => dialog().getByText("Limits, repeats and priority").click();
 const item = (id) => page.getByRole("listitem").filter({ has: page.getByRole("heading", { name: id }) });
-const reach = () => page.getByRole("figure", { name: "How far people came" });
+const reach = () => page.getByRole("figure", { name: "Funnel" });
 
 test("a campaign is made for people out of a spreadsheet, and what is wrong in the form is said where it is", async () => {
   await goTo("Campaigns");
-  await page.getByText("A campaign brings a survey").waitFor();
+  await page.getByText("A campaign delivers a survey").waitFor();
   await press("New campaign…");
   await dialog()
-    .getByRole("button", { name: /^JSON of your own/ })
+    .getByRole("button", { name: /^Custom JSON/ })
     .click();
-  await dialog().getByLabel("Id").fill("nps");
+  await dialog().getByLabel("ID").fill("nps");
   await page.keyboard.press("Escape");
   await dialog().waitFor({ state: "hidden" });
   await press("New campaign…");
-  assert.equal(await dialog().getByLabel("Id").inputValue(), "nps", "Escape loses nothing that was typed");
+  assert.equal(await dialog().getByLabel("ID").inputValue(), "nps", "Escape loses nothing that was typed");
   await dialog().getByLabel("Payload").fill('{\n  "title": "Would you recommend us?"\n  "scale": 10\n}');
-  await dialog().getByText("Line 3, column 3: a comma or } is missing before this.").waitFor();
-  await press("Go there");
+  await dialog().getByText("Line 3, column 3: expected a comma or }.").waitFor();
+  await press("Go to error");
   assert.equal(await page.evaluate(() => document.activeElement.value.slice(0, document.activeElement.selectionStart).split("\n").length), 3);
   await press("Start");
-  await dialog().getByRole("alert").getByText("Not done").waitFor();
+  await dialog().getByRole("alert").getByText("Fix the error above").waitFor();
   await dialog().getByLabel("Payload").fill('{\n  "title": "Would you recommend us?",\n  "scale": 10\n}');
   await dialog().getByLabel("Steps").fill("3");
-  await dialog().getByLabel("a list of people").check();
-  await dialog().getByLabel("People", { exact: true }).fill('"user_id","name"\n"ann","Ann ""A"" Arbor"\n"bob","Bob, senior"\n"carl","Carl"\n"..","nobody"\n');
-  await dialog().getByText("4 people: ann, bob, carl and ..").waitFor();
+  await dialog().getByLabel("a list of users").check();
+  await dialog().getByLabel("Users", { exact: true }).fill('"user_id","name"\n"ann","Ann ""A"" Arbor"\n"bob","Bob, senior"\n"carl","Carl"\n"..","nobody"\n');
+  await dialog().getByText("4 users: ann, bob, carl and ..").waitFor();
   await unfold();
   await dialog().getByLabel("Spacing").fill("7d");
   await unfold();
@@ -192,8 +192,8 @@ test("a campaign is made for people out of a spreadsheet, and what is wrong in t
   await until("the field that the node refuses is pointed to", () => page.evaluate(() => document.activeElement.id === "campaign-spacing"));
   await dialog().getByLabel("Group").fill("survey");
   await press("Start");
-  await dialog().getByText("3 people are listed.").waitFor();
-  await dialog().getByText("1 person can't be listed").waitFor();
+  await dialog().getByText("Added 3 users.").waitFor();
+  await dialog().getByText("Could not add 1 user").waitFor();
   await until("who has no mouse goes on", () => page.evaluate(() => document.activeElement.textContent === "Close"));
   await press("Close");
   await page.getByRole("heading", { name: "nps" }).waitFor();
@@ -208,10 +208,10 @@ test("how far people came is followed, as a funnel and as a table, and what they
   assert.equal(await page.getByRole("row", { name: /ann/ }).locator("td.answers dd").last().textContent(), WORDS);
   assert.equal(await page.locator("main img").count(), 0);
   await shots("campaign");
-  await press("How far people came as a table");
+  await press("Funnel as a table");
   const cells = await reach().getByRole("row", { name: "completed" }).getByRole("cell").allTextContents();
   assert.deepEqual(cells, ["1", "50 %", "100 %"]);
-  await press("How far people came as a table");
+  await press("Funnel as a table");
 });
 
 test("all answers are saved as CSV, and the outcomes of the past are a step away", async () => {
@@ -221,16 +221,16 @@ test("all answers are saved as CSV, and the outcomes of the past are a step away
   assert.equal(lines.length, 3);
   await page.getByText("Saved.").waitFor();
   await page.getByRole("link", { name: "Past outcomes" }).click();
-  await page.getByRole("heading", { name: "Outcomes of the past" }).waitFor();
+  await page.getByRole("heading", { name: "Past outcomes" }).waitFor();
   assert.equal(await page.getByLabel("Engagement", { exact: true }).inputValue(), "nps");
   await page.goBack();
 });
 
 test("it is edited where it is open, unless somebody else was faster", async () => {
   await press("Edit…");
-  await dialog().getByText("1 person has it open: it changes where it is").waitFor();
+  await dialog().getByText("1 user has this campaign open. It updates in place").waitFor();
   await dialog().getByLabel("Payload").fill('{"title": "How likely would you recommend us?"}');
-  await dialog().getByLabel("Ask again those who have answered").check();
+  await dialog().getByLabel("Show again to users who completed").check();
   await unfold();
   await dialog().getByLabel("completed", { exact: true }).fill("5000");
   await shots("campaign-edit");
@@ -248,7 +248,7 @@ test("what somebody else has changed meanwhile is not undone", async () => {
   await page.route("**/v1/campaigns/nps", (route) => route.fulfill({ json: changed }));
   await dialog().getByLabel("Payload").fill('{"title": "Mine"}');
   await press("Save");
-  await dialog().getByRole("alert").getByText("Somebody has changed it meanwhile").waitFor();
+  await dialog().getByRole("alert").getByText("Someone else changed this campaign").waitFor();
   assert.equal(await dialog().getByLabel("Payload").inputValue(), '{"title": "Mine"}', "who was slower loses nothing");
   await press("Discard changes");
   await press("Cancel");
@@ -264,52 +264,52 @@ test("it is paused, goes on, and is taken back once somebody who knows how many 
   await head.getByText("paused", { exact: true }).waitFor();
   await press("Resume");
   await head.getByText("running", { exact: true }).waitFor();
-  await press("Add people…");
-  await dialog().getByLabel("People", { exact: true }).fill("carl, dora");
-  await press("Add them");
-  await dialog().getByText("1 person is listed. 1 person stood on the list before.").waitFor();
+  await press("Add users…");
+  await dialog().getByLabel("Users", { exact: true }).fill("carl, dora");
+  await press("Add users");
+  await dialog().getByText("Added 1 user. Skipped 1 user already on the list.").waitFor();
   await press("Close");
-  await press("Take back…");
+  await press("End…");
   const { open } = (await page.evaluate(readOne, ADMIN_KEY)).totals;
   assert.ok(open > 0);
   await dialog()
-    .getByText(new RegExp(`^${open} (person has|people have) it open`))
+    .getByText(new RegExp(`^${open} (user has|users have) this campaign open`))
     .waitFor();
   await shot(page, "console-campaign-take-back-wide-light");
   await page.keyboard.press("Escape");
   await dialog().waitFor({ state: "hidden" });
   await head.getByText("running", { exact: true }).waitFor();
-  await press("Take back…");
-  await press("Take it back");
+  await press("End…");
+  await press("End campaign");
   await dialog()
-    .getByText(/It had reached somebody \d times, and was completed 1 time\./)
+    .getByText(/It was offered \d times and was completed 1 time\./)
     .waitFor();
   await press("Close");
-  await page.getByText("It was taken back.").waitFor();
+  await page.getByText("This campaign was ended manually.").waitFor();
   assert.equal(await page.getByRole("button", { name: "Pause" }).count(), 0);
 });
 
 test("the list has the newest first, with how far people came", async () => {
-  await press("Use again…");
+  await press("Duplicate…");
   // The answers of the one before stand under its id.
-  assert.equal(await dialog().getByLabel("Id").inputValue(), "nps-2");
-  await dialog().getByLabel("Id").fill("tour / 2 ü");
-  await dialog().getByLabel("people with tags").check();
+  assert.equal(await dialog().getByLabel("ID").inputValue(), "nps-2");
+  await dialog().getByLabel("ID").fill("tour / 2 ü");
+  await dialog().getByLabel("users with tags").check();
   await dialog().getByLabel("Tags", { exact: true }).fill("lang = de\nplan: pro, team");
   await dialog().getByLabel("Start").fill("2099-01-02T03:04");
   await press("Start");
   await page.getByRole("heading", { name: "tour / 2 ü" }).waitFor();
   await page.getByRole("link", { name: "All campaigns" }).click();
   await item("nps")
-    .getByText(/^The others: \d withdrawn\.$/)
+    .getByText(/^Not completed: \d withdrawn\.$/)
     .waitFor();
-  await item("tour / 2 ü").getByText("begins 2 Jan 2099, 03:04").waitFor();
-  await item("tour / 2 ü").getByText("for people with lang de and plan pro or team").waitFor();
+  await item("tour / 2 ü").getByText("starts 2 Jan 2099, 03:04").waitFor();
+  await item("tour / 2 ü").getByText("for users with lang de and plan pro or team").waitFor();
   assert.deepEqual(await page.locator("main h3").allTextContents(), ["tour / 2 ü", "nps"]);
   await shots("campaigns");
-  await page.getByLabel("Show only what contains").fill("ended");
+  await page.getByLabel("Filter campaigns").fill("ended");
   await item("tour / 2 ü").waitFor({ state: "detached" });
-  await page.getByLabel("Show only what contains").fill("");
+  await page.getByLabel("Filter campaigns").fill("");
   await item("tour / 2 ü").getByRole("link").click();
   await page.getByRole("heading", { name: "tour / 2 ü" }).waitFor();
   await page.reload();
@@ -321,18 +321,18 @@ test("the figures stay while the node can't say them, and an earlier version and
   await item("nps").waitFor();
   const problem = (status, code, detail) => (route) => route.fulfill({ status, contentType: "application/problem+json", json: { code, detail } });
   await page.route("**/v1/campaigns", problem(503, "unavailable", "shard 1 has no leader"));
-  await page.getByText("The campaigns can't be read now: shard 1 has no leader.").waitFor();
+  await page.getByText("Could not load campaigns: shard 1 has no leader.").waitFor();
   await item("nps").waitFor();
   await page.unroute("**/v1/campaigns");
-  await page.getByText("can't be read now").waitFor({ state: "detached" });
+  await page.getByText("Could not load").waitFor({ state: "detached" });
   await page.route("**/v1/campaigns", problem(403, "forbidden", "this needs a key of role read"));
-  await page.getByText("Your key is not enough to see campaigns").waitFor();
+  await page.getByText("Your key can't view campaigns").waitFor();
   await page.unroute("**/v1/campaigns");
   await page.route("**/v1/campaigns", problem(404, "not_found", "there is no such route"));
-  await page.getByText("earlier version, which has no campaigns").waitFor();
+  await page.getByText("older version that does not support campaigns").waitFor();
   await page.unroute("**/v1/campaigns");
   await page.goto(`${node.url}/console#campaigns/nobody`);
-  await page.getByText("There is no campaign nobody.").waitFor();
+  await page.getByText("Campaign nobody was not found.").waitFor();
 });
 
 test("campaigns are asked for only while they are shown", async () => {
@@ -348,12 +348,12 @@ test("campaigns are asked for only while they are shown", async () => {
 test("JSON that is wrong is told with its place, and all that is right is read", () => {
   const place = (text) => (({ line, column, said }) => `${line}:${column} ${said}`)(readJson(text));
   assert.deepEqual(readJson('\ufeff{"a": [1, -2.5e3, null, "\\n"], "b": {}}').value, { a: [1, -2500, null, "\n"], b: {} });
-  assert.equal(place('{"a": 1,\n}'), "2:1 there is a comma too many before }");
-  assert.equal(place("{“a”: 1}"), '1:2 texts stand in straight double quotes: "…"');
-  assert.equal(place('{\n"a": "b\n}'), "2:6 this text has no closing quote");
-  assert.equal(place('{"a": [1}'), "1:9 a comma or ] is missing before this");
-  assert.equal(place('{"a": 1'), "1:8 it ends before } closes it");
-  assert.equal(place('{"order": 12345678901234567891}'), "1:11 so long a number loses its last digits in browsers: put it in quotes");
+  assert.equal(place('{"a": 1,\n}'), "2:1 trailing comma before }");
+  assert.equal(place("{“a”: 1}"), '1:2 strings must use straight double quotes: "…"');
+  assert.equal(place('{\n"a": "b\n}'), "2:6 this string has no closing quote");
+  assert.equal(place('{"a": [1}'), "1:9 expected a comma or ]");
+  assert.equal(place('{"a": 1'), "1:8 missing closing }");
+  assert.equal(place('{"order": 12345678901234567891}'), "1:11 this number is too long for browsers to store exactly; put it in quotes");
 });
 
 test("people are found in what is copied and saved from anywhere", () => {
@@ -374,7 +374,7 @@ test("people are found in what is copied and saved from anywhere", () => {
   const table = pasted("ann,Ann\nbob,Bob");
   assert.deepEqual([table.column, table.ids], ["", []], "it is asked where the ids are");
   assert.deepEqual([chosen(table, { column: "0" }).ids, chosen(table, { column: "all" }).ids.length], [["ann", "bob"], 4]);
-  assert.match(pasted('"ann\nbob').fault, /a quote is not closed/);
+  assert.match(pasted('"ann\nbob').fault, /unclosed quote/);
   assert.equal(pasted("1.23457E+11\n17").shortened, "1.23457E+11");
 });
 
@@ -397,9 +397,9 @@ test("long lists go in parts, again where that helps, and each person gets one a
   const found = await listUsers(api, "v1/campaigns/nps/users", users, { progress: (words) => told.push(words), signal: new AbortController().signal });
   assert.deepEqual(sizes, [PART, 1, 1, PART, 5]);
   assert.deepEqual(found, { listed: users.length - 1, duplicate: 1, refused: [] });
-  assert.match(told[1], /^10,000 of 20,005 people/);
+  assert.match(told[1], /^Added 10,000 of 20,005 users/);
   const refused = ["a", "b"].map((user) => ({ user, detail: "an id is too long" }));
-  assert.equal(listedWords({ listed: 1, duplicate: 0, refused }), "1 person is listed. 2 people can't be listed (a and b): an id is too long.");
+  assert.equal(listedWords({ listed: 1, duplicate: 0, refused }), "Added 1 user. Could not add 2 users (a and b): an id is too long.");
 });
 
 test("what nobody touched in the form goes back as it came", () => {
@@ -427,8 +427,8 @@ test("what nobody touched in the form goes back as it came", () => {
   assert.deepEqual(bodyOf(valuesOf(campaign), campaign, false), { ...body, stop_after: campaign.stop_after });
   const fresh = { ...valuesOf(null), payload: "{}" };
   assert.deepEqual(bodyOf(fresh, null, true), { engagement: { payload: {}, steps: 1, settle_on: "shown", priority: 0 }, audience: "everyone" });
-  assert.throws(() => bodyOf({ ...fresh, audience: "tags", tags: "pro" }, null, true), /“pro” is no tag with its values/);
-  assert.throws(() => usersOf({ audience: "listed", users: pasted("a,b\nc,d") }), /choose the one with the ids/);
+  assert.throws(() => bodyOf({ ...fresh, audience: "tags", tags: "pro" }, null, true), /“pro” is not a valid tag line/);
+  assert.throws(() => usersOf({ audience: "listed", users: pasted("a,b\nc,d") }), /choose the one with the user IDs/);
 });
 
 test("a start or an end with a mistyped year is refused, and never left out", () => {
@@ -466,5 +466,5 @@ test("the funnel counts people, and the newest answers are picked from all that 
   const state = { one, answers: { rows: [], at: 0, took: 10, of: versionOf(one), said: "", isCut: false } };
   const isDueOf = (change) => isAnswersDue({ ...state, one: { ...one, ...change } }, 1e6);
   assert.deepEqual([isDueOf({}), isDueOf({ totals: { ...totals, completed: 11 } }), isDueOf({ revision: 2 })], [false, true, true]);
-  assert.match(whyNot(new Refused(404)), /earlier version/);
+  assert.match(whyNot(new Refused(404)), /older version/);
 });

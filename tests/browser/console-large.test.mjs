@@ -126,12 +126,12 @@ test("nine nodes and sixty-four shards fit on the page, and it does not grow wit
     if (look === 15) early = await elements();
   }
   assert.ok((await elements()) <= early + 5, "the page grows");
-  await main.getByText("n7 can't be reached.").waitFor();
+  await main.getByText("n7 is unreachable.").waitFor();
   await main.getByText("Shard 17 has no leader.").waitFor();
   await shot(page, "console-large-overview");
   for (const [view, waited] of [
     ["Nodes", "Links"],
-    ["Shards", "Where they lie"],
+    ["Shards", "Replica placement"],
   ]) {
     await page.getByRole("navigation").getByRole("link", { name: view }).click();
     await main.getByRole("heading", { name: waited }).waitFor();
@@ -142,8 +142,8 @@ test("nine nodes and sixty-four shards fit on the page, and it does not grow wit
     }
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= document.documentElement.clientWidth), `${view} is wider than the page`);
   }
-  await page.getByLabel("only those that want a look").check();
-  await until("two shards want a look", async () => (await page.getByRole("table", { name: "Shards of the cluster" }).getByRole("rowheader").count()) === 2);
+  await page.getByLabel("Only shards with problems").check();
+  await until("two shards want a look", async () => (await page.getByRole("table", { name: "Cluster shards" }).getByRole("rowheader").count()) === 2);
   assert.deepEqual(bad, []);
   await context.close();
 });

@@ -80,7 +80,7 @@ async function shots(name) {
 }
 
 const goTo = (view) => page.getByRole("navigation", { name: "Views" }).getByRole("link", { name: view }).click();
-const past = () => page.getByRole("region", { name: /^Outcomes of the past/ });
+const past = () => page.getByRole("region", { name: /^Past outcomes/ });
 const rows = () => past().getByRole("rowheader").allTextContents();
 const press = (name) => page.getByRole("button", { name, exact: true }).click();
 const hook = () => page.getByRole("article", { name: "Webhook warehouse" });
@@ -88,7 +88,7 @@ const dialog = () => page.getByRole("dialog");
 
 test("the past is there, a page at a time, from either end", async () => {
   await goTo("Outcomes");
-  await page.getByRole("link", { name: "past" }).click();
+  await page.getByRole("link", { name: "Past" }).click();
   await page.getByText("Page 1: 50 outcomes").waitFor();
   await past().getByText("banner-59").waitFor();
   await shots("past");
@@ -118,7 +118,7 @@ test("it is picked by engagement, user and outcome, which the address keeps, and
   await until("a reload shows the same", async () => (await rows()).length === 1);
   await page.getByLabel("User", { exact: true }).fill("nobody");
   await press("Show");
-  await page.getByText("Nothing like that is kept.").waitFor();
+  await page.getByText("No outcomes match the filters.").waitFor();
 });
 
 test("all that is asked for is saved as CSV", async () => {
@@ -139,25 +139,25 @@ test("what is no longer kept is told, with the way on", async () => {
   const expired = { status: 410, contentType: "application/problem+json", json: { code: "cursor_expired", detail: "gone", oldest: body.cursor, gone: 10 } };
   await page.route("**/v1/outcomes?*", (route) => route.fulfill(expired), { times: 1 });
   await press("Newer");
-  await page.getByText("10 outcomes after this page are no longer kept.").waitFor();
-  await press("Go on from the oldest kept");
+  await page.getByText("10 outcomes after this page are no longer retained.").waitFor();
+  await press("Skip to the oldest retained");
   await page.getByText("Page 2:").waitFor();
   await past().getByText("banner-59").waitFor();
 });
 
 test("a webhook is made, its secret is shown once, and what happens arrives", async () => {
   await goTo("Webhooks");
-  await page.getByText("A webhook sends what becomes of deliveries").waitFor();
+  await page.getByText("A webhook sends outcomes to your URL").waitFor();
   await press("New webhook…");
   await dialog().getByLabel("Name").fill("warehouse");
   await dialog().getByLabel("URL").fill("ftp://127.0.0.1/in");
-  await press("Make it");
-  await dialog().getByRole("alert").getByText("Not done").waitFor();
+  await press("Create");
+  await dialog().getByRole("alert").getByText("The request failed").waitFor();
   await dialog().getByLabel("URL").fill(receiver.url);
   await dialog().getByLabel("published").check();
   await shot(page, "console-webhook-new-wide-light");
-  await press("Make it");
-  await dialog().getByText("it won't be shown again").waitFor();
+  await press("Create");
+  await dialog().getByText("It won't be shown again").waitFor();
   assert.match(await dialog().getByLabel("Secret").inputValue(), /^whsec_/);
   await shot(page, "console-webhook-secret-wide-light");
   await press("Copy");
@@ -166,22 +166,22 @@ test("a webhook is made, its secret is shown once, and what happens arrives", as
   assert.equal(await page.evaluate(() => document.documentElement.outerHTML.includes("whsec_")), false);
   await node.api.publish("ann", { id: "tour", payload: {} });
   await until("it arrives", () => receiver.outcomes().some(({ id }) => id === "tour"));
-  await hook().getByText("nothing waits").waitFor();
+  await hook().getByText("caught up").waitFor();
   assert.ok(receiver.outcomes().every(({ outcome }) => outcome === "published"));
 });
 
 test("a test says what came of it, and a webhook that fails says why and when it is tried again", async () => {
   await press("Test warehouse");
-  await hook().getByText("The test arrived: its receiver answered 204").waitFor();
+  await hook().getByText("Test succeeded: the receiver returned 204").waitFor();
   receiver.status = 503;
   await press("Test warehouse");
   await hook()
-    .getByText(/The test did not arrive: .*503/)
+    .getByText(/Test failed: .*503/)
     .waitFor();
   await node.api.publish("ann", { id: "late", payload: {} });
   await hook().getByText("failing", { exact: true }).waitFor();
   await hook()
-    .getByText(/503.*Failing since .*The next try is in/)
+    .getByText(/503.*Failing since .*Next retry in/)
     .waitFor();
   await shots("webhooks");
   receiver.status = 204;
@@ -191,16 +191,16 @@ test("a webhook is replayed from the oldest kept, changed, given another secret,
   receiver.came.length = 0;
   await press("Replay to warehouse");
   await dialog().getByRole("button", { name: "Replay" }).click();
-  await dialog().getByText("It is sent again").waitFor();
+  await dialog().getByText("Replay started").waitFor();
   await press("Close");
   await until("the first one arrives again", () => receiver.outcomes().some(({ id }) => id === "nps"));
-  await press("Change warehouse");
-  await dialog().getByLabel("Only of these engagements").fill("nps\ntour");
+  await press("Edit warehouse");
+  await dialog().getByLabel("Engagement IDs").fill("nps\ntour");
   await press("Save");
-  await hook().getByText("published of nps and tour").waitFor();
+  await hook().getByText("published for nps and tour").waitFor();
   await press("Rotate secret of warehouse");
-  await press("Rotate it");
-  await dialog().getByText("The old one is good until").waitFor();
+  await press("Rotate secret");
+  await dialog().getByText("The old secret is valid until").waitFor();
   assert.match(await dialog().getByLabel("Secret").inputValue(), /^whsec_/);
   await press("Close");
   await press("Delete warehouse");
@@ -208,32 +208,32 @@ test("a webhook is replayed from the oldest kept, changed, given another secret,
   await page.keyboard.press("Escape");
   assert.equal((await node.api.call("GET", "/v1/webhooks")).body.webhooks.length, 1, "Escape does nothing");
   await press("Delete warehouse");
-  await press("Delete it");
+  await press("Delete webhook");
   await hook().waitFor({ state: "detached" });
 });
 
 test("named readers are there with how far behind they are, and one at risk stands out", async () => {
   const { body } = await node.api.call("GET", "/v1/outcomes?limit=1", { headers: { accept: "application/json" } });
   await node.api.call("POST", "/v1/outcomes/readers/lake", { body: { cursor: body.cursor } });
-  const readers = page.getByRole("table", { name: "Named readers of outcomes" });
+  const readers = page.getByRole("table", { name: "Named readers" });
   await readers.getByRole("row", { name: "lake" }).waitFor();
   const late = { name: "report", cursor: body.cursor, behind: 812_345, said_at: Date.now() - 9e8, held_percent: 87, at_risk: true };
   await page.route("**/v1/outcomes/readers", (route) => route.fulfill({ json: { readers: [late] } }));
   await readers.getByRole("row", { name: "report" }).getByText("at risk").waitFor();
   await page.unroute("**/v1/outcomes/readers");
-  await press("End lake");
-  await press("End it");
-  await page.getByText("A named reader asks for outcomes itself").waitFor();
+  await press("Delete lake");
+  await press("Delete reader");
+  await page.getByText("A named reader pulls outcomes from the feed").waitFor();
 });
 
 test("a node of an earlier version, and a key that is not enough, are told kindly", async () => {
   const refuse = (status, code, detail) => (route) => route.fulfill({ status, contentType: "application/problem+json", json: { code, detail } });
   await page.route("**/v1/webhooks", refuse(404, "not_found", "there is no such route"));
-  await page.getByText("earlier version, which has no webhooks").waitFor();
+  await page.getByText("older version that does not support webhooks").waitFor();
   await page.unroute("**/v1/webhooks");
   await page.route("**/v1/webhooks", refuse(403, "forbidden", "this needs a key of role admin; this one has role read"));
-  await page.getByText("Your key is not enough to see webhooks").waitFor();
+  await page.getByText("Your key can't view webhooks").waitFor();
   await page.route("**/v1/outcomes?*", (route) => route.fulfill({ contentType: "application/x-ndjson", body: "" }));
   await page.goto(`${node.url}/console#outcomes/from=newest`);
-  await page.getByText("earlier version, which shows only what happens from now on").waitFor();
+  await page.getByText("older version that shows only live outcomes").waitFor();
 });

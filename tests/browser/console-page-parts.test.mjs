@@ -100,19 +100,19 @@ test("what is wrong with a field stands below it, and moves no other field of it
   refusal = { field, detail: `\`${field}\` must be a path of up to 500 characters, with * for anything; hint: "/reports/*"` };
   await write();
   const places = async () => {
-    const tops = ["Where it stands", "On which pages"].map(async (name) => (await dialog().getByLabel(name).boundingBox()).y);
+    const tops = ["Position", "Pages"].map(async (name) => (await dialog().getByLabel(name).boundingBox()).y);
     return (await Promise.all(tops)).map(Math.round);
   };
   const [one, other] = await places();
   assert.ok(Math.abs(one - other) <= 4, `${one} ${other}`);
-  await dialog().getByLabel("On which pages").fill("http://localhost/a");
+  await dialog().getByLabel("Pages").fill("http://localhost/a");
   await start();
   await dialog().getByText("must be a path").waitFor();
   const [left, right] = await places();
   await shot(page, "console-page-fault");
   assert.equal(left - right, one - other);
-  await dialog().getByText("Limits, asking again").click();
-  const limits = ["Tell me who has not seen it after", "Priority"].map(async (name) => (await dialog().getByLabel(name).boundingBox()).y);
+  await dialog().getByText("Limits, repeats").click();
+  const limits = ["Report users who have not seen it after", "Priority"].map(async (name) => (await dialog().getByLabel(name).boundingBox()).y);
   const [long, short] = await Promise.all(limits);
   assert.ok(Math.abs(long - short) <= 2, "a name of two lines moves none either");
   await dialog().getByRole("button", { name: "Cancel" }).click();
@@ -147,17 +147,17 @@ test("what the node refuses is said in the words of the form", async () => {
 
 test("a way that says nothing is refused where it stands, and a link without https:// is asked about", async () => {
   await write(/^Recommendation/);
-  await dialog().getByText("Where to go on by the answer").filter({ visible: true }).click();
-  await dialog().getByRole("button", { name: "Add a way" }).filter({ visible: true }).click();
+  await dialog().getByText("Branching").filter({ visible: true }).click();
+  await dialog().getByRole("button", { name: "Add a rule" }).filter({ visible: true }).click();
   await start();
   await until("its field is pointed to", () => page.evaluate(() => document.activeElement.id === "campaign-payload-questions-0-next-0-when"));
-  await dialog().getByText("choose from or to which one, or “in any case”").waitFor();
+  await dialog().getByText("set “from” or “to”, or choose “always”").waitFor();
   await shot(page, "console-page-way");
   await dialog().getByRole("button", { name: "Add a question: info" }).click();
-  const link = dialog().getByLabel("Opens").filter({ visible: true });
+  const link = dialog().getByLabel("Link URL").filter({ visible: true });
   await link.fill("acme.example/handbook");
   await shot(page, "console-page-link");
-  await dialog().getByRole("button", { name: "Make it https://acme.example/handbook" }).click();
+  await dialog().getByRole("button", { name: "Use https://acme.example/handbook" }).click();
   await until("it is whole", async () => (await link.inputValue()) === "https://acme.example/handbook");
   await until("the focus is there again", () => link.evaluate((it) => it === document.activeElement));
   await dialog().getByRole("button", { name: "Cancel" }).click();

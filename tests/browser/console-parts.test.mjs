@@ -160,8 +160,8 @@ test("a webhook that can't be signed for says that it goes on by itself, and one
     const hooks = { webhooks: [{ ...hook, ...more }], readers: [], said: {}, tests: new Map() };
     return allOf(webhooks({ hooks, now: NOW }, { sorts: { get: () => undefined } }), "p").map(wordsOf).find((words) => words.startsWith("Last error"));
   };
-  assert.equal(said({ error: "its secret can't be read", tries: 0, next_try_at: NOW }), "Last error: its secret can't be read. It goes on by itself once that is mended.");
-  assert.match(said({ error: "it answered 500", tries: 2, next_try_at: NOW }), /^Last error: it answered 500\. Failing since .*, 2 tries\. It is tried again now\.$/);
+  assert.equal(said({ error: "its secret can't be read", tries: 0, next_try_at: NOW }), "Last error: its secret can't be read. Sending resumes automatically once this is fixed.");
+  assert.match(said({ error: "it answered 500", tries: 2, next_try_at: NOW }), /^Last error: it answered 500\. Failing since .*, 2 attempts\. Retrying now\.$/);
 });
 
 test("shards are picked by their leader, and those that want a look alone", () => {
@@ -191,7 +191,7 @@ test("a drain counts down from what there was before it began", () => {
   );
   assert.deepEqual(
     seen.slice(1).map(({ words }) => words),
-    ["5 leaders and 10 connections left", "2 leaders and 3 connections left", "leads nothing, holds no connections"],
+    ["5 leaders and 10 connections left", "2 leaders and 3 connections left", "leads no shards and has no connections"],
   );
   assert.deepEqual([seen[2].isDone, seen[3].isDone], [false, true]);
 });
@@ -226,7 +226,7 @@ test("a feed that was interrupted is no longer called so once it is back, though
     });
     follower.start("0-0.AA");
   });
-  assert.deepEqual(said, ["The feed is interrupted; it goes on by itself.", ""]);
+  assert.deepEqual(said, ["The outcome feed was interrupted. Reconnecting…", ""]);
 });
 
 test("an event of a stream is read, and a comment is none", () => {
@@ -250,8 +250,8 @@ test("whose id was merged into another one is found under that, and can't be for
   const shown = (more) => users({ search: { ...search, user: { ...user, ...more } }, now: NOW }, actions);
   const buttons = (view) => allOf(view, "button").map(wordsOf);
   const merged = shown({ merged_into: "ann" });
-  assert.ok(buttons(shown({})).includes("Forget…") && !buttons(merged).includes("Forget…"));
-  assert.ok(allOf(merged, "p").map(wordsOf).includes("This person is ann now."));
+  assert.ok(buttons(shown({})).includes("Erase…") && !buttons(merged).includes("Erase…"));
+  assert.ok(allOf(merged, "p").map(wordsOf).includes("This user was merged into ann."));
   assert.ok(allOf(merged, "a").some(({ props }) => props.href === "#users/ann"));
 });
 
@@ -270,18 +270,18 @@ test("what waits for a user is counted with campaigns, and what the buffer holds
 test("who removes a node is told who takes over its replicas, or that nobody does", () => {
   const said = (nodes) => remove(node(2, { replicas: 16 }), cluster({ nodes })).text[0];
   const three = [node(1), node(2), node(3)];
-  assert.match(said(three), /^No other node can take over its 16 replicas: each shard then has 2 replicas\./);
+  assert.match(said(three), /^No other node can take over its 16 replicas, so each shard will have 2 replicas\./);
   assert.match(said([...three, node(4)]), /^Other nodes take over its 16 replicas\./);
-  assert.match(said([...three, node(4, { state: "leaving" })]), /each shard then has 2 replicas/);
+  assert.match(said([...three, node(4, { state: "leaving" })]), /each shard will have 2 replicas/);
 });
 
 test("a key that does not get in learns what is missing", () => {
-  assert.match(refusal(new Refused(401, { code: "unauthorized" })), /knows this key/);
+  assert.match(refusal(new Refused(401, { code: "unauthorized" })), /Invalid API key/);
   assert.match(
     refusal(new Refused(403, { detail: "this needs a key of role admin; this one has role read" })),
-    /not enough: this needs a key of role admin; this one has role read/,
+    /lacks permission: this needs a key of role admin; this one has role read/,
   );
-  assert.match(refusal(new Unreachable("x")), /doesn't answer/);
+  assert.match(refusal(new Unreachable("x")), /did not respond/);
 });
 
 /** Timers that a test turns by hand. */

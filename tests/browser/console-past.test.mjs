@@ -68,7 +68,7 @@ test("going on from the oldest ends with the newest, and what is lost on the way
   feed.gone = [170];
   const error = await page(feed, query, first.next).catch((thrown) => thrown);
   const trouble = troubleOf(error);
-  assert.equal(trouble.said, "120 outcomes after this page are no longer kept.");
+  assert.equal(trouble.said, "120 outcomes after this page are no longer retained.");
   const last = await page(feed, query, trouble.oldest);
   assert.deepEqual([last.rows.map(({ at }) => at), last.next], [[170, 171, 172, 173, 174, 175, 176, 177, 178, 179], null]);
 });
@@ -97,11 +97,11 @@ test("answers of any shape are words, and never markup", () => {
 });
 
 test("what can't be shown is told kindly, with what helps", () => {
-  assert.match(whyNot(new Refused(404), "webhooks"), /earlier version, which has no webhooks/);
+  assert.match(whyNot(new Refused(404), "webhooks"), /older version that does not support webhooks/);
   assert.match(whyNot(new Refused(403, { detail: "this needs a key of role admin; this one has role read" }), "webhooks"), /role admin.*Log in with another/);
-  assert.match(whyNot(new Unreachable("x"), "readers"), /named readers can't be read now/);
+  assert.match(whyNot(new Unreachable("x"), "readers"), /Could not load named readers/);
   assert.ok(troubleOf(new Refused(400, { code: "unknown_field" })).isOld && troubleOf(new Refused(200, { code: OTHER_FORM })).isOld);
-  assert.match(resultOf({ delivered: true, status: 204, took_ms: 35 }), /arrived: its receiver answered 204 after 35 ms/);
-  assert.equal(resultOf({ refused: "the node does not answer" }), "The test was not sent: the node does not answer.");
-  assert.match(resultOf({ delivered: false, status: 503, error: null }), /did not arrive: its receiver answered 503/);
+  assert.match(resultOf({ delivered: true, status: 204, took_ms: 35 }), /succeeded: the receiver returned 204 in 35 ms/);
+  assert.equal(resultOf({ refused: "the node does not answer" }), "Could not send the test: the node does not answer.");
+  assert.match(resultOf({ delivered: false, status: 503, error: null }), /failed: the receiver returned 503/);
 });

@@ -173,14 +173,14 @@ test("a line of tags that nobody touched says what it said, whatever stands in i
   const typed = (line) => bodyOf({ ...values, tags: `${values.tags}\n${line}` }, campaign, false).audience.tags;
   assert.deepEqual(typed("lang = de, fr"), { ...tags, lang: ["de", "fr"] });
   assert.deepEqual(typed('place: "here, there", DOMAIN\\me , "DOMAIN\\user"'), { ...tags, place: ["here, there", "DOMAIN\\me", "DOMAIN\\user"] });
-  for (const wrong of ["plan", "plan:", "plan: pro,", ": pro"]) assert.throws(() => typed(wrong), /is no tag with its values/, wrong);
+  for (const wrong of ["plan", "plan:", "plan: pro,", ": pro"]) assert.throws(() => typed(wrong), /is not a valid tag line/, wrong);
 });
 
 test("a semicolon between the values of a tag is refused, for it would reach nobody, and one in quotes is part of a value", () => {
   const campaign = { ...campaignOf("nps"), audience: { tags: { plan: ["a; b", "pro"] } } };
   const values = { ...valuesOf(campaign), audience: "tags" };
   for (const tags of ["plan: pro; team", "plan: pro;", "plan: pro; lang: de", 'plan: "pro"; team'])
-    assert.throws(() => bodyOf({ ...values, tags }, null, true), { field: "tags", message: /commas between them/ }, tags);
+    assert.throws(() => bodyOf({ ...values, tags }, null, true), { field: "tags", message: /with commas/ }, tags);
   const typed = (tags) => bodyOf({ ...values, tags }, campaign, false).audience.tags;
   assert.deepEqual(typed('plan: "pro; team", free'), { plan: ["pro; team", "free"] });
   assert.deepEqual(typed(`${values.tags}\nlang: de`), { plan: ["a; b", "pro"], lang: ["de"] }, "one that was there stays");
@@ -198,7 +198,7 @@ test("when a campaign asks again is a field of its form, and shown on its page",
   const totals = { open: 0, offered: 0, shown: 0, steps: [0], completed: 0 };
   const one = { ...campaign, state: "running", created_at: 1, starts_at: null, ends_at: null, totals };
   const shown = JSON.stringify(campaigns({ campaigns: { ...nothing("pulse"), one }, ui: { tables: new Set(), texts: new Map() } }, {}));
-  for (const words of ["every 30d", "comes back after 1d", "is told after 1h"]) assert.ok(shown.includes(words), words);
+  for (const words of ["every 30d", "shown again after 1d", "reported after 1h"]) assert.ok(shown.includes(words), words);
 });
 
 test("questions move, and a way that leads nowhere by then stays out of the payload until it leads on again", () => {
@@ -228,7 +228,7 @@ test("a way that doesn't say for which answers is refused, and leads nobody anyw
   const { draft } = values;
   const way = (rule) => ({ ...values, draft: { ...draft, questions: changed(draft.questions, draft.questions[0].key, () => ({ next: [{ ...newRule("always", "gone") }, rule] })) } });
   const untouched = way(newRule("range", "end"));
-  assert.throws(() => bodyOf(untouched, null, true), { field: "payload.questions[0].next[0].when", message: /in any case/ });
+  assert.throws(() => bodyOf(untouched, null, true), { field: "payload.questions[0].next[0].when", message: /choose “always”/ });
   assert.equal(previewed(untouched).questions[0].next, undefined, "the preview goes on with the next question");
   assert.throws(() => bodyOf(way(newRule("is", "end")), null, true), { field: "payload.questions[0].next[0].is" });
   for (const rule of [newRule("always", "end"), { ...newRule("range", "end"), min: "0" }, { ...newRule("range", "end"), max: "6" }])
@@ -239,7 +239,7 @@ test("a way that another scale has left behind is refused, and one that came so 
   const rating = (more) => ({ kind: "survey", questions: [{ id: "a", type: "rating", title: "A", ...more }] });
   const values = valuesOf({ ...campaignOf("nps"), engagement: { payload: rating({ score: "nps", next: [{ min: 9, to: "end" }] }) } });
   const scaled = (more) => ({ ...values, draft: { ...values.draft, questions: changed(values.draft.questions, values.draft.questions[0].key, () => more) } });
-  assert.throws(() => bodyOf(scaled({ score: "" }), null, true), { field: "payload.questions[0].next[0].min", message: /the scale has no 9/ });
+  assert.throws(() => bodyOf(scaled({ score: "" }), null, true), { field: "payload.questions[0].next[0].min", message: /9 is not on the scale/ });
   assert.ok(bodyOf(scaled({ score: "", to: "10" }), null, true));
   const old = { ...campaignOf("old"), engagement: { payload: rating({ next: [{ min: 0, max: 3, to: "end" }] }), steps: 1, settle_on: "completed", priority: 0 } };
   const typed = valuesOf(old);
@@ -265,7 +265,7 @@ test("a question that is folded says where its answers lead, so that nobody wond
   };
   assert.match(shown(all.find(({ name }) => name === "satisfaction").payload), /How satisfied are you with us\? CSAT · 4 or more: the end/);
   const text = shown(SURVEY);
-  for (const words of ["rating · 2 to 3: question 3 and skipped: the end", "text · in any case: the end", "some of · Free or their own words: the end"]) assert.ok(text.includes(words), words);
+  for (const words of ["rating · 2 to 3: question 3 and skipped: the end", "text · always: the end", "multiple choice · Free or Other: the end"]) assert.ok(text.includes(words), words);
   const choice = (next) => ({ id: "a", type: "rating", title: "A", next });
   const ways = [{ max: 1, to: "end" }, { min: 3, max: 3, to: "end" }, { min: 5, to: "end" }];
   assert.match(shown({ kind: "survey", questions: [choice(ways)] }), /rating · 1 or less: the end and 2 more/);
@@ -274,20 +274,20 @@ test("a question that is folded says where its answers lead, so that nobody wond
 test("who renames a choice of a running poll is told where its answers go", () => {
   const shown = ({ form, values }) => wordsIn(form({ ...values, item: values.draft.questions[2].key }, () => {}, null));
   const campaign = { ...campaignOf("poll"), created_at: 1 };
-  assert.match(shown(change(campaign)), /Answers given so far count under a choice’s new words/);
-  assert.doesNotMatch(shown(make(campaign)), /Answers given so far/);
+  assert.match(shown(change(campaign)), /A renamed choice keeps its existing answers/);
+  assert.doesNotMatch(shown(make(campaign)), /A renamed choice/);
 });
 
 test("who asks again is told that those are asked, too, who closed it", () => {
   const { form, values } = change({ ...campaignOf("nps"), created_at: 1 });
-  assert.match(wordsIn(form(values, () => {}, null)), /Ask again those who have answered or closed it/);
+  assert.match(wordsIn(form(values, () => {}, null)), /Show again to users who completed or dismissed it/);
 });
 
 test("who asks again is told that new answers take the place of the old ones, and to save these first", () => {
   const shown = ({ form, values }) => wordsIn(form(values, () => {}, null));
   const campaign = { ...campaignOf("nps"), created_at: 1 };
-  assert.match(shown(change(campaign)), /takes the place of what they answered before.*: save the answers as CSV first/);
-  assert.doesNotMatch(shown(make(campaign)), /takes the place/);
+  assert.match(shown(change(campaign)), /replace a user's earlier answers.*\. Save the answers as CSV first/);
+  assert.doesNotMatch(shown(make(campaign)), /New answers replace/);
 });
 
 test("which column of a list has the ids, and that its first line is a header, stays as somebody has chosen it while more is typed", () => {
@@ -344,18 +344,18 @@ test("the id of an order or a visit is not taken for the person's where another 
 
 test("who uses a campaign again is told that the old one goes on beside it, and that its list stays there", () => {
   const told = (more) => make({ ...campaignOf("nps"), ...more }).text.slice(1);
-  assert.deepEqual(told({ state: "running" }), ["nps goes on beside it: pause it or take it back, or people get both."]);
+  assert.deepEqual(told({ state: "running" }), ["nps is still active. Pause or end it, or users will get both campaigns."]);
   for (const state of ["paused", "ended"]) assert.deepEqual(told({ state }), [], state);
-  assert.deepEqual(told({ state: "ended", audience: "listed" }), ["Its people are not copied: paste them."]);
+  assert.deepEqual(told({ state: "ended", audience: "listed" }), ["The user list is not copied. Paste it again."]);
   assert.equal(make(null).text.length, 1);
 });
 
 test("who edits or takes back what is over once it was shown is told that it stays where it is seen", () => {
   const totals = { open: 2, waiting: 1 };
   const banner = { ...campaignOf("news"), totals, engagement: { payload: { kind: "banner", title: "x" }, steps: 1, settle_on: "shown", priority: 0 } };
-  assert.match(change(banner).text[0], /^Who sees it now keeps it as it is, until they close it or leave the page\./);
-  assert.equal(takeBack(banner).text[0], "Who sees it now keeps it until they close it or leave the page. 3 people who have it coming won't get it.");
-  assert.match(takeBack({ ...campaignOf("nps"), totals }).text[0], /^2 people have it open: it goes from their screens\. 1 person/);
+  assert.match(change(banner).text[0], /^Users who are viewing this campaign see the old content until they close it or leave the page\./);
+  assert.equal(takeBack(banner).text[0], "Users who are viewing this campaign keep it until they close it or leave the page. 3 users who are still waiting for it won't get it.");
+  assert.match(takeBack({ ...campaignOf("nps"), totals }).text[0], /^2 users have this campaign open\. It will be removed from their screens\. 1 user/);
 });
 
 test("who adds a button to what is over once it was shown is told that its clicks aren't counted, in the form and on its page", () => {
@@ -368,9 +368,9 @@ test("who adds a button to what is over once it was shown is told that its click
   for (const question of [make(settled("shown")), change(settled("completed"))]) assert.doesNotMatch(formOf(question), /Clicks aren't counted/, question.title);
   const answers = { rows: [], people: 0, counts: new Tally(askedOf(payload)).result(), of: "all" };
   const pageOf = (campaign) => wordsIn(campaigns({ campaigns: { ...nothing("news"), one: campaign, answers }, ui: { tables: new Set() } }, {}));
-  assert.match(pageOf(settled("shown")), /Clicks on its buttons aren't counted/);
-  assert.doesNotMatch(pageOf(settled("shown")), /no answers yet|Which button/);
-  assert.match(pageOf(settled("completed")), /Which button they pressed.*There are no answers yet/);
+  assert.match(pageOf(settled("shown")), /Button clicks aren't counted/);
+  assert.doesNotMatch(pageOf(settled("shown")), /No answers yet|Button clicks(?! aren't)/);
+  assert.match(pageOf(settled("completed")), /Button clicks.*No answers yet/);
 });
 
 test("where people may have been asked again, what counts each time is not called people", () => {
@@ -380,16 +380,16 @@ test("where people may have been asked again, what counts each time is not calle
   const edited = { ...once, revision: 2 };
   const said = (one) => takeBack(one).done({ totals });
   const pageOf = (one) => wordsIn(campaigns({ campaigns: { ...nothing("nps"), one }, ui: { tables: new Set(["funnel"]), texts: new Map() } }, {}));
-  assert.equal(said(once), "nps is taken back. 6 of 11 people who were reached had completed it.");
-  assert.match(pageOf(once), /StagePeople/);
+  assert.equal(said(once), "Ended nps. 6 of 11 users reached completed it.");
+  assert.match(pageOf(once), /StageUsers/);
   for (const one of [monthly, edited]) {
-    assert.equal(said(one), "nps is taken back. It had reached somebody 11 times, and was completed 6 times.");
-    assert.match(pageOf(one), /Whoever is asked again counts again\..*StageTimes/);
+    assert.equal(said(one), "Ended nps. It was offered 11 times and was completed 6 times.");
+    assert.match(pageOf(one), /Users who get the campaign again are counted each time\..*StageDeliveries/);
   }
 });
 
 test("who takes a campaign back is told how long its answers can still be read", () => {
-  assert.match(takeBack(campaignOf("nps")).text[1], /for another 7 days, .* save them as CSV first/);
+  assert.match(takeBack(campaignOf("nps")).text[1], /7 days by default.* Save them as CSV.* remain in the outcome feed/);
 });
 
 test("a question that is no rating any more is not called by the score that it had", () => {
@@ -460,7 +460,7 @@ function begin(app, name) {
 }
 
 /** What is offered to go on with; null where a form is open, and no choice. */
-const offered = ({ asked: { question } }) => (question.back ? null : [...wordsIn(question.form()).matchAll(/Go on with (“.*?”|JSON)/g)].map(([, words]) => words));
+const offered = ({ asked: { question } }) => (question.back ? null : [...wordsIn(question.form()).matchAll(/Continue with (“.*?”|JSON)/g)].map(([, words]) => words));
 const titled = (words) => ({ draft }) => ({ draft: { ...draft, title: { en: words } } });
 const send = (app) => app.actions.confirm({ preventDefault() {} });
 
@@ -521,13 +521,13 @@ test("what was written is there again after Escape, and says so; of something ne
   actions.escape();
   actions.askCampaign(null);
   assert.deepEqual(offered(app), ["“How likely are you to recommend us to a friend?”"]);
-  for (const name of ["Poll", "JSON of your own", "Banner", "Go on with “How likely"]) begin(app, name);
+  for (const name of ["Poll", "Custom JSON", "Banner", "Continue with “How likely"]) begin(app, name);
   assert.deepEqual([written(), app.asked.values.id], ["mine", "nps"], "a look at others takes the place of nothing");
   begin(app, "Poll");
   write("the poll's");
-  for (const name of ["Banner", "Go on with “What should we build"]) begin(app, name);
+  for (const name of ["Banner", "Continue with “What should we build"]) begin(app, name);
   assert.deepEqual([written(), app.asked.values.id], ["the poll's", "poll"]);
-  begin(app, "Go on with “How likely");
+  begin(app, "Continue with “How likely");
   assert.deepEqual([written(), app.asked.values.id], ["mine", "nps"], "the one before is there, too");
 });
 
@@ -547,16 +547,16 @@ test("of several new campaigns that were written each is there again, also once 
   const write = (name, change) => (begin(app, name), actions.fill(change));
   const kept = () => (goBack(app), offered(app));
   write("Effort", titled("One"));
-  write("JSON of your own", { payload: '{"a": 1}' });
-  write("JSON of your own", { payload: '{"a": 2}' });
+  write("Custom JSON", { payload: '{"a": 1}' });
+  write("Custom JSON", { payload: '{"a": 2}' });
   write("Banner", titled("Two"));
   assert.deepEqual(kept(), ["“Two”", "JSON", "JSON", "“One”"]);
-  press(app, "Go on with “Two”");
+  press(app, "Continue with “Two”");
   await send(app);
   assert.equal(app.asked, null);
   actions.askCampaign(null);
   assert.deepEqual(offered(app), ["JSON", "JSON", "“One”"], "what is started is not there a second time");
-  press(app, "Go on with JSON");
+  press(app, "Continue with JSON");
   assert.equal(app.asked.values.payload, '{"a": 2}');
   for (const words of ["Three", "Four", "Five", "Six"]) write("Toast", titled(words));
   assert.deepEqual(kept(), ["“Six”", "“Five”", "“Four”", "“Three”", "JSON"]);
@@ -569,7 +569,7 @@ test("a new campaign that was written comes back with its own audience, start an
     { audience: "tags", tags: "plan: pro", starts_at: "2099-01-02T03:04", window: "30d", stop_after: { offered: "", shown: "", completed: "5", dismissed: "" } },
     { audience: "listed", users: pasted("ann\nbob"), ends_at: "2099-01-02T03:04", group: "survey", payload: '{"a": 1}', steps: "4" },
   ];
-  const names = ["Recommendation", "JSON of your own"];
+  const names = ["Recommendation", "Custom JSON"];
   const written = names.map((name, index) => {
     begin(app, name);
     actions.fill(own[index]);
@@ -579,7 +579,7 @@ test("a new campaign that was written comes back with its own audience, start an
   const fresh = valuesOf(null);
   for (const name of new Set(own.flatMap(Object.keys))) assert.deepEqual(app.asked.values[name], fresh[name], name);
   await send(app);
-  for (const [index, name] of ["Go on with “How likely", "Go on with JSON"].entries()) {
+  for (const [index, name] of ["Continue with “How likely", "Continue with JSON"].entries()) {
     begin(app, name);
     assert.deepEqual(app.asked.values, written[index], name);
   }
@@ -591,7 +591,7 @@ test("a new campaign whose people could not be listed is there already, and take
   begin(app, "Recommendation");
   actions.fill({ audience: "listed", users: pasted("ann") });
   await send(app);
-  assert.match(app.asked.said, /0 of 1 person are listed/);
+  assert.match(app.asked.said, /added 0 of 1 user, then/);
   begin(app, "Banner");
   actions.fill(titled("Mine"));
   actions.close();
@@ -652,7 +652,7 @@ test("what was written for a campaign is not for another one that was made by it
     actions.close();
   }
   const { values, act } = change(before);
-  await assert.rejects(act({ get: async () => now }, values, {}), /somebody has changed it/);
+  await assert.rejects(act({ get: async () => now }, values, {}), /someone else changed this campaign/);
 });
 
 test("a form that was closed while it was saved is there again only where the node has not taken it", async () => {
@@ -696,7 +696,7 @@ test("who closes a form before anything was sent has stopped it, and a new campa
       assert.deepEqual(sent, [], end);
       if (from) continue;
       actions.askCampaign(null);
-      assert.deepEqual([app.asked.values.draft?.title.en, app.asked.said], ["Mine", "You wrote this before: it is as you left it."], end);
+      assert.deepEqual([app.asked.values.draft?.title.en, app.asked.said], ["Mine", "Restored the draft that you wrote before."], end);
     }
 });
 
@@ -726,7 +726,7 @@ test("people are listed also where the form was closed while their campaign was 
 test("a new campaign whose start was not answered says that it may be running when its form is opened again, and changes nothing that runs", async (t) => {
   const ways = {
     "it was closed": ({ actions }) => (actions.close(), actions.askCampaign(null)),
-    "another example was looked at": (app) => (goBack(app), press(app, "Go on with “First”")),
+    "another example was looked at": (app) => (goBack(app), press(app, "Continue with “First”")),
     "it was refused with other words, and closed": async (app, refuse) => {
       app.actions.fill(titled("Wrong"));
       await refuse();
@@ -748,7 +748,7 @@ test("a new campaign whose start was not answered says that it may be running wh
       begin(app, "Recommendation");
       app.actions.fill(titled("First"));
       await send(app);
-      assert.match(app.asked.said, /isn't known whether/);
+      assert.match(app.asked.said, /may or may not have succeeded/);
       await leave(app, () => ((trouble = new Refused(400, { detail: "wrong" })), send(app)));
       assert.match(app.asked.said, /may be running already/, name);
       trouble = null;
@@ -756,7 +756,7 @@ test("a new campaign whose start was not answered says that it may be running wh
       await send(app);
       assert.deepEqual([there.engagement.payload.title, there.revision], ["First", 1], name);
       if (words === "First") assert.equal(app.asked, null, `${name}: it goes on as it is`);
-      else assert.match(app.asked.said, /there is a campaign of that id/, name);
+      else assert.match(app.asked.said, /a campaign with this ID already exists/, name);
     }
 });
 
@@ -771,12 +771,12 @@ test("who presses again after a refusal still overwrites nobody's campaign", asy
   const typed = { ...valuesOf(null), ...written(draftFrom(all[0])), id: "nps" };
   await assert.rejects(fresh.act(api, typed, {}), /wrong/);
   there = campaign;
-  await assert.rejects(fresh.act(api, typed, {}), /there is a campaign of that id/);
+  await assert.rejects(fresh.act(api, typed, {}), /a campaign with this ID already exists/);
   const edit = change(campaign);
   await assert.rejects(edit.act(api, edit.values, {}), /wrong/);
   for (const other of [{ revision: 4 }, { ended_by: "publisher" }]) {
     there = { ...campaign, ...other };
-    await assert.rejects(edit.act(api, edit.values, {}), /somebody has changed it/);
+    await assert.rejects(edit.act(api, edit.values, {}), /someone else changed this campaign/);
   }
   assert.equal(puts, 2);
   // What was not answered may be what stands there.
@@ -785,7 +785,7 @@ test("who presses again after a refusal still overwrites nobody's campaign", asy
   there = answer = { ...campaign, revision: 4 };
   await edit.act(api, edit.values, {});
   there = { ...campaign, revision: 5 };
-  await assert.rejects(edit.act(api, { ...edit.values, group: "mine" }, {}), /somebody has changed it/, "from then on it is known again");
+  await assert.rejects(edit.act(api, { ...edit.values, group: "mine" }, {}), /someone else changed this campaign/, "from then on it is known again");
 });
 
 test("after a save that was not answered the next one goes on from it, and overwrites nobody who saved meanwhile", async () => {
@@ -825,7 +825,7 @@ test("after a save that was not answered the next one goes on from it, and overw
       isAnswered = true;
       const again = act(api, { ...typed, priority: "5" }, {});
       if (theirs) {
-        await assert.rejects(again, /somebody has changed it|there is a campaign of that id/, name);
+        await assert.rejects(again, /someone else changed this campaign|a campaign with this ID already exists/, name);
         assert.equal(there, last, name);
       } else {
         await again;
@@ -858,7 +858,7 @@ test("who was slower goes on with what they had changed, over what somebody else
   for (const [name, goOn] of Object.entries(ways)) {
     write();
     await goOn();
-    assert.match(app.asked.said, /^Somebody has changed it meanwhile/, name);
+    assert.match(app.asked.said, /^Someone else changed this campaign/, name);
     const { engagement } = bodyOf(app.asked.values, now, false);
     const { questions, thanks } = engagement.payload;
     assert.deepEqual([engagement.priority, engagement.group, thanks], [5, "theirs", payload.thanks], name);
@@ -873,7 +873,7 @@ test("who was slower goes on with what they had changed, over what somebody else
   write();
   actions.escape();
   actions.askEdit(before);
-  assert.match(app.asked.said, /^These are changes of yours/, "nobody was faster");
+  assert.match(app.asked.said, /^Restored the unsaved changes/, "nobody was faster");
   assert.equal(app.asked.values.priority, "5");
 });
 
@@ -934,7 +934,7 @@ test("who changes more after the people could not be listed asks nobody a second
   };
   const { values, act } = change({ ...campaignOf("nps"), audience: "listed" });
   const typed = { ...values, again: true, users: pasted("ann") };
-  for (const group of ["", "", "a", "b"]) await assert.rejects(act(api, { ...typed, group }, { progress() {}, signal: new AbortController().signal }), /are listed/);
+  for (const group of ["", "", "a", "b"]) await assert.rejects(act(api, { ...typed, group }, { progress() {}, signal: new AbortController().signal }), /added 0 of 1 user/);
   assert.deepEqual(rounds, [true, false, false]);
 });
 
@@ -1088,7 +1088,7 @@ test("answers are counted by the ids of the payload, with who left where, also b
   const totals = { offered: 10, shown: 8, steps: [5, 5, 4, 2], completed: 2 };
   assert.deepEqual(
     stagesOf(totals, { counts: tally.result(), steps: totals.steps }).map(({ name, people, left }) => `${name} ${people} ${left}`),
-    ["reached 10 0", "shown 8 0", "begun 5 0", "question 1 5 2", "question 2 1 0", "question 3 1 1", "question 4 0 0", "completed 2 0"],
+    ["reached 10 0", "shown 8 0", "started 5 0", "question 1 5 2", "question 2 1 0", "question 3 1 1", "question 4 0 0", "completed 2 0"],
   );
   const buttons = new Tally(askedOf(all.find(({ name }) => name === "announcement").payload));
   buttons.take(line("a", { button: 2 }, "dismissed"));
@@ -1103,7 +1103,7 @@ test("the funnel has no questions where people were asked again, nor before all 
   const counts = tally.result();
   const names = (number, answers) =>
     stagesOf({ offered: 9, shown: 9, steps: [number, 2, 2, 2], completed: 2 }, { counts, ...answers }).map(({ name, people }) => `${name} ${people}`);
-  const short = (number) => ["reached 9", "shown 9", `begun ${number}`, "completed 2"];
+  const short = (number) => ["reached 9", "shown 9", `started ${number}`, "completed 2"];
   assert.deepEqual(names(4, { steps: [4, 2, 2, 2] }), short(4), "each has answered twice");
   assert.deepEqual(names(3, { steps: [3, 2, 2, 2] }), short(3), "one of two has answered twice");
   assert.deepEqual(names(2, {}), short(2));
@@ -1114,7 +1114,7 @@ test("the funnel has no questions where people were asked again, nor before all 
 test("a list says how far people came with no other numbers than the campaign's page", () => {
   const totals = { offered: 10, shown: 8, steps: [5, 4], completed: 3 };
   const words = (stages) => stages.map(({ name, people }) => `${name} ${people}`);
-  assert.deepEqual(words(briefStagesOf(totals)), ["reached 10", "shown 8", "begun 5", "completed 3"]);
+  assert.deepEqual(words(briefStagesOf(totals)), ["reached 10", "shown 8", "started 5", "completed 3"]);
   assert.deepEqual(words(briefStagesOf({ ...totals, steps: [3] })), ["reached 10", "shown 8", "completed 3"]);
 });
 
@@ -1169,7 +1169,7 @@ test("what may be done all the same is never called not done, and no longer spok
   const app = new App(api, { render: () => {}, leave: () => {} });
   await app.go("#campaigns/nps");
   await app.actions.pauseCampaign(true);
-  assert.equal(app.campaigns.refused.said, "It isn't known whether it is paused: the node does not answer. Try again.");
+  assert.equal(app.campaigns.refused.said, "Pausing the campaign may or may not have succeeded: the node does not answer. Try again.");
   await app.go("#campaigns/nps");
   assert.ok(app.campaigns.refused);
   state = "paused";
@@ -1178,7 +1178,7 @@ test("what may be done all the same is never called not done, and no longer spok
   const detail = "the user's shard has no leader or no majority within 5s: nothing was done; hint: send it again";
   assert.deepEqual(
     [503, 409].map((status) => notDone(new Refused(status, { detail: status === 503 ? detail : "it has ended" }))),
-    ["It isn't known whether it is done: the user's shard has no leader or no majority within 5s. Try again.", "Not done: it has ended."],
+    ["The request may or may not have succeeded: the user's shard has no leader or no majority within 5s. Try again.", "The request failed: it has ended."],
   );
 });
 
@@ -1232,7 +1232,7 @@ test("a first count of answers that breaks off is no result, and is begun anew s
   const broken = await read();
   assert.ok(seen.some((answers) => answers?.people > 0 && answers.isBusy && !answers.of), "what is counted so far is shown, as such");
   assert.deepEqual([broken.people, broken.counts, broken.of], [0, null, undefined]);
-  assert.match(broken.said, /can't be read now/);
+  assert.match(broken.said, /Could not load answers/);
   assert.deepEqual(
     [1_000, 2_000].map((later) => isAnswersDue(app.campaigns, broken.at + later)),
     [false, true],

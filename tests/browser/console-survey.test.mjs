@@ -29,7 +29,7 @@ before(async () => {
   await page.goto(`${node.url}/console#campaigns`);
   await page.getByLabel(/API key/).fill(ADMIN_KEY);
   await page.keyboard.press("Enter");
-  await page.getByText("There are none.").waitFor();
+  await page.getByText("No campaigns yet.").waitFor();
 });
 
 after(async () => {
@@ -83,7 +83,7 @@ test("a survey is written with its preview beside it, and started", async () => 
   await preview().getByText("How likely are you to recommend us").waitFor();
   await field("Question").fill(`Would you recommend ${MARKUP}?`);
   await preview().getByText(`Would you recommend ${MARKUP}?`).waitFor();
-  await press("Add a question: one of");
+  await press("Add a question: single choice");
   await until("the new question is opened", () => page.evaluate(() => document.activeElement.id === "campaign-payload-questions-2-title"));
   await page.keyboard.type("Where did you hear of us?");
   await field("Choice 1").fill("From a friend");
@@ -130,8 +130,8 @@ test("what people answer is counted as it comes, and what they wrote is text", a
   assert.equal(await page.locator("main img").count(), 0);
   const bars = question("Where did you hear of us?").getByRole("listitem");
   assert.match(await bars.first().textContent(), /^From a friend 3 75 %/);
-  const reach = page.getByRole("figure", { name: "How far people came" });
-  await until("the funnel has them, with who left where", async () => /question 2 4 80 % 1 left here/.test(await reach.textContent()));
+  const reach = page.getByRole("figure", { name: "Funnel" });
+  await until("the funnel has them, with who left where", async () => /question 2 4 80 % 1 exited here/.test(await reach.textContent()));
   assert.deepEqual(await barriers(page, RULES), []);
   await shots("survey-answers", { fullPage: true });
 });
@@ -147,7 +147,7 @@ test("all answers are saved as CSV", async () => {
 
 test("a running survey is corrected where it is: its words change, its questions and their ids stay", async () => {
   await press("Edit…");
-  await dialog().getByText("so the questions stay").waitFor();
+  await dialog().getByText("you can't add, remove or reorder questions").waitFor();
   assert.equal(
     await dialog()
       .getByRole("button", { name: /^(Remove|Move up|Add a) question/ })
@@ -172,19 +172,19 @@ test("a running survey is corrected where it is: its words change, its questions
 test("what the node refuses stands at its field, also where that is folded away", async () => {
   await page.getByRole("link", { name: "All campaigns" }).click();
   await begin("Recommendation");
-  assert.equal(await field("Id").inputValue(), "nps-2");
+  assert.equal(await field("ID").inputValue(), "nps-2");
   await press("Add a question: info");
   await until("the new question is opened", () => page.evaluate(() => document.activeElement.id === "campaign-payload-questions-2-title"));
   await page.keyboard.type("Read on");
-  await field("Opens").fill("javascript:alert(1)");
+  await field("Link URL").fill("javascript:alert(1)");
   await dialog().locator("summary", { hasText: "How likely" }).click();
-  await until("the other one is folded away", async () => (await field("Opens").count()) === 0);
+  await until("the other one is folded away", async () => (await field("Link URL").count()) === 0);
   await press("Start");
   await until("the field is pointed to", () => page.evaluate(() => document.activeElement.id === "campaign-payload-questions-2-href"));
-  assert.ok((await field("Opens").getAttribute("aria-describedby")).includes("campaign-payload-questions-2-href-said"));
+  assert.ok((await field("Link URL").getAttribute("aria-describedby")).includes("campaign-payload-questions-2-href-said"));
   assert.ok((await page.locator("#campaign-payload-questions-2-href-said").textContent()) !== "");
   await shot(page, "console-survey-fault-wide-light");
-  await field("Opens").fill("/more");
+  await field("Link URL").fill("/more");
   await press("Cancel");
 });
 
@@ -246,16 +246,16 @@ test("a phone and a keyboard are enough", async () => {
 test("a question that is moved keeps the ways that led to it, and says which of them lead nowhere", async () => {
   await page.getByRole("link", { name: "All campaigns" }).click();
   await begin("Recommendation");
-  await dialog().getByText("Where to go on by the answer").filter({ visible: true }).click();
-  await press("Add a way");
-  const to = () => field("go on with");
+  await dialog().getByText("Branching").filter({ visible: true }).click();
+  await press("Add a rule");
+  const to = () => field("go to");
   await to().selectOption({ index: 0 });
   await press("Move down question 1");
-  await dialog().getByText("a way leads nowhere now").waitFor();
-  assert.match(await to().locator("option:checked").textContent(), /^left out: 1 comes earlier$/);
+  await dialog().getByText("a rule has no valid target").waitFor();
+  assert.match(await to().locator("option:checked").textContent(), /^ignored: 1 comes earlier$/);
   await shot(page, "console-survey-moved");
   await to().selectOption("end");
-  await until("the warning has gone", async () => (await dialog().getByText("a way leads nowhere now").count()) === 0);
+  await until("the warning has gone", async () => (await dialog().getByText("a rule has no valid target").count()) === 0);
   await until("the focus is where it was", () => page.evaluate(() => document.activeElement.id === "campaign-payload-questions-1-next-0-to"));
   await page.keyboard.press("Escape");
 });
@@ -264,7 +264,7 @@ test("what somebody is writing outlives a key that was taken out, and a reload a
   await begin("Poll");
   await field("Question").fill("Mine?");
   await page.route("**/v1/cluster", (route) => route.fulfill({ status: 401, contentType: "application/problem+json", json: { code: "unauthorized" } }));
-  await page.getByText("This key is not accepted any more.").waitFor();
+  await page.getByText("This key is no longer valid.").waitFor();
   await page.unroute("**/v1/cluster");
   await page.getByLabel(/API key/).fill(ADMIN_KEY);
   await page.keyboard.press("Enter");

@@ -37,7 +37,7 @@ function only(result) {
 test("a cluster that is well is said to be, with its size", () => {
   const result = still(5);
   assert.deepEqual([result.level, result.troubles], ["ok", []]);
-  assert.match(result.sentence, /^All is well: 3 nodes, 3 shards/);
+  assert.match(result.sentence, /^Healthy: 3 nodes, 3 shards/);
 });
 
 test("a node that can't be reached needs somebody, after a moment, and it is said since when and what to do", () => {
@@ -45,10 +45,10 @@ test("a node that can't be reached needs somebody, after a moment, and it is sai
   assert.equal(still(2, dead).level, "ok", "a hiccup is none");
   const result = still(6, dead, { 3: null });
   const trouble = only(result);
-  assert.deepEqual([result.level, trouble.what], ["act", "n3 can't be reached"]);
+  assert.deepEqual([result.level, trouble.what], ["act", "n3 is unreachable"]);
   assert.match(trouble.more, /since \d\d:\d\d:\d\d, at 10\.0\.0\.3:7401/);
-  assert.match(trouble.todo, /Start it again.*remove it/);
-  assert.equal(result.sentence, "One thing needs you now");
+  assert.match(trouble.todo, /Restart the node.*remove it/);
+  assert.equal(result.sentence, "1 problem needs attention");
 });
 
 test("shards without a leader are named once they have none for longer than an election", () => {
@@ -56,7 +56,7 @@ test("shards without a leader are named once they have none for longer than an e
   assert.equal(still(2, { shards }).level, "ok");
   const trouble = only(still(5, { shards }));
   assert.equal(trouble.what, "Shards 0 and 1 have no leader");
-  assert.match(trouble.more, /publishes for them are refused/);
+  assert.match(trouble.more, /publishes for them are rejected/);
 });
 
 test("when no shard has a leader, it is said which nodes must come back, and not once more for each node that isn't ready", () => {
@@ -65,7 +65,7 @@ test("when no shard has a leader, it is said which nodes must come back, and not
   const { troubles } = still(8, view, { 2: null, 3: null });
   assert.deepEqual(
     troubles.map(({ what }) => what),
-    ["n2 can't be reached", "n3 can't be reached", "No shard has a leader"],
+    ["n2 is unreachable", "n3 is unreachable", "No shard has a leader"],
   );
   assert.match(troubles[2].todo, /at least one of n2 and n3 back/);
 });
@@ -79,13 +79,13 @@ test("what is said of a trouble does not change while it lasts", () => {
 test("a promise that was broken stands first", () => {
   const view = { nodes: [node(1), node(2), node(3, { state: "unreachable" })] };
   const [first] = still(6, view, { 2: { counts: { redelivered: 2 } }, 3: null }).troubles;
-  assert.match(first.what, /promise was broken/);
+  assert.match(first.what, /Guarantee violated/);
   assert.match(first.more, /2 times on n2/);
 });
 
 test("a node that answers and isn't ready needs somebody", () => {
   const view = { nodes: [node(1), node(2, { state: "not_ready" }), node(3)] };
-  assert.equal(only(still(7, view)).what, "n2 answers and can't serve");
+  assert.equal(only(still(7, view)).what, "n2 is reachable but not ready");
 });
 
 test("a drain that goes on is no trouble; one that stands still is", () => {
@@ -99,7 +99,7 @@ test("a drain that goes on is no trouble; one that stands still is", () => {
 test("a node that is drained is not forgotten", () => {
   const result = still(40, { nodes: [node(1), node(2, { state: "draining", leaders: 0, connections: 0 }), node(3)] });
   assert.deepEqual([result.level, only(result).what], ["watch", "n2 is drained"]);
-  assert.match(result.troubles[0].todo, /Started again, it takes part as before/);
+  assert.match(result.troubles[0].todo, /A restart returns it to service/);
 });
 
 test("two nodes that answer and don't reach each other are named once", () => {
@@ -115,7 +115,7 @@ test("two nodes that answer and don't reach each other are named once", () => {
 
 test("an owner that does not hear from a majority is named", () => {
   const shards = [{ shard: 1, quorum_age_ms: 4_000, queued: 0, lags: {}, buffered_deliveries: 0, buffered_bytes: 0, ledger_bytes: 0 }];
-  assert.equal(only(still(3, {}, { 2: { figures: { shards } } })).what, "n2 no longer hears from a majority");
+  assert.equal(only(still(3, {}, { 2: { figures: { shards } } })).what, "n2 has lost contact with a quorum");
 });
 
 test("a replica that lacks much for a minute is worth a look, one that is being filled is not", () => {
@@ -125,18 +125,18 @@ test("a replica that lacks much for a minute is worth a look, one that is being 
   const shards = [shard(0, { lag: 5_000 }), shard(1), shard(2)];
   assert.equal(still(30, { shards }, lagging).level, "ok");
   const result = still(70, { shards }, lagging);
-  assert.deepEqual([result.level, only(result).what], ["watch", "n3 is behind"]);
+  assert.deepEqual([result.level, only(result).what], ["watch", "n3 is lagging"]);
   const nodes = [node(1), node(2), node(3, { state: "joining" })];
-  assert.ok(!still(70, { shards, nodes }, lagging).troubles.some(({ what }) => what.includes("behind")));
+  assert.ok(!still(70, { shards, nodes }, lagging).troubles.some(({ what }) => what.includes("lagging")));
 });
 
 test("a clock that is off by more than a second is told, with its direction", () => {
   assert.equal(still(2, {}, { 2: { clock: 900 } }).level, "ok");
-  assert.equal(only(still(2, {}, { 2: { clock: 3_000 } })).what, "The clock of n2 is ahead");
-  assert.equal(only(still(2, {}, { 3: { clock: -3_000 } })).what, "The clock of n3 is behind");
+  assert.equal(only(still(2, {}, { 2: { clock: 3_000 } })).what, "The clock on n2 is ahead");
+  assert.equal(only(still(2, {}, { 3: { clock: -3_000 } })).what, "The clock on n3 is behind");
   // The page may come from the node that is off: all others seem to be, and one is.
   const nodes = [node(1, { clock_offset_ms: 3_600_000 }), node(2, { clock_offset_ms: 0 }), node(3, { clock_offset_ms: -3 })];
-  assert.equal(only(still(2, { nodes }, { 2: { clock: -3_600_000 }, 3: { clock: -3_600_003 } })).what, "The clock of n1 is ahead");
+  assert.equal(only(still(2, { nodes }, { 2: { clock: -3_600_000 }, 3: { clock: -3_600_003 } })).what, "The clock on n1 is ahead");
 });
 
 test("a disk that fills up is worth a look, and when it is full, needs somebody", () => {
@@ -148,7 +148,7 @@ test("a disk that fills up is worth a look, and when it is full, needs somebody"
 
 test("a slow disk is told from its last minute, when there were enough syncs", () => {
   const slow = (each) => after(30, (second) => [cluster(), figures(100 + second, { 1: { times: { log_sync: histogram({ 11: each * second }) } } })]);
-  assert.equal(only(slow(5)).what, "The disk of n1 is slow");
+  assert.equal(only(slow(5)).what, "The disk on n1 is slow");
   assert.equal(slow(0.1).level, "ok");
 });
 
@@ -157,22 +157,22 @@ test("bounds that are nearly met are told before they are", () => {
     1: { figures: { shards: [{ shard: 0, quorum_age_ms: 1, queued: 0, lags: {}, buffered_deliveries: 0, buffered_bytes: 0, ledger_bytes: 0, ...change }] } },
   });
   assert.equal(still(2, {}, owned({ ledger_bytes: 8.5e8 })).level, "watch");
-  assert.match(only(still(2, {}, owned({ ledger_bytes: 9.8e8 }))).what, /buffers on n1 are nearly full/);
-  assert.match(only(still(2, {}, owned({ queued: 16_000 }))).what, /n1 does not keep up/);
-  assert.match(only(still(2, {}, { 1: { figures: { connections: { websocket: 900 } } } })).what, /few places left/);
-  assert.match(only(still(2, {}, { 1: { figures: { open_files: 9_000 } } })).what, /runs out of files/);
+  assert.match(only(still(2, {}, owned({ ledger_bytes: 9.8e8 }))).what, /ledger on n1 is nearly full/);
+  assert.match(only(still(2, {}, owned({ queued: 16_000 }))).what, /n1 is overloaded/);
+  assert.match(only(still(2, {}, { 1: { figures: { connections: { websocket: 900 } } } })).what, /near its connection limit/);
+  assert.match(only(still(2, {}, { 1: { figures: { open_files: 9_000 } } })).what, /running out of file descriptors/);
 });
 
 test("fewer nodes than a shard wants replicas are worth a look", () => {
   const alone = { nodes: [node(1)], shards: [shard(0, { leader: "n1", voters: ["n1"] })] };
   const one = only(after(3, (second) => [cluster(alone), { ...figures(100 + second), nodes: figures(100 + second).nodes.slice(0, 1) }]));
-  assert.deepEqual([one.level, one.what], ["watch", "This node is alone"]);
-  assert.match(one.todo, /2 more nodes join/);
+  assert.deepEqual([one.level, one.what], ["watch", "The cluster has only one node"]);
+  assert.match(one.todo, /Add 2 more nodes/);
 });
 
 test("leaders that change again and again are told", () => {
   const looks = (second) => [cluster({ shards: [shard(0, { term: 4 + Math.floor(second / 5) }), shard(1), shard(2)] }), figures(100 + second)];
-  assert.match(only(after(40, looks)).more, /at shard 0/);
+  assert.match(only(after(40, looks)).more, /on shard 0/);
 });
 
 test("what is refused is told by its bound when there is much of it, and strangers at the cluster port at once", () => {
@@ -180,31 +180,31 @@ test("what is refused is told by its bound when there is much of it, and strange
     after(10, (second) => [cluster(), figures(100 + second, { 1: { counts: { [field]: { messages_per_second: each * second } } } })]);
   assert.equal(growing("limited", 0.5).level, "ok");
   assert.match(only(growing("limited", 5)).what, /messages per second/);
-  assert.match(only(growing("refused", 5)).more, /credentials refused/);
-  assert.match(only(growing("refused_peers", 0.2)).what, /stranger knocks/);
+  assert.match(only(growing("refused", 5)).more, /credentials rejected/);
+  assert.match(only(growing("refused_peers", 0.2)).what, /rejected on the cluster port/);
   const leases = after(10, (second) => [cluster(), figures(100 + second, { 2: { counts: { leases_run_out: second } } })]);
-  assert.match(only(leases).what, /lost what they held/);
+  assert.match(only(leases).what, /leases expired/);
 });
 
 test("a removed node that wants back in is no stranger, and it is said how it gets in", () => {
   const knocking = (reasons) => after(10, (second) => [cluster(), figures(100 + second, { 1: { counts: { refused_peers: reasons(second) } } })]);
   const own = only(knocking((second) => ({ removed: second })));
-  assert.equal(own.what, "A removed node wants back in");
+  assert.equal(own.what, "A removed node is trying to reconnect");
   assert.match(own.todo, /engage join … --set-aside/);
   const both = knocking((second) => ({ removed: second, wrong_secret: second })).troubles.map(({ what }) => what);
-  assert.deepEqual(both, ["A removed node wants back in", "A stranger knocks at the cluster port: wrong secret"]);
+  assert.deepEqual(both, ["A removed node is trying to reconnect", "Connections rejected on the cluster port: wrong secret"]);
 });
 
 test("nodes of two versions, a group that failed, and a node that says nothing of itself are told", () => {
   assert.match(only(still(2, {}, { 3: { figures: { version: "1.1.0" } } })).more, /1\.0\.0 and 1\.1\.0/);
-  assert.match(only(still(2, {}, { 3: { figures: { failed_shards: [2] } } })).what, /n3 has failed for good/);
-  assert.equal(only(still(8, {}, { 3: null })).what, "n3 gives no figures");
+  assert.match(only(still(2, {}, { 3: { figures: { failed_shards: [2] } } })).what, /n3 had a fatal error/);
+  assert.equal(only(still(8, {}, { 3: null })).what, "n3 is not reporting metrics");
   assert.equal(still(3, {}, { 3: null }).level, "ok");
 });
 
 test("without any figures it still judges what it knows", () => {
   const result = after(6, () => [cluster({ nodes: [node(1), node(2), node(3, { state: "unreachable" })] }), null]);
-  assert.equal(only(result).what, "n3 can't be reached");
+  assert.equal(only(result).what, "n3 is unreachable");
 });
 
 test("a webhook that can't send and a reader that is about to lose something are said, with what to do", () => {
@@ -222,8 +222,8 @@ test("a webhook that can't send and a reader that is about to lose something are
   assert.deepEqual(
     troubles.map(({ level, what }) => [level, what]),
     [
-      ["act", "etl is about to lose outcomes"],
-      ["watch", "The webhook crm can't send"],
+      ["act", "Reader etl is about to lose outcomes"],
+      ["watch", "Webhook crm is failing"],
     ],
   );
   assert.match(troubles[1].more, /it answered 500/);

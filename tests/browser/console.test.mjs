@@ -74,14 +74,14 @@ async function logIn(key = ADMIN_KEY, url = cluster.nodes[0].url) {
 
 test("a key that is not known, or is not enough, is told what is missing, and gets nothing", async () => {
   await logIn("nobody-knows-this-key");
-  await page.getByText("No node of this cluster knows this key.").waitFor();
+  await page.getByText("Invalid API key.").waitFor();
   await page.getByLabel(/API key/).fill(READ_KEY);
   await page.keyboard.press("Enter");
   await page.getByText("this needs a key of role admin; this one has role read").waitFor();
   await shots("login-refused");
   await page.getByLabel(/API key/).fill("with a sign that no header holds: ✓");
   await page.keyboard.press("Enter");
-  await page.getByText("No node of this cluster knows this key.").waitFor();
+  await page.getByText("Invalid API key.").waitFor();
   assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0, "a refused key is not kept");
   const field = page.getByLabel(/API key/);
   assert.deepEqual([await field.getAttribute("type"), await field.getAttribute("autocomplete")], ["password", "current-password"]);
@@ -89,7 +89,7 @@ test("a key that is not known, or is not enough, is told what is missing, and ge
 
 test("an admin gets in, the key stays in this tab alone, and goes with the logout", async () => {
   await logIn();
-  await page.getByRole("heading", { name: /All is well|It serves|need/ }).waitFor();
+  await page.getByRole("heading", { name: /Healthy|Serving|need/ }).waitFor();
   const places = await page.evaluate(
     (key) => ({
       document: document.documentElement.outerHTML.includes(key),
@@ -101,7 +101,7 @@ test("an admin gets in, the key stays in this tab alone, and goes with the logou
   );
   assert.deepEqual(places, { document: false, local: 0, cookies: "", url: false });
   await page.reload();
-  await page.getByRole("heading", { name: /All is well|It serves|need/ }).waitFor();
+  await page.getByRole("heading", { name: /Healthy|Serving|need/ }).waitFor();
   await page.getByRole("button", { name: "Log out" }).click();
   await page.getByLabel(/API key/).waitFor();
   assert.equal(await page.evaluate(() => sessionStorage.length), 0);
@@ -111,7 +111,7 @@ test("an admin gets in, the key stays in this tab alone, and goes with the logou
 });
 
 test("the overview shows how much goes on, by the second, as charts and as tables", async () => {
-  const flow = page.getByRole("figure", { name: "Publishes, offers, acks a second" });
+  const flow = page.getByRole("figure", { name: "Throughput per second" });
   let number = 0;
   const offersShown = async () => {
     number += 1;
@@ -121,7 +121,7 @@ test("the overview shows how much goes on, by the second, as charts and as table
   await until("offers are shown", offersShown);
   await until("members have settled", () => members.filter(({ offered }) => offered.length > 0).length > 5 || offersShown().then(() => false));
   await until("times to a confirm are shown", async () =>
-    /ms/.test(await page.getByRole("figure", { name: "From an ack to its confirm" }).getByRole("listitem").first().textContent()),
+    /ms/.test(await page.getByRole("figure", { name: "Ack-to-confirm latency" }).getByRole("listitem").first().textContent()),
   );
   await page.getByText("8 of 8").waitFor();
   const plot = flow.getByRole("slider");
@@ -143,10 +143,10 @@ test("the overview shows how much goes on, by the second, as charts and as table
 test("the nodes and the links between them are shown, each as it measures itself", async () => {
   await goTo("Nodes");
   for (const name of ["n1", "n2", "n3"]) {
-    await row("Nodes of the cluster", name).getByText("ready").waitFor();
-    assert.match(await row("Nodes of the cluster", name).textContent(), /MB/);
+    await row("Cluster nodes", name).getByText("ready").waitFor();
+    assert.match(await row("Cluster nodes", name).textContent(), /MB/);
   }
-  const links = page.getByRole("region", { name: "Links between the nodes" });
+  const links = page.getByRole("region", { name: "Links between nodes" });
   await until(
     "all six links have a round trip",
     async () =>
@@ -156,13 +156,13 @@ test("the nodes and the links between them are shown, each as it measures itself
         .count()) === 6,
   );
   await shots("nodes");
-  await page.getByText("bytes a second").click();
+  await page.getByText("bytes per second").click();
   await until("all six links say what they carry", async () => (await links.getByRole("cell").filter({ hasText: /B\/s$/ }).count()) === 6);
 });
 
 test("the shards are shown, sorted by any column with the keyboard too, and picked by their leader", async () => {
   await goTo("Shards");
-  const rows = () => table("Shards of the cluster").getByRole("rowheader").allTextContents();
+  const rows = () => table("Cluster shards").getByRole("rowheader").allTextContents();
   await until("all shards are there", async () => (await rows()).length === 8);
   await page.getByRole("button", { name: "Shard" }).focus();
   await page.keyboard.press("Enter");
@@ -171,9 +171,9 @@ test("the shards are shown, sorted by any column with the keyboard too, and pick
   await page.keyboard.press("Enter");
   await shots("shards");
   const led = async () => (await cluster.api.cluster()).shards.filter((shard) => shard.leader === "n2").length;
-  await page.getByLabel("led by").selectOption("n2");
+  await page.getByLabel("Led by").selectOption("n2");
   await until("only those of n2 are shown", async () => (await rows()).length === (await led()));
-  await page.getByLabel("led by").selectOption("");
+  await page.getByLabel("Led by").selectOption("");
 });
 
 test("a user is found, with window, devices and timelines, and one engagement is withdrawn", async () => {
@@ -185,14 +185,14 @@ test("a user is found, with window, devices and timelines, and one engagement is
   await goTo("Users");
   await page.getByLabel("User", { exact: true }).fill("nobody");
   await page.keyboard.press("Enter");
-  await page.getByText("knows nothing of a user nobody").waitFor();
+  await page.getByText("User nobody was not found").waitFor();
   await page.getByLabel("User", { exact: true }).fill("NN/");
   await page.keyboard.press("Enter");
   await page.getByRole("link", { name: "ann/é" }).click();
-  await row("Devices of the user", "phone").getByText("open").waitFor();
+  await row("User devices", "phone").getByText("open").waitFor();
   await page.getByLabel("User", { exact: true }).fill("ann/é");
   await page.getByRole("button", { name: "Find" }).click();
-  await row("Devices of the user", "phone").getByText("open").waitFor();
+  await row("User devices", "phone").getByText("open").waitFor();
   await page.getByRole("button", { name: "Timeline of nps" }).click();
   await page.locator(".timeline").getByText("offered").waitFor();
   await shots("user");
@@ -202,16 +202,16 @@ test("a user is found, with window, devices and timelines, and one engagement is
   await page.keyboard.press("Escape");
   assert.equal((await cluster.api.delivery("ann/é", "tour")).state, "offered", "Escape does nothing");
   await page.getByRole("button", { name: "Withdraw tour" }).click();
-  await page.getByRole("button", { name: "Withdraw it" }).click();
-  await page.getByRole("dialog").getByText("tour is withdrawn, at step 0.").waitFor();
+  await page.getByRole("button", { name: "Withdraw delivery" }).click();
+  await page.getByRole("dialog").getByText("Withdrew tour at step 0.").waitFor();
   await page.getByRole("button", { name: "Close" }).click();
-  await row("Settled deliveries of the user", "tour").getByText("withdrawn").waitFor();
+  await row("Settled user deliveries", "tour").getByText("withdrawn").waitFor();
   assert.equal((await cluster.api.delivery("ann/é", "tour")).state, "withdrawn");
 });
 
 test("outcomes appear as they happen, can be picked and paused, and lead to their user", async () => {
   await goTo("Outcomes");
-  await page.getByText("Nothing has happened since you came.").waitFor();
+  await page.getByText("No outcomes since you opened this page.").waitFor();
   const feed = page.getByRole("table", { name: "Outcomes, newest first" });
   let number = 0;
   const published = async () => {
@@ -222,11 +222,11 @@ test("outcomes appear as they happen, can be picked and paused, and lead to thei
   };
   await until("outcomes appear", published);
   await shots("outcomes");
-  await page.getByLabel("Show only what contains").fill("completed");
+  await page.getByLabel("Filter outcomes").fill("completed");
   await until("only those are shown", async () => (await feed.getByText("published", { exact: true }).count()) === 0);
   await page.getByRole("button", { name: "Pause" }).click();
   await feed.getByRole("link", { name: "person-1" }).first().click();
-  await row("Deliveries of the user", "live-0001").waitFor();
+  await row("User deliveries", "live-0001").waitFor();
 });
 
 test("a page that nobody sees asks for nothing, and goes on when it is seen", async () => {
@@ -251,14 +251,14 @@ test("a page that nobody sees asks for nothing, and goes on when it is seen", as
 test("a node that is drained gives its leaders and clients away before one's eyes", async () => {
   await goTo("Nodes");
   await page.getByRole("button", { name: "Drain n2" }).click();
-  await page.getByRole("dialog", { name: "Drain n2?" }).getByText("told to connect elsewhere").waitFor();
+  await page.getByRole("dialog", { name: "Drain n2?" }).getByText("to reconnect elsewhere").waitFor();
   await shot(page, "console-drain-question-wide-light");
   await page.getByRole("dialog").getByRole("button", { name: "Drain n2" }).click();
   const panel = page.getByRole("region", { name: "Drain of n2" });
   await panel.waitFor();
   await panel.getByText("n2 is drained").waitFor({ timeout: 30_000 });
   assert.equal(await panel.getByRole("progressbar").evaluate((bar) => bar.value), 1);
-  await row("Nodes of the cluster", "n2").getByText("drained").waitFor();
+  await row("Cluster nodes", "n2").getByText("drained").waitFor();
   const now = (await cluster.api.cluster()).nodes.find((node) => node.name === "n2");
   assert.deepEqual([now.leaders, now.connections], [0, 0]);
   await shots("drained");
@@ -269,21 +269,21 @@ test("a node that is drained gives its leaders and clients away before one's eye
   const n2 = cluster.node("n2");
   await n2.kill();
   await n2.start();
-  await row("Nodes of the cluster", "n2").getByText("ready").waitFor({ timeout: 30_000 });
+  await row("Cluster nodes", "n2").getByText("ready").waitFor({ timeout: 30_000 });
   await cluster.whole();
 });
 
 test("a node that dies makes the red line, on every view, in words with what to do, and it goes when the node is back", async () => {
   const n3 = cluster.node("n3");
   await n3.kill();
-  await page.locator(".red-line").getByText("n3 can't be reached.").waitFor({ timeout: 30_000 });
-  await page.locator(".red-line").getByText("Start it again").waitFor();
-  await until("it is told to who can't see it", async () => (await alert()).includes("n3 can't be reached"));
-  await row("Nodes of the cluster", "n3").getByText("unreachable").waitFor();
+  await page.locator(".red-line").getByText("n3 is unreachable.").waitFor({ timeout: 30_000 });
+  await page.locator(".red-line").getByText("Restart the node").waitFor();
+  await until("it is told to who can't see it", async () => (await alert()).includes("n3 is unreachable"));
+  await row("Cluster nodes", "n3").getByText("unreachable").waitFor();
   await until("the links to it are down", async () => (await page.getByRole("cell", { name: "down" }).count()) === 2);
   await shot(page, "console-node-dead-wide-light");
   await goTo("Overview");
-  const told = page.getByRole("main").getByText("n3 can't be reached.");
+  const told = page.getByRole("main").getByText("n3 is unreachable.");
   await told.waitFor();
   await shots("overview-red");
   await n3.start();
@@ -296,16 +296,16 @@ test("when the node that serves the page dies, the page says so, leads to the ot
   const [n1] = cluster.nodes;
   await n1.kill();
   const line = page.locator(".red-line");
-  await line.getByText("n1, which serves this page, has not answered since").waitFor({ timeout: 30_000 });
+  await line.getByText("n1, which serves this page, has not responded since").waitFor({ timeout: 30_000 });
   assert.equal(await line.getByRole("link", { name: "n2" }).getAttribute("href"), `${cluster.node("n2").url}/console`);
-  assert.match(await alert(), /n1 does not answer/);
+  assert.match(await alert(), /n1 is not responding/);
   await shots("lost");
   await n1.start();
   // The button is gone if the page has already reconnected.
   await line
-    .getByRole("button", { name: "Try now" })
+    .getByRole("button", { name: "Retry now" })
     .click({ timeout: 1_000 })
     .catch(() => {});
-  await page.getByText("has not answered since").waitFor({ state: "detached", timeout: 30_000 });
+  await page.getByText("has not responded since").waitFor({ state: "detached", timeout: 30_000 });
   await page.getByText("live from n1").waitFor();
 });

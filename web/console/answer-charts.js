@@ -14,12 +14,12 @@ function question(one, place, ui) {
   const { id, type, title, answered, skipped, values } = one;
   const { score, left } = { score: null, ...one };
   const body = { rating, one: choices, some: choices, text: () => null, info: clicks }[type] ?? choices;
-  const told = [people(answered), skipped > 0 && `${exact(skipped)} skipped it`, left > 0 && `${exact(left)} left here`].filter(Boolean).join(", ");
+  const told = [people(answered), skipped > 0 && `${exact(skipped)} skipped`, left > 0 && `${exact(left)} exited here`].filter(Boolean).join(", ");
   return h(
     "figure",
     { class: "card answered", key: `answers ${id}`, "aria-label": title },
     h("figcaption", {}, h("h3", { dir: "auto" }, place && h("span", { class: "dim" }, place), title), h("p", { class: "hint" }, told)),
-    answered === 0 ? h("p", { class: "hint", key: "none" }, "There are no answers yet.") : body(one, values, score),
+    answered === 0 ? h("p", { class: "hint", key: "none" }, "No answers yet.") : body(one, values, score),
     one.textCount > 0 && texts(one, ui),
   );
 }
@@ -27,13 +27,13 @@ function question(one, place, ui) {
 /** Each score with what it says of itself. */
 const SCORED = {
   nps: (values) => ["NPS", signed(Math.round(nps(values))), "−100 to 100"],
-  csat: (values) => ["CSAT", percent(csat(values)), "gave 4 or 5"],
-  ces: (values) => ["CES", mean(values).toFixed(1), "the mean, of 7"],
+  csat: (values) => ["CSAT", percent(csat(values)), "rated 4 or 5"],
+  ces: (values) => ["CES", mean(values).toFixed(1), "mean out of 7"],
 };
 const signed = (number) => (number < 0 ? `−${-number}` : String(number));
 
 function rating({ scale: [from, to], ends, answered }, values, score) {
-  const [name, value, words] = SCORED[score]?.(values) ?? ["Mean", mean(values).toFixed(1), `of ${to}`];
+  const [name, value, words] = SCORED[score]?.(values) ?? ["Mean", mean(values).toFixed(1), `out of ${to}`];
   // Another revision may have had another scale.
   const steps = new Set([...Array.from({ length: to - from + 1 }, (_, index) => from + index), ...values.keys()]);
   const groups = score === "nps" ? npsGroups(values) : [];
@@ -82,7 +82,7 @@ function choices({ choices: known, answered }, values) {
     return h(
       "li",
       { key: String(id) },
-      h("span", { class: "label", dir: "auto" }, words || String(id), isGone && h("span", { class: "hint" }, " no longer a choice")),
+      h("span", { class: "label", dir: "auto" }, words || String(id), isGone && h("span", { class: "hint" }, " (removed choice)")),
       " ",
       h("b", {}, exact(count)),
       " ",
@@ -94,5 +94,5 @@ function choices({ choices: known, answered }, values) {
 }
 
 function clicks({ answered }) {
-  return h("p", { key: "clicks" }, `${people(answered)} pressed its button.`);
+  return h("p", { key: "clicks" }, `${people(answered)} clicked the button.`);
 }

@@ -29,17 +29,17 @@ export function texts({ id, type, title, texts: kept, textCount }, ui) {
   return h(
     "div",
     { class: "texts", key: "texts" },
-    type !== "text" && h("h4", {}, "In their own words"),
+    type !== "text" && h("h4", {}, "Write-in answers"),
     kept.length > PAGE &&
       h("input", {
         type: "search",
         class: "filter",
         "aria-label": `Search the answers to “${title}”`,
-        placeholder: "search these answers",
+        placeholder: "Search answers",
         value: words,
         oninput: (event) => ui.set(id, { words: event.target.value, page: 0 }),
       }),
-    isCut && h("p", { class: "hint", key: "cut" }, `The newest ${exact(TEXTS_MAX)} of ${exact(textCount)}; the file has them all.`),
+    isCut && h("p", { class: "hint", key: "cut" }, `Showing the latest ${exact(TEXTS_MAX)} of ${exact(textCount)}. Save as CSV to get all of them.`),
     h(
       "ul",
       { key: "list" },
@@ -50,7 +50,7 @@ export function texts({ id, type, title, texts: kept, textCount }, ui) {
             "li",
             { key: `${user ?? index} ${at}` },
             h("p", { dir: "auto" }, text),
-            h("p", { class: "hint" }, user === null ? "forgotten" : h("a", { href: `#users/${encodeURIComponent(user)}` }, user), ` ${date(at)}`),
+            h("p", { class: "hint" }, user === null ? "erased user" : h("a", { href: `#users/${encodeURIComponent(user)}` }, user), ` ${date(at)}`),
           ),
         ),
     ),
@@ -63,7 +63,7 @@ export function texts({ id, type, title, texts: kept, textCount }, ui) {
           "span",
           { class: "hint", role: "status" },
           all.length === 0
-            ? "None holds that."
+            ? "No matching answers."
             : `${exact(here * PAGE + 1)} to ${exact(Math.min(all.length, (here + 1) * PAGE))} of ${plural(all.length, "answer")}`,
         ),
       ),

@@ -11,7 +11,7 @@ export const OTHER_FORM = "other_form";
 /** The node answered, with a problem. */
 export class Refused extends Error {
   constructor(status, problem = {}) {
-    super(problem.detail || `the node answered ${status}`);
+    super(problem.detail || `the node returned HTTP ${status}`);
     this.status = status;
     this.code = problem.code ?? "unknown";
     this.problem = problem;
@@ -27,11 +27,11 @@ export function mayBeDone(error) {
 }
 
 /** What became of something that failed, in words. `what`: what it was to be. Pure. */
-export function notDone(error, what = "done") {
-  if (!mayBeDone(error)) return `Not ${what}: ${error.message}.`;
+export function notDone(error, what = "The request") {
+  if (!mayBeDone(error)) return `${what} failed: ${error.message}.`;
   // What the node advises is said in other words here.
   const why = error.message.replace(/(: [^:]*)?; hint: (send it|try) again.*$/, "");
-  return `It isn't known whether it is ${what}: ${why}. Try again.`;
+  return `${what} may or may not have succeeded: ${why}. Try again.`;
 }
 
 export class Api {
@@ -50,9 +50,9 @@ export class Api {
     const answer = await this.#fetch(path, { method, headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(patience) });
     if (answer.status === 204) return null;
     if (!/^application\/json/.test(answer.headers.get("content-type") ?? ""))
-      throw new Refused(answer.status, { code: OTHER_FORM, detail: "the node knows no such answer" });
+      throw new Refused(answer.status, { code: OTHER_FORM, detail: "the node does not support this response format" });
     return answer.json().catch(() => {
-      throw new Unreachable("the answer ended early");
+      throw new Unreachable("the response was incomplete");
     });
   }
 
@@ -65,7 +65,7 @@ export class Api {
     const accept = "text/csv";
     const answer = await this.#fetch(path, { headers: { accept }, signal });
     const type = answer.headers.get("content-type") ?? "";
-    if (!type.startsWith(accept)) throw new Refused(answer.status, { code: OTHER_FORM, detail: "the node knows no such answer" });
+    if (!type.startsWith(accept)) throw new Refused(answer.status, { code: OTHER_FORM, detail: "the node does not support this response format" });
     const parts = [];
     const wider = new WiderTable(asked);
     const decoder = new TextDecoder();
@@ -113,7 +113,7 @@ export class Api {
     } catch (error) {
       // Of a key that no header can hold, too: it is no key of ours.
       if (error instanceof TypeError && /header|ByteString|ISO-8859-1/i.test(error.message)) throw new Refused(401, { code: "unauthorized" });
-      throw new Unreachable("the node does not answer");
+      throw new Unreachable("the node did not respond");
     }
     if (!answer.ok) throw new Refused(answer.status, await answer.json().catch(() => ({})));
     return answer;

@@ -144,7 +144,7 @@ export class App {
       if (this.#looks % HOOKS_EVERY === 1 && this.view !== "webhooks") await this.#readHooks();
       this.#render();
     } catch (error) {
-      if (error instanceof Refused && [401, 403].includes(error.status)) return this.#leave("This key is not accepted any more. Log in again.");
+      if (error instanceof Refused && [401, 403].includes(error.status)) return this.#leave("This key is no longer valid. Log in again.");
       this.now = Date.now();
       this.lostSince ??= this.now;
       this.#render();
@@ -213,7 +213,7 @@ export class App {
     try {
       result = { one: await campaigning.pause(this.#api, id, paused), refused: null };
     } catch (error) {
-      result = { refused: { said: notDone(error, paused ? "paused" : "resumed"), paused } };
+      result = { refused: { said: notDone(error, paused ? "Pausing the campaign" : "Resuming the campaign"), paused } };
     }
     if (this.campaigns.id === id) this.#change("campaigns", result);
   }
@@ -240,7 +240,7 @@ export class App {
   }
 
   async #find(id) {
-    this.search = { ...searching.nothing(), id, said: `Looking for ${id}…` };
+    this.search = { ...searching.nothing(), id, said: `Searching for ${id}…` };
     this.#render();
     await this.#readUser();
     this.#render();
@@ -298,7 +298,7 @@ export class App {
       handOver(new Blob(["\ufeff", file], { type: file.type }), name);
       saved = "Saved.";
     } catch (error) {
-      saved = abort.signal.aborted ? "" : `Not saved: ${whyNot(error)}`;
+      saved = abort.signal.aborted ? "" : `Download failed. ${whyNot(error)}`;
     }
     if (isWanted()) this.#change(part, { saving: null, saved });
   }
@@ -384,7 +384,7 @@ export class App {
         return this.#ask(error.instead());
       }
       const fault = question.faultOf?.(error) ?? null;
-      const said = fault ? "Not done: something above is to be changed first." : notDone(error);
+      const said = fault ? "Fix the error above and try again." : notDone(error);
       result = { isBusy: false, said, fault, values: { ...this.asked?.values, ...fault?.values } };
     }
     // What closed meanwhile stays closed, unless it has a secret that nobody can ask for again; what has nothing to say closes.
@@ -417,7 +417,7 @@ export class App {
     );
     if (!isCopied) document.getElementById("secret")?.focus();
     if (this.asked)
-      this.#change("asked", { isCopied: isCopied ? "Copied. It won't be shown again." : "It is marked: copy it by hand. It won't be shown again." });
+      this.#change("asked", { isCopied: isCopied ? "Copied. It won't be shown again." : "Copy the selected text manually. It won't be shown again." });
   }
 
   #makeActions() {

@@ -19,8 +19,8 @@ const TIMES = { type: "datetime-local", min: "2001-01-02T00:00", max: "9999-12-3
 const ZONE = `${new Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ")} time`;
 const AUDIENCES = [
   ["everyone", "everyone"],
-  ["tags", "people with tags"],
-  ["listed", "a list of people"],
+  ["tags", "users with tags"],
+  ["listed", "a list of users"],
 ];
 
 /** What a new one can begin with. `begin` gets an example, or null for JSON of their own; `yours`: forms that were written before, and `goOn` gets the one that somebody wants again. */
@@ -39,7 +39,7 @@ export function examples(begin, yours, goOn) {
           {},
           yours.map((own, index) => {
             const { draft, id } = own.values;
-            return one({ name: `yours ${index}`, label: `Go on with ${titleOf(draft)}`, words: `${draft?.kind ?? "payload"} ${id}` }, () => goOn(own));
+            return one({ name: `yours ${index}`, label: `Continue with ${titleOf(draft)}`, words: `${draft?.kind ?? "payload"} ${id}` }, () => goOn(own));
           }),
         ),
       ),
@@ -58,11 +58,11 @@ export function examples(begin, yours, goOn) {
     h(
       "section",
       { key: "own" },
-      h("h3", {}, "Or draw it yourself"),
+      h("h3", {}, "Custom"),
       h(
         "ul",
         {},
-        one({ name: "json", label: "JSON of your own", words: "for an app that shows it its own way" }, () => begin(null)),
+        one({ name: "json", label: "Custom JSON", words: "A payload that your app renders" }, () => begin(null)),
       ),
     ),
   );
@@ -72,7 +72,7 @@ export function examples(begin, yours, goOn) {
 function titleOf(draft) {
   if (draft === null) return "JSON";
   const title = [draft, ...draft.questions, ...draft.stops].map((part) => wordsOf(part.title, draft.lang)).find(Boolean);
-  return title ? `“${title}”` : "yours";
+  return title ? `“${title}”` : "untitled draft";
 }
 
 /**
@@ -84,7 +84,7 @@ export function campaignFields(typed, fill, fault, isNew) {
   return h(
     "div",
     { class: "studio", key: "fields" },
-    h("section", { class: "what", key: "what", "aria-label": "What it says" }, what(typed, fill, fault, isNew)),
+    h("section", { class: "what", key: "what", "aria-label": "Content" }, what(typed, fill, fault, isNew)),
     preview({
       payload: previewed(typed),
       lang: typed.lang,
@@ -93,32 +93,32 @@ export function campaignFields(typed, fill, fault, isNew) {
     }),
     h(
       "section",
-      { class: "who", key: "who", "aria-label": "Who gets it, and when" },
+      { class: "who", key: "who", "aria-label": "Audience and schedule" },
       h(
         "div",
         { class: "columns" },
-        h("h3", { class: "whole", key: "heading" }, "Who gets it, and when"),
+        h("h3", { class: "whole", key: "heading" }, "Audience and schedule"),
         audience(typed, fill, field),
-        typed.audience === "listed" && users(isNew ? "People" : "More people", typed.users, (listed) => fill({ users: listed }), fault),
-        field("starts_at", "Start", { ...TIMES, hint: `${ZONE}; else at once` }),
-        field("ends_at", "End", { ...TIMES, hint: "else it goes on" }),
-        isNew && field("id", "Id", { required: true, maxlength: 128, placeholder: "nps", hint: "names it in lists and files; it stays" }),
+        typed.audience === "listed" && users(isNew ? "Users" : "Users to add", typed.users, (listed) => fill({ users: listed }), fault),
+        field("starts_at", "Start", { ...TIMES, hint: `${ZONE}. Leave empty to start now` }),
+        field("ends_at", "End", { ...TIMES, hint: "Leave empty for no end date" }),
+        isNew && field("id", "ID", { required: true, maxlength: 128, placeholder: "nps", hint: "Can't be changed later" }),
         !isNew && again(typed, fill),
       ),
       h(
         "details",
         { key: "limits" },
-        h("summary", {}, "Limits, asking again, and its place among others"),
+        h("summary", {}, "Limits, repeats and priority"),
         h(
           "div",
           { class: "columns" },
           stops(typed, fill, fault),
-          field("window", "Ask again every", { placeholder: "30d", hint: "else once, and never again" }),
-          field("snooze", "When put off, come back after", { placeholder: "1d", hint: "else closed is closed" }),
-          field("unseen_after", "Tell me who has not seen it after", { placeholder: "1h", hint: "as an outcome, unseen" }),
-          field("priority", "Priority", { type: "number", min: -100, max: 100, required: true, hint: "higher comes first" }),
-          field("group", "Group", { placeholder: "survey", hint: "one at a time of those that share it" }),
-          field("spacing", "Spacing", { placeholder: "7d", hint: "between two of the group" }),
+          field("window", "Repeat every", { placeholder: "30d", hint: "Leave empty to show it once" }),
+          field("snooze", "Snooze for", { placeholder: "1d", hint: "Leave empty to never show it again" }),
+          field("unseen_after", "Report users who have not seen it after", { placeholder: "1h", hint: "Records an “unseen” outcome" }),
+          field("priority", "Priority", { type: "number", min: -100, max: 100, required: true, hint: "Higher is shown first" }),
+          field("group", "Group", { placeholder: "survey", hint: "Users see one per group at a time" }),
+          field("spacing", "Spacing", { placeholder: "7d", hint: "Minimum gap within the group" }),
         ),
       ),
     ),
@@ -130,8 +130,8 @@ function again(typed, fill) {
   return h(
     "div",
     { class: "whole", key: "again" },
-    h("label", {}, h("input", { type: "checkbox", checked: typed.again, onchange: flip, "aria-describedby": "again-hint" }), " Ask again those who have answered or closed it"),
-    h("p", { class: "hint", id: "again-hint" }, "What they answer then takes the place of what they answered before, here and in the file: save the answers as CSV first."),
+    h("label", {}, h("input", { type: "checkbox", checked: typed.again, onchange: flip, "aria-describedby": "again-hint" }), " Show again to users who completed or dismissed it"),
+    h("p", { class: "hint", id: "again-hint" }, "New answers replace a user's earlier answers, here and in the CSV file. Save the answers as CSV first."),
   );
 }
 
@@ -157,7 +157,7 @@ function what(typed, fill, fault, isNew) {
           min: 1,
           max: 100,
           required: true,
-          hint: "such as questions",
+          hint: "For example, one per question",
           value: typed.steps,
           oninput: (event) => fill({ steps: event.target.value }),
         }),
@@ -180,19 +180,19 @@ function payload(typed, fill, fault) {
     isWhole: true,
     rows: 7,
     required: true,
-    hint: "JSON, as the app that shows it wants it",
+    hint: "JSON in the format that your app expects",
     placeholder: '{"title": "Would you recommend us?"}',
     value: typed.payload,
     oninput: (event) => fill({ payload: event.target.value }),
-    below: place && h("button", { type: "button", class: "small", onclick: go, key: "go" }, "Go there"),
+    below: place && h("button", { type: "button", class: "small", onclick: go, key: "go" }, "Go to error"),
   });
 }
 
 function settling(typed, fill, fault) {
-  return select("settle_on", "Done for a person", fault, {
+  return select("settle_on", "Settle delivery", fault, {
     choices: [
-      ["shown", "once it was shown, as a banner"],
-      ["completed", "once it is completed, as a survey"],
+      ["shown", "when shown, like a banner"],
+      ["completed", "when completed, like a survey"],
     ],
     value: settlesOn(typed),
     change: (settleOn) => fill({ settle_on: settleOn }),
@@ -208,14 +208,14 @@ function audience(typed, fill, field) {
       ` ${label}`,
     );
   return [
-    h("fieldset", { class: "boxes whole", key: "audience" }, h("legend", {}, "For"), AUDIENCES.map(choice)),
+    h("fieldset", { class: "boxes whole", key: "audience" }, h("legend", {}, "Send to"), AUDIENCES.map(choice)),
     typed.audience === "tags" &&
       field("tags", "Tags", {
         element: "textarea",
         isWhole: true,
         rows: 2,
         placeholder: "plan: pro, team",
-        hint: "one on each line with its values, in quotes where they have a comma; people must have each of them",
+        hint: "One tag per line. Quote values that contain a comma. Users must match every line",
       }),
   ];
 }
@@ -223,22 +223,22 @@ function audience(typed, fill, field) {
 /** Those that were pasted, with what is made of them. */
 export function users(label, listed, change, fault) {
   const { text, ids, columns, column, isHeader, repeated, shortened, rows } = listed;
-  const found = column === "" ? "Choose where their ids stand." : people(ids.length);
+  const found = column === "" ? "Choose the column with the user IDs." : people(ids.length);
   return [
     control("users", label, fault, {
       element: "textarea",
       isWhole: true,
       rows: 5,
-      hint: "ids, one on each line or with commas between, or as a spreadsheet has them",
+      hint: "User IDs: one per line, comma-separated, or pasted from a spreadsheet",
       value: text,
       oninput: (event) => change(pasted(event.target.value, listed)),
     }),
     columns.length > 0 &&
-      control("column", "Their ids stand in", fault, {
+      control("column", "User ID column", fault, {
         element: "select",
         value: column,
         onchange: (event) => change(chosen(listed, { column: event.target.value })),
-        options: [["", "choose…"], ...columns.map(({ value, label }) => [value, label]), ["all", "all columns: each cell is an id"]].map(([value, label]) =>
+        options: [["", "choose…"], ...columns.map(({ value, label }) => [value, label]), ["all", "all columns: each cell is an ID"]].map(([value, label]) =>
           h("option", { value, key: value }, label),
         ),
       }),
@@ -255,9 +255,9 @@ export function users(label, listed, change, fault) {
       // Only the number is read out while somebody types.
       h("span", { role: "status" }, text.trim() === "" ? "" : found),
       ids.length > 0 && `: ${list(ids, NAMED_MAX)}.`,
-      repeated > 0 && ` ${exact(repeated)} stood there again.`,
+      repeated > 0 && ` Duplicates ignored: ${exact(repeated)}.`,
       shortened &&
-        h("b", { class: "bad" }, ` A spreadsheet has shortened some ids for good, such as ${shortened}: format that column as text, and copy it again.`),
+        h("b", { class: "bad" }, ` A spreadsheet rounded some IDs, such as ${shortened}. Import that column as text and copy it again.`),
     ),
   ];
 }
@@ -273,7 +273,7 @@ function stops(typed, fill, fault) {
   return h(
     "fieldset",
     { class: "whole counts", key: "stop_after" },
-    h("legend", {}, "Stop after so many people ", h("span", { class: "hint" }, "who have it by then may finish")),
+    h("legend", {}, "Stop after this many users ", h("span", { class: "hint" }, "Users who already have it can finish")),
     COUNTS.map(one),
   );
 }

@@ -15,12 +15,12 @@ import { listUsers, listedWords } from "./listing.js";
 import { pasted } from "./pasted-users.js";
 
 /** Said of a form that began with an earlier revision. */
-const CHANGED = "Somebody has changed it meanwhile. This is what it is now, with what you had changed: look it over before you save.";
+const CHANGED = "Someone else changed this campaign. Your edits were merged into the latest revision. Review them before you save.";
 
 /** Said of a form with what was written in it before. */
-const UNSAVED = "These are changes of yours from before, which were not saved.";
-const AS_LEFT = "You wrote this before: it is as you left it.";
-const MAY_RUN = "You started this before, and no answer came: it may be running already. Starting it again as it is does no harm.";
+const UNSAVED = "Restored the unsaved changes that you made before.";
+const AS_LEFT = "Restored the draft that you wrote before.";
+const MAY_RUN = "The last attempt to start this campaign got no response, so it may be running already. It is safe to start it again unchanged.";
 
 /** Begins a new one: with an example, or with one that was written before. `all`: those that there are, as far as is known; `kept` gives the forms that resume a name, and `open` shows one. */
 export function begin(all, kept, open) {
@@ -33,9 +33,9 @@ export function begin(all, kept, open) {
 export function make(from, all = [], example = null) {
   const id = freeId(from?.id ?? example?.name ?? "campaign", new Set([...all, from].filter(Boolean).map((one) => one.id)));
   const values = { ...valuesOf(from), ...(example && written(draftFrom(example))), starts_at: "", ends_at: "", id };
-  const beside = ["running", "scheduled"].includes(from?.state) && `${from.id} goes on beside it: pause it or take it back, or people get both.`;
-  const listed = from?.audience === "listed" && "Its people are not copied: paste them.";
-  const text = ["Each person it is for gets it once: who is there now, and who comes later.", beside, listed].filter(Boolean);
+  const beside = ["running", "scheduled"].includes(from?.state) && `${from.id} is still active. Pause or end it, or users will get both campaigns.`;
+  const listed = from?.audience === "listed" && "The user list is not copied. Paste it again.";
+  const text = ["Each user in the audience gets the campaign once, whether they are online now or connect later.", beside, listed].filter(Boolean);
   const resumes = from === null ? "new" : `again ${from.id} ${from.created_at}`;
   const question = put({ title: "New campaign", verb: "Start", text, values, resumes, resumed: (kept) => ({ ...kept, said: kept.said ?? AS_LEFT }) }, from, true);
   return from === null ? { ...question, back: { label: "Examples", isThere: () => true, go: ({ putAside }) => putAside() } } : question;
@@ -58,11 +58,11 @@ export function change(campaign) {
   const { id, totals, revision, created_at: created } = campaign;
   const changing =
     totals.open > 0
-      ? `${people(totals.open)} ${totals.open === 1 ? "has" : "have"} it open: it changes where it is, and they keep their answers.`
-      : "Nobody has it open now.";
-  const open = isOverOnceShown(campaign) ? "Who sees it now keeps it as it is, until they close it or leave the page." : changing;
+      ? `${people(totals.open)} ${totals.open === 1 ? "has" : "have"} this campaign open. It updates in place and keeps the answers given so far.`
+      : "No users have this campaign open.";
+  const open = isOverOnceShown(campaign) ? "Users who are viewing this campaign see the old content until they close it or leave the page." : changing;
   const values = valuesOf(campaign);
-  const fixed = values.draft === null ? " How many steps it has, and when it is done, can't change." : "";
+  const fixed = values.draft === null ? " The number of steps and when a delivery settles can't be changed." : "";
   const resumed = ({ question, values: typed }) =>
     question.revision() === revision ? { values: question.unsaved(typed), said: UNSAVED } : { values: laidOver(values, question.saved(values), typed), said: CHANGED };
   return put({ title: `Edit ${id}`, verb: "Save", text: [`${open}${fixed}`], values, resumes: `edit ${id} ${created}`, resumed }, campaign, false);
@@ -71,7 +71,7 @@ export function change(campaign) {
 /** Somebody else was faster: what was typed is asked anew, over what they have made of it. */
 class Overtaken extends Error {
   constructor(now) {
-    super("somebody has changed it meanwhile");
+    super("someone else changed this campaign");
     this.instead = () => change(now);
   }
 }
@@ -134,7 +134,7 @@ function put(question, campaign, isNew) {
     act: async (api, typed, work) => {
       const id = isNew ? typed.id.trim() : campaign.id;
       // URLs take these for steps in a path.
-      if (["", ".", ".."].includes(id)) throw new WrongField("id", "this is no id");
+      if (["", ".", ".."].includes(id)) throw new WrongField("id", "enter a valid ID");
       const body = bodyOf(typed, campaign, isNew, ids);
       const users = usersOf(typed);
       const text = JSON.stringify([id, body]);
@@ -143,7 +143,7 @@ function put(question, campaign, isNew) {
         if (there.one === undefined) there.one = await settle(api, body);
         if (there.one === null) await checkFree(api, id);
         const now = there.one && (await changedSince(api, id, there.one));
-        if (now) throw isNew ? new Error("somebody has changed it meanwhile: close this, and look at what it is now") : new Overtaken(now);
+        if (now) throw isNew ? new Error("someone else changed this campaign. Close this dialog and review it") : new Overtaken(now);
         const { again, ...rest } = body;
         const news = again && !isAsked() ? body : rest;
         // Closing the form stops it until here. What was sent is done, and its people are listed.
@@ -168,7 +168,7 @@ function put(question, campaign, isNew) {
     faultOf,
     done: ({ id, warnings, listed }) => {
       const more = [listed && listedWords(listed), ...warnings].filter(Boolean);
-      return { said: more.length > 0 ? `${id} is saved. ${more.join(" ")}` : null, to: addressOf(id) };
+      return { said: more.length > 0 ? `Saved ${id}. ${more.join(" ")}` : null, to: addressOf(id) };
     },
   };
 }
@@ -186,8 +186,8 @@ async function standing(api, id) {
 /** A PUT of an id that is taken would change that campaign, or, where that one was taken back, have the new one stand in its place: nobody would find its answers here any more. */
 async function checkFree(api, id) {
   const there = await standing(api, id);
-  if (there?.ended_by === "publisher") throw new WrongField("id", "a campaign of that id was taken back, and its answers stand under it: choose another one");
-  if (there) throw new WrongField("id", "there is a campaign of that id: choose another one, or edit that one");
+  if (there?.ended_by === "publisher") throw new WrongField("id", "an ended campaign still has its answers under this ID; choose another ID");
+  if (there) throw new WrongField("id", "a campaign with this ID already exists; choose another ID or edit that campaign");
 }
 
 /** A PUT that is like the last one changes nothing, and asks nobody, also where both say `again`: then one without it goes between the two. */
@@ -206,7 +206,7 @@ async function save(send, body, before) {
 async function changedSince(api, id, known) {
   const now = await standing(api, id);
   if (now === null || now.ended_by === "publisher" || now.created_at !== known.created_at)
-    throw new Error("somebody has changed it meanwhile: it was taken back. Close this, and look at what there is now");
+    throw new Error("someone else changed this campaign: it was ended. Close this dialog to see its current state");
   return now.revision === known.revision ? null : now;
 }
 
@@ -233,20 +233,20 @@ function inWords(field, said) {
 /** Adds people to the list of one. */
 export function addUsers({ id }) {
   return {
-    title: `Add people to ${id}`,
-    verb: "Add them",
-    text: ["Who stands on the list already stays there, and is not asked again."],
+    title: `Add users to ${id}`,
+    verb: "Add users",
+    text: ["Users who are already on the list do not get the campaign again."],
     size: "wide",
     values: { audience: "listed", users: pasted("") },
     form: (typed, fill, fault) =>
       h(
         "div",
         { class: "columns", key: "fields" },
-        userFields("People", typed.users, (users) => fill({ users }), fault),
+        userFields("Users", typed.users, (users) => fill({ users }), fault),
       ),
     act: (api, typed, work) => {
       const users = usersOf(typed);
-      if (users.length === 0) throw new WrongField("users", "paste somebody's id");
+      if (users.length === 0) throw new WrongField("users", "enter at least one user ID");
       return listUsers(api, pathOf(id, "users"), users, work);
     },
     faultOf,
@@ -259,22 +259,22 @@ export function takeBack(campaign) {
   const { id, totals } = campaign;
   const isKept = isOverOnceShown(campaign);
   const { open } = totals;
-  const going = open > 0 ? `${people(open)} ${open === 1 ? "has" : "have"} it open: it goes from their screens.` : "Nobody has it open.";
-  const screens = isKept ? "Who sees it now keeps it until they close it or leave the page." : going;
+  const going = open > 0 ? `${people(open)} ${open === 1 ? "has" : "have"} this campaign open. It will be removed from their screens.` : "No users have this campaign open.";
+  const screens = isKept ? "Users who are viewing this campaign keep it until they close it or leave the page." : going;
   // Whose device has it, and has not shown it.
   const waiting = totals.waiting + (isKept ? open : 0);
-  const coming = waiting > 0 ? ` ${people(waiting)} who ${waiting === 1 ? "has" : "have"} it coming won't get it.` : "";
+  const coming = waiting > 0 ? ` ${people(waiting)} who ${waiting === 1 ? "is" : "are"} still waiting for it won't get it.` : "";
   const reached = ({ totals: { completed, offered } }) =>
     mayRepeat(campaign)
-      ? `It had reached somebody ${times(offered)}, and was completed ${times(completed)}.`
-      : `${exact(completed)} of ${people(offered)} who were reached had completed it.`;
-  const answers = "Its answers can be read for another 7 days, unless your node keeps them for another time: save them as CSV first.";
+      ? `It was offered ${times(offered)} and was completed ${times(completed)}.`
+      : `${exact(completed)} of ${people(offered)} reached completed it.`;
+  const answers = "The answers stay on this page for outcomes.keep (7 days by default). Save them as CSV if you need them longer. They can remain in the outcome feed after that, for example while an older campaign exists.";
   return {
-    title: `Take ${id} back?`,
-    verb: "Take it back",
+    title: `End ${id}?`,
+    verb: "End campaign",
     isDanger: true,
-    text: [`${screens}${coming}`, `${answers} To hold it for a while, pause it instead.`],
+    text: [`${screens}${coming}`, `${answers} To stop the campaign temporarily, pause it instead.`],
     act: (api) => api.call("DELETE", pathOf(id), { patience: PATIENCE_MS }),
-    done: (ended) => `${id} is taken back. ${reached(ended)}`,
+    done: (ended) => `Ended ${id}. ${reached(ended)}`,
   };
 }

@@ -142,7 +142,7 @@ function stepsOf({ questions, stops }) {
 export function usersOf({ audience, users }) {
   if (audience !== "listed" || users.text.trim() === "") return [];
   if (users.fault) throw new WrongField("users", users.fault);
-  if (users.column === "") throw new WrongField("column", "several columns came: choose the one with the ids");
+  if (users.column === "") throw new WrongField("column", "the list has several columns; choose the one with the user IDs");
   return users.ids;
 }
 
@@ -186,14 +186,14 @@ function tagsOf(text, known = "everyone") {
   for (const line of text.split("\n").filter((one) => one.trim() !== "")) {
     const [, word, values = ""] = /^\s*("(?:[^"\\]|\\.)*"|[^:=]*[^:=\s])\s*[:=](.*)$/.exec(line) ?? [];
     const list = wordsIn(values);
-    if (!word || list.includes("")) throw new WrongField("tags", `“${line.trim()}” is no tag with its values, as in plan: pro, team`);
+    if (!word || list.includes("")) throw new WrongField("tags", `“${line.trim()}” is not a valid tag line; use the format plan: pro, team`);
     // Somebody takes it for the sign between two values.
     if (list.some((one) => one.includes(";") && !QUOTED.test(one)))
-      throw new WrongField("tags", `the values of “${line.trim()}” want commas between them, as in plan: pro, team; one with a semicolon of its own stands in quotes`);
+      throw new WrongField("tags", `separate the values in “${line.trim()}” with commas, as in plan: pro, team; quote any value that contains a semicolon`);
     const key = meant(word);
     tags.set(key, [...(tags.get(key) ?? []), ...list.map(meant)]);
   }
-  if (tags.size === 0) throw new WrongField("tags", "name a tag with its values, as in plan: pro, team");
+  if (tags.size === 0) throw new WrongField("tags", "enter at least one tag, such as plan: pro, team");
   return { tags: Object.fromEntries(tags) };
 }
 
@@ -209,6 +209,6 @@ function timeOf(name, { [name]: text }, campaign) {
   if (text === localText(known)) return known;
   if (text === "") return null;
   const at = new Date(text).getTime();
-  if (Number.isNaN(at)) throw new WrongField(name, "this is no time: a year has four digits");
+  if (Number.isNaN(at)) throw new WrongField(name, "invalid date: the year must have four digits");
   return at;
 }

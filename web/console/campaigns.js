@@ -61,11 +61,11 @@ async function isMissing(api, id, error) {
 
 /** Why campaigns can't be shown; `missing`: the id of one that isn't there. Pure. */
 export function whyNot(error, missing = null) {
-  if (missing !== null) return `There is no campaign ${missing}. It may have been taken back long ago.`;
-  if (error instanceof Refused && error.status === 404) return "This node is of an earlier version, which has no campaigns. They are here once it is upgraded.";
+  if (missing !== null) return `Campaign ${missing} was not found. Ended campaigns are removed after the retention period.`;
+  if (error instanceof Refused && error.status === 404) return "This node runs an older version that does not support campaigns. Upgrade it to use them.";
   if (error instanceof Refused && error.status === 403)
-    return `Your key is not enough to see campaigns: ${error.message}. Log in with another one to see them.`;
-  return `The campaigns can't be read now: ${error.message}.`;
+    return `Your key can't view campaigns: ${error.message}. Log in with another key.`;
+  return `Could not load campaigns: ${error.message}.`;
 }
 
 /** What answers were counted of: there may be others, or other questions, once it is another. */
@@ -111,8 +111,8 @@ export async function readAnswers(api, id, { asked, signal, told, most = ANSWERS
 
 /** Why answers can't be shown or saved. Pure. */
 export function answersNot(error) {
-  if (error instanceof Refused && error.status === 403) return `Your key is not enough to see answers: ${error.message}. Log in with another one to see them.`;
-  return `The answers can't be read now: ${error.message}.`;
+  if (error instanceof Refused && error.status === 403) return `Your key can't view answers: ${error.message}. Log in with another key.`;
+  return `Could not load answers: ${error.message}.`;
 }
 
 /** Whether people may press its buttons, and nobody counts that: it was over for each of them once it was shown. Pure. */
@@ -153,7 +153,7 @@ export function saveAnswers(api, { id, engagement }, { signal, progress }) {
 export function stagesOf({ offered, shown, steps, completed }, answers = null) {
   const questions = answers?.counts?.questions ?? [];
   const answered = questions.map((one, index) => [`question ${index + 1}`, one.answered + one.skipped, one.left, one.title]);
-  const known = questions.length > 0 ? [["begun", steps[0]], ...(isComparable(answers) ? answered : [])] : steps.map((number, index) => [`step ${index + 1}`, number]);
+  const known = questions.length > 0 ? [["started", steps[0]], ...(isComparable(answers) ? answered : [])] : steps.map((number, index) => [`step ${index + 1}`, number]);
   return staged([["reached", offered], ["shown", shown], ...(steps.length > 1 ? known : []), ["completed", completed]]);
 }
 
@@ -167,7 +167,7 @@ function isComparable({ counts, isCut, steps }) {
 
 /** The same in a few words, for a list. Who was led past a question has done its step, too: a number for each would be another one than on the campaign's page. Pure. */
 export function briefStagesOf({ offered, shown, steps, completed }) {
-  return staged([["reached", offered], ["shown", shown], ...(steps.length > 1 ? [["begun", steps[0]]] : []), ["completed", completed]]);
+  return staged([["reached", offered], ["shown", shown], ...(steps.length > 1 ? [["started", steps[0]]] : []), ["completed", completed]]);
 }
 
 function staged(stages) {
@@ -177,12 +177,12 @@ function staged(stages) {
 
 /** What became of the others, and how that is to be understood. */
 const OTHERS = [
-  ["waiting", "still to be reached"],
-  ["open", "not done with it yet"],
-  ["dismissed", "closed it"],
-  ["expired", "too late for it"],
-  ["withdrawn", "taken back from them"],
-  ["dropped", "no room left for it, or forgotten"],
+  ["waiting", "not reached yet"],
+  ["open", "not finished yet"],
+  ["dismissed", "closed by the user"],
+  ["expired", "not finished in time"],
+  ["withdrawn", "removed before completion"],
+  ["dropped", "limit reached or user erased"],
 ];
 
 /** Those who did not complete it, by what became of them: `{name, words, people}`; none where nobody is. Pure. */
@@ -194,7 +194,7 @@ export function othersOf(totals) {
 export function audienceWords({ audience, totals }) {
   if (audience === "everyone") return "everyone";
   if (audience === "listed") return `a list of ${people(totals.listed)}`;
-  return `people with ${list(Object.entries(audience.tags).map(([name, values]) => `${name} ${[values].flat().join(" or ")}`))}`;
+  return `users with ${list(Object.entries(audience.tags).map(([name, values]) => `${name} ${[values].flat().join(" or ")}`))}`;
 }
 
 /** When it ends by itself, in words; empty where nothing is set. Pure. */

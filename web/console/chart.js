@@ -101,7 +101,7 @@ export function chart({ id, title, lines, show, points, now, least = 0, ui }) {
       class: "plot",
       tabindex: 0,
       role: "slider",
-      "aria-label": `${title}, moment shown`,
+      "aria-label": `${title}, selected time`,
       "aria-valuemin": Math.round(from),
       "aria-valuemax": Math.round(now),
       "aria-valuenow": Math.round(shown.at ?? now),
@@ -162,7 +162,7 @@ function values({ title, lines, show, points }) {
   const head = h(
     "tr",
     {},
-    h("th", { scope: "col" }, "At"),
+    h("th", { scope: "col" }, "Time"),
     lines.map(({ label }) => h("th", { scope: "col", class: "number" }, label)),
   );
   const rows = thinned(points).map((point) =>

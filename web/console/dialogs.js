@@ -11,8 +11,8 @@ export function drain(node) {
     title: `Drain ${node.name}?`,
     verb: `Drain ${node.name}`,
     text: [
-      `Its ${plural(node.leaders, "leader")} move to other nodes, and its ${plural(node.connections ?? 0, "client")} are told to connect elsewhere. It keeps its replicas.`,
-      "A restart of the node ends the drain.",
+      `The node hands ${plural(node.leaders, "shard")} over to new leaders and asks ${plural(node.connections ?? 0, "client")} to reconnect elsewhere. It keeps its replicas.`,
+      "Restart the node to end the drain.",
     ],
     act: (api) => api.call("POST", `v1/cluster/nodes/${path(node.name)}/drain`),
     done: () => null,
@@ -24,15 +24,15 @@ export function remove(node, { nodes, shards }) {
   const others = nodes.filter(({ name, state }) => name !== node.name && state !== "leaving").length;
   const isTakenOver = shards.every(({ voters }) => !voters.includes(node.name) || voters.length <= others);
   const replicas = plural(node.replicas, "replica");
-  const rest = isTakenOver ? `Other nodes take over its ${replicas}.` : `No other node can take over its ${replicas}: each shard then has ${plural(others, "replica")}.`;
+  const rest = isTakenOver ? `Other nodes take over its ${replicas}.` : `No other node can take over its ${replicas}, so each shard will have ${plural(others, "replica")}.`;
   return {
-    title: `Remove ${node.name} for good?`,
+    title: `Permanently remove ${node.name}?`,
     verb: `Remove ${node.name}`,
     typed: node.name,
     isDanger: true,
-    text: [`${rest} Its id is never used again: to come back, it must join with an empty data directory.`],
+    text: [`${rest} Its node ID is never reused. To rejoin, the node needs an empty data directory.`],
     act: (api) => api.call("DELETE", `v1/cluster/nodes/${path(node.name)}`),
-    done: () => `${node.name} is being taken out: it goes from the list when no shard has a replica on it.`,
+    done: () => `Removing ${node.name}. It leaves the list when it no longer holds any replicas.`,
   };
 }
 
@@ -40,29 +40,29 @@ export function remove(node, { nodes, shards }) {
 export function withdraw(user, delivery) {
   return {
     title: `Withdraw ${delivery.id}?`,
-    verb: "Withdraw it",
+    verb: "Withdraw delivery",
     isDanger: true,
-    text: [`${user} is not offered it any more${delivery.holders?.length ? `, and it goes from the screen of ${delivery.holders.join(", ")}` : ""}.`],
+    text: [`This delivery will no longer be offered to ${user}${delivery.holders?.length ? ` and will be removed from ${delivery.holders.join(", ")}` : ""}.`],
     act: (api) => api.call("DELETE", `v1/users/${path(user)}/engagements/${path(delivery.id)}`),
     done: ({ state, reason, step }) =>
       state === "withdrawn"
-        ? `${delivery.id} is withdrawn, at step ${step}.`
-        : `${delivery.id} was settled before: ${state.replaceAll("_", " ")}${reason ? `, ${reason.replaceAll("_", " ")}` : ""}, step ${step}.`,
+        ? `Withdrew ${delivery.id} at step ${step}.`
+        : `${delivery.id} was already settled: ${state.replaceAll("_", " ")}${reason ? `, ${reason.replaceAll("_", " ")}` : ""}, step ${step}.`,
   };
 }
 
 /** Forgets a user. */
 export function forget(user) {
   return {
-    title: `Forget ${user.user}?`,
-    verb: "Forget",
+    title: `Erase ${user.user}?`,
+    verb: "Erase user",
     typed: user.user,
     isDanger: true,
     text: [
-      "All that is known of this user goes: the window, what waits, and what was seen, so that it may be shown again. Open connections are closed.",
+      "This deletes the user's window, pending deliveries and delivery history, and closes their connections. Engagements that they have already seen may be shown again.",
     ],
     act: (api) => api.call("DELETE", `v1/users/${path(user.user)}`),
-    done: () => `${user.user} is forgotten.`,
+    done: () => `Erased ${user.user}.`,
   };
 }
 
@@ -90,7 +90,7 @@ export function dialog(state, actions) {
       h(
         "p",
         {},
-        h("label", { for: "typed" }, "Type ", h("code", {}, wanted), " to go on"),
+        h("label", { for: "typed" }, "Type ", h("code", {}, wanted), " to confirm"),
         h("input", { id: "typed", autocomplete: "off", autocapitalize: "off", spellcheck: "false", oninput: actions.type }),
       ),
     // What is typed while it is being done would be lost.
@@ -123,6 +123,6 @@ function shownOnce({ secret, isCopied }, actions) {
     h("label", { for: "secret" }, "Secret"),
     h("input", { id: "secret", readonly: true, value: secret, spellcheck: "false", onfocus: (event) => event.target.select() }),
     h("button", { type: "button", onclick: actions.copy }, "Copy"),
-    h("p", { role: "status" }, isCopied ?? "Keep it now: it won't be shown again."),
+    h("p", { role: "status" }, isCopied ?? "Copy it now. It won't be shown again."),
   );
 }

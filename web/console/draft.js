@@ -337,8 +337,8 @@ export function unfinished({ questions }) {
     const field = `payload.questions[${index}].next[${place}]`;
     if (rules[place].when === "is") return { field: `${field}.is`, said: "choose at least one" };
     const bound = boundBeyond(rules[place], one);
-    if (bound) return { field: `${field}.${bound}`, said: `choose anew: the scale has no ${rules[place][bound]}` };
-    return { field: `${field}.when`, said: "choose from or to which one, or “in any case”" };
+    if (bound) return { field: `${field}.${bound}`, said: `${rules[place][bound]} is not on the scale; choose another value` };
+    return { field: `${field}.when`, said: "set “from” or “to”, or choose “always”" };
   }
   return null;
 }

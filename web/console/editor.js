@@ -11,10 +11,10 @@ import { surveyFields } from "./survey-fields.js";
 import { textField } from "./text-field.js";
 
 const SLOTS = {
-  top: "across the top",
-  bottom: "across the bottom",
-  corner: "in a corner",
-  center: "in the center, before the page",
+  top: "top",
+  bottom: "bottom",
+  corner: "corner",
+  center: "center, over the page",
 };
 const USUAL = { survey: "corner", banner: "top", toast: "corner", modal: "center" };
 const BUTTONS_MAX = 2;
@@ -38,18 +38,18 @@ function places({ draft, fault, edit }) {
     "div",
     { class: "columns", key: "places" },
     usual &&
-      select("payload.slot", "Where it stands", fault, {
+      select("payload.slot", "Position", fault, {
         choices: Object.entries(SLOTS).map(([name, words]) => [name === usual ? "" : name, words]),
         value: slot === usual ? "" : slot,
         change: change("slot"),
       }),
-    control("payload.where", "On which pages", fault, {
+    control("payload.where", "Pages", fault, {
       value: where,
       placeholder: "/reports/*",
-      hint: "a path; empty: on all",
+      hint: "Leave empty for all pages",
       oninput: (event) => change("where")(event.target.value),
     }),
-    check("payload.closable", "People can close it", closable, change("closable")),
+    check("payload.closable", "Users can close it", closable, change("closable")),
   );
 }
 
@@ -67,12 +67,12 @@ function messageFields(at) {
       h(
         "div",
         { class: "columns" },
-        textField(at, `${path}.text`, "Its words", { owner: one, name: "text", change, maxlength: 60, required: true }),
+        textField(at, `${path}.text`, "Button label", { owner: one, name: "text", change, maxlength: 60, required: true }),
         linkField(`${path}.href`, fault, { value: one.href, change: (href) => change(() => ({ href })) }),
-        select(`${path}.does`, "A click means", fault, {
+        select(`${path}.does`, "Action", fault, {
           choices: [
-            ["complete", "done: not shown again"],
-            ["dismiss", "not now: closed"],
+            ["complete", "complete (never show again)"],
+            ["dismiss", "dismiss (close it)"],
           ],
           value: one.does,
           change: (does) => change(() => ({ does })),
@@ -80,7 +80,7 @@ function messageFields(at) {
         h(
           "p",
           { class: "acts" },
-          act("Remove the button", () => edit((now) => ({ buttons: without(now.buttons, one.key) })), { class: "small danger" }),
+          act("Remove button", () => edit((now) => ({ buttons: without(now.buttons, one.key) })), { class: "small danger" }),
         ),
       ),
     );
@@ -97,7 +97,7 @@ function messageFields(at) {
     draft.buttons.map(button),
     at.isUncounted &&
       draft.buttons.length > 0 &&
-      h("p", { class: "hint", key: "uncounted" }, "Clicks aren't counted here. For that, close this and press “Use again…”: a new campaign counts them."),
+      h("p", { class: "hint", key: "uncounted" }, "Clicks aren't counted here. To count them, close this dialog and choose “Duplicate…” to create a new campaign."),
     draft.buttons.length < BUTTONS_MAX &&
       h(
         "p",
@@ -129,13 +129,13 @@ function tourFields(at) {
           rows: 2,
           class: "words",
         }),
-        typed("target", "Points to", { placeholder: "#export", hint: "a CSS selector; empty: in the center" }),
-        typed("where", "On which pages", { placeholder: "/reports/*", hint: "empty: as the tour, and the stop before" }),
+        typed("target", "Target element", { placeholder: "#export", hint: "CSS selector. Leave empty to center" }),
+        typed("where", "Pages", { placeholder: "/reports/*", hint: "Defaults to the previous stop or the tour" }),
         one.target !== "" &&
-          select(`${path}.advance`, "Goes on", fault, {
+          select(`${path}.advance`, "Advance on", fault, {
             choices: [
-              ["button", "by its own button"],
-              ["click", "by a click on what it points to"],
+              ["button", "button click"],
+              ["click", "target element click"],
             ],
             value: one.advance,
             change: (advance) => change(() => ({ advance })),

@@ -7,12 +7,12 @@ const rating = (id, score, title, low, high) => ({ id, type: "rating", score, ti
 /** `{name, label, words, payload}` in groups. `name`: what the campaign is called at first. */
 export const EXAMPLES = [
   {
-    label: "Ask",
+    label: "Surveys",
     examples: [
       {
         name: "nps",
         label: "Recommendation",
-        words: "0 to 10, and why (NPS)",
+        words: "0 to 10 rating and a reason (NPS)",
         payload: {
           kind: "survey",
           questions: [
@@ -25,7 +25,7 @@ export const EXAMPLES = [
       {
         name: "satisfaction",
         label: "Satisfaction",
-        words: "stars, and what to do better (CSAT)",
+        words: "Star rating and a follow-up (CSAT)",
         payload: {
           kind: "survey",
           questions: [
@@ -49,11 +49,11 @@ export const EXAMPLES = [
       {
         name: "effort",
         label: "Effort",
-        words: "was it easy? (CES)",
+        words: "How easy a task was (CES)",
         payload: {
           kind: "survey",
           questions: [
-            rating("ces", "ces", "It was easy to do what I came for.", "I disagree", "I agree"),
+            rating("ces", "ces", "It was easy to do what I came for.", "Strongly disagree", "Strongly agree"),
             { id: "hard", type: "text", title: "What made it hard?", optional: true },
           ],
           thanks: "Thank you!",
@@ -62,7 +62,7 @@ export const EXAMPLES = [
       {
         name: "poll",
         label: "Poll",
-        words: "one question, a few choices",
+        words: "One question with a few choices",
         payload: {
           kind: "survey",
           questions: [
@@ -72,8 +72,8 @@ export const EXAMPLES = [
               title: "What should we build next?",
               choices: [
                 { id: "dark", text: "Dark mode" },
-                { id: "export", text: "An export" },
-                { id: "mobile", text: "A mobile app" },
+                { id: "export", text: "Export" },
+                { id: "mobile", text: "Mobile app" },
               ],
               other: true,
             },
@@ -84,40 +84,40 @@ export const EXAMPLES = [
     ],
   },
   {
-    label: "Tell",
+    label: "Messages and tours",
     examples: [
       {
         name: "news",
         label: "Banner",
-        words: "a line across the page",
+        words: "A bar across the page",
         payload: { kind: "banner", title: "Dark mode is here", buttons: [{ text: "Try it", href: "/settings" }] },
       },
       {
         name: "hint",
         label: "Toast",
-        words: "a note in a corner",
-        payload: { kind: "toast", title: "Your export is faster now", text: "Large tables take seconds." },
+        words: "A short message in a corner",
+        payload: { kind: "toast", title: "Exports are now faster", text: "Large tables export in seconds." },
       },
       {
         name: "announcement",
         label: "Modal",
-        words: "in the center, before all else",
+        words: "A dialog on top of the page",
         payload: {
           kind: "modal",
           title: "Our terms have changed",
-          text: "They apply from next month on.",
+          text: "The new terms take effect next month.",
           buttons: [{ text: "I agree" }, { text: "Later", does: "dismiss" }],
         },
       },
       {
         name: "tour",
         label: "Tour",
-        words: "a few stops, each at its place",
+        words: "A step-by-step guide to your app",
         payload: {
           kind: "tour",
           stops: [
-            { title: "Welcome", text: "Three things to know, in half a minute." },
-            { title: "Find anything", text: "Press / to search from everywhere.", target: "#search" },
+            { title: "Welcome", text: "Take a 30-second tour of the basics." },
+            { title: "Find anything", text: "Press / to search from any page.", target: "#search" },
             { title: "That’s it", text: "Have fun!" },
           ],
         },

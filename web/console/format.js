@@ -18,7 +18,7 @@ export function exact(value) {
 
 /** `1 person`, `1,234,567 people`. */
 export function people(number) {
-  return `${exact(number)} ${number === 1 ? "person" : "people"}`;
+  return `${exact(number)} ${number === 1 ? "user" : "users"}`;
 }
 
 /** `1 time`, `1,234,567 times`. */

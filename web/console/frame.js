@@ -17,7 +17,7 @@ export const TITLES = {
 
 export function bar(app, logOut) {
   const { view, figures, lostSince } = app;
-  const state = lostSince !== null ? ["bad", "no answer"] : ["good", `live from ${figures?.node ?? "this node"}`];
+  const state = lostSince !== null ? ["bad", "offline"] : ["good", `live from ${figures?.node ?? "this node"}`];
   return h(
     "header",
     { class: "bar", key: "bar" },
@@ -38,7 +38,7 @@ function dot({ verdict }) {
   return (
     verdict &&
     verdict.level !== "ok" &&
-    h("span", { class: `count ${verdict.level}`, "aria-label": `${verdict.troubles.length} to look at` }, verdict.troubles.length)
+    h("span", { class: `count ${verdict.level}`, "aria-label": `${verdict.troubles.length} to review` }, verdict.troubles.length)
   );
 }
 
@@ -57,7 +57,7 @@ export function redLine({ verdict, view, lostSince }) {
 
 /** What a screen reader is told, once for each trouble. */
 export function spoken({ verdict, lostSince, figures }) {
-  if (lostSince !== null) return `${figures?.node ?? "The node"} does not answer.`;
+  if (lostSince !== null) return `${figures?.node ?? "The node"} is not responding.`;
   const acts = verdict?.troubles.filter(({ level }) => level === "act") ?? [];
   return acts.map(({ what, say, todo }) => `${say ?? what}. ${todo}`).join(" ");
 }
@@ -68,28 +68,28 @@ export function lost(app, again) {
   const node = app.figures?.node;
   // Also one that is not ready, as all are for a moment when leaders move: its console serves.
   const others = (app.cluster?.nodes ?? []).filter((one) => one.name !== node && one.state !== "unreachable");
-  const soon = app.triedIn > 1_500 ? ` It is tried again in ${span(app.triedIn)}.` : " It is tried again at once.";
+  const soon = app.triedIn > 1_500 ? ` Retrying in ${span(app.triedIn)}.` : " Retrying now.";
   return h(
     "div",
     { class: "red-line lost", key: "lost" },
     h(
       "p",
       {},
-      h("b", {}, `${node ?? "The node"}, which serves this page, has not answered since ${time(app.lostSince)}.`),
-      " What you see is from before.",
+      h("b", {}, `${node ?? "The node"}, which serves this page, has not responded since ${time(app.lostSince)}.`),
+      " The data shown is out of date.",
       soon,
     ),
     others.length > 0 &&
       h(
         "p",
         {},
-        "The console of other nodes: ",
+        "Open the console on another node: ",
         others.map((one, index) => [
           index > 0 && ", ",
           h("a", { href: `${location.protocol}//${one.http}/console`, key: one.name, rel: "noreferrer" }, one.name),
         ]),
-        ". Each asks for the key again.",
+        ". You will need to log in again.",
       ),
-    h("button", { type: "button", class: "small", onclick: again }, "Try now"),
+    h("button", { type: "button", class: "small", onclick: again }, "Retry now"),
   );
 }

@@ -28,20 +28,20 @@ export function funnel(totals, answers, ui) {
   const stages = stagesOf(totals, answers);
   return h(
     "figure",
-    { class: "card reach", key: "funnel", "aria-label": "How far people came" },
+    { class: "card reach", key: "funnel", "aria-label": "Funnel" },
     h(
       "figcaption",
       {},
-      h("h3", {}, "How far people came"),
+      h("h3", {}, "Funnel"),
       h(
         "button",
-        { type: "button", class: "quiet small", "aria-pressed": String(ui.isTable), onclick: ui.toggleTable, "aria-label": "How far people came as a table" },
-        ui.isTable ? "Funnel" : "Table",
+        { type: "button", class: "quiet small", "aria-pressed": String(ui.isTable), onclick: ui.toggleTable, "aria-label": "Funnel as a table" },
+        ui.isTable ? "Chart" : "Table",
       ),
     ),
-    ui.isRepeated && h("p", { class: "hint", key: "repeated" }, "Whoever is asked again counts again."),
+    ui.isRepeated && h("p", { class: "hint", key: "repeated" }, "Users who get the campaign again are counted each time."),
     ui.isTable ? asTable(stages, ui) : bars(stages),
-    h("h3", {}, "What became of the others"),
+    h("h3", {}, "Not completed"),
     others(totals),
   );
 }
@@ -61,7 +61,7 @@ function bars(stages) {
         " ",
         h("span", { class: "hint" }, percent(part)),
         " ",
-        h("span", { class: "hint left" }, left > 0 ? `${exact(left)} left here` : ""),
+        h("span", { class: "hint left" }, left > 0 ? `${exact(left)} exited here` : ""),
       ),
     ),
   );
@@ -72,10 +72,10 @@ function asTable(stages, { isRepeated }) {
   // Whose answer led them past a question comes to a later one all the same.
   const ofBefore = (index) => (before(index) > 1 ? "–" : percent(before(index)));
   const isAsked = stages.some(({ title }) => title !== undefined);
-  const heads = ["Stage", isRepeated ? "Times" : "People", "Of those reached", "Of the stage before", ...(isAsked ? ["Left here"] : [])];
+  const heads = ["Stage", isRepeated ? "Deliveries" : "Users", "% of reached", "% of previous stage", ...(isAsked ? ["Exited here"] : [])];
   return h(
     "div",
-    { class: "scroll", tabindex: 0, role: "region", "aria-label": "How far people came as a table", key: "table" },
+    { class: "scroll", tabindex: 0, role: "region", "aria-label": "Funnel as a table", key: "table" },
     h(
       "table",
       {},
@@ -106,7 +106,7 @@ function asTable(stages, { isRepeated }) {
 
 function others(totals) {
   const found = othersOf(totals);
-  if (found.length === 0) return h("p", { class: "hint", key: "none" }, "There are none.");
+  if (found.length === 0) return h("p", { class: "hint", key: "none" }, "None.");
   return h(
     "dl",
     { class: "facts", key: "others" },

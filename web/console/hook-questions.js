@@ -21,9 +21,9 @@ export function put(hook, all) {
   // A webhook of a later version may have others, which stay.
   const names = [...new Set([...OUTCOMES, ...values.outcomes])];
   return {
-    title: hook ? `Change ${hook.name}` : "New webhook",
-    verb: hook ? "Save" : "Make it",
-    text: [hook ? "It goes on from where it is, with its secret." : "What happens from now on is sent to a URL of yours, signed, and again until it arrives."],
+    title: hook ? `Edit ${hook.name}` : "New webhook",
+    verb: hook ? "Save" : "Create",
+    text: [hook ? "The webhook keeps its secret and its position in the outcome feed." : "New outcomes are sent to your URL in signed requests. Failed requests are retried until they succeed."],
     values,
     form: (typed, fill) => [
       !hook &&
@@ -33,10 +33,10 @@ export function put(hook, all) {
       h(
         "p",
         { key: "campaigns" },
-        h("label", { for: "campaigns" }, "Only of these engagements ", h("span", { class: "hint" }, "one on each line; none: all")),
+        h("label", { for: "campaigns" }, "Engagement IDs ", h("span", { class: "hint" }, "One per line. Leave empty for all")),
         h("textarea", { id: "campaigns", rows: 2, spellcheck: "false", value: typed.campaigns, oninput: (event) => fill({ campaigns: event.target.value }) }),
       ),
-      field("Most at a time", {
+      field("Batch size", {
         name: "batch",
         type: "number",
         min: 1,
@@ -47,10 +47,10 @@ export function put(hook, all) {
     ],
     act: (api, { name, url, outcomes, campaigns, batch }) => {
       const isTaken = !hook && all.some((one) => one.name === name.trim());
-      if (isTaken) throw new Error("there is a webhook of that name");
+      if (isTaken) throw new Error("a webhook with this name already exists");
       return api.call("PUT", pathOf(name.trim()), { body: { url: url.trim(), outcomes, campaigns: lines(campaigns), batch: Number(batch) } });
     },
-    done: ({ name, secret }) => (secret ? { said: `${name} is made. Its receiver checks with this secret what it is sent:`, secret } : null),
+    done: ({ name, secret }) => (secret ? { said: `Created ${name}. Use this secret to verify the signatures of its requests:`, secret } : null),
   };
 }
 
@@ -78,7 +78,7 @@ function picks(names, picked, change) {
   return h(
     "fieldset",
     { class: "boxes", key: "outcomes" },
-    h("legend", {}, "Only these outcomes ", h("span", { class: "hint" }, "none: all")),
+    h("legend", {}, "Outcomes ", h("span", { class: "hint" }, "Leave unchecked for all")),
     names.map(box),
   );
 }
@@ -95,21 +95,21 @@ export function replay(hook, shards) {
   return {
     title: `Replay to ${hook.name}?`,
     verb: "Replay",
-    text: ["What came after a place is sent again, and then what is new. A receiver knows by the cursors what it has had."],
+    text: ["The webhook resends outcomes from the position that you choose, then continues with new ones. The receiver can detect duplicates by their cursors."],
     values: { from: "oldest", cursor: "" },
     form: (typed, fill) => [
       h(
         "fieldset",
         { class: "boxes ways", key: "from" },
-        h("legend", {}, "From where"),
-        choice("oldest", "the oldest outcome that is kept", typed, fill),
-        choice("cursor", "behind a cursor, as outcomes bear it", typed, fill),
+        h("legend", {}, "Start from"),
+        choice("oldest", "the oldest retained outcome", typed, fill),
+        choice("cursor", "the outcome after a cursor", typed, fill),
       ),
       typed.from === "cursor" &&
         field("Cursor", { name: "cursor", placeholder: "0-123.…", value: typed.cursor, oninput: (event) => fill({ cursor: event.target.value }) }),
     ],
     act: (api, { from, cursor }) => (from === "oldest" ? fromOldest(api, hook, shards) : fromCursor(api, hook, cursor.trim())),
-    done: ({ behind }) => `It is sent again: ${plural(behind, "outcome")} to look through.`,
+    done: ({ behind }) => `Replay started: ${plural(behind, "outcome")} to process.`,
   };
 }
 
@@ -120,7 +120,7 @@ async function fromCursor(api, hook, cursor) {
     return await replayAfter(api, hook, cursor);
   } catch (error) {
     if (error instanceof Refused && error.problem.oldest)
-      throw new Error("what came after this cursor is no longer kept in full; choose the oldest that is kept");
+      throw new Error("some outcomes after this cursor are no longer retained; start from the oldest retained outcome");
     throw error;
   }
 }
@@ -139,10 +139,10 @@ async function fromOldest(api, hook, shards) {
 export function rotate(hook) {
   return {
     title: `Rotate the secret of ${hook.name}?`,
-    verb: "Rotate it",
-    text: ["It gets a new one. For 24 hours what is sent is signed with both, so that its receiver can change over without losing anything."],
+    verb: "Rotate secret",
+    text: ["The webhook gets a new secret. For 24 hours, requests are signed with both the old and the new secret, so the receiver can switch without losing outcomes."],
     act: (api) => api.call("POST", pathOf(hook.name, "rotate")),
-    done: ({ secret, both_sign_until: until }) => ({ said: `The new secret of ${hook.name}. The old one is good until ${date(until)}.`, secret }),
+    done: ({ secret, both_sign_until: until }) => ({ said: `Created a new secret for ${hook.name}. The old secret is valid until ${date(until)}.`, secret }),
   };
 }
 
@@ -150,10 +150,10 @@ export function rotate(hook) {
 export function end(hook) {
   return {
     title: `Delete ${hook.name}?`,
-    verb: "Delete it",
+    verb: "Delete webhook",
     isDanger: true,
     text: [
-      `Nothing is sent to ${hook.url} any more${hook.behind > 0 ? `, also not the ${count(hook.behind)} that wait` : ""}. Its secret and its place are forgotten.`,
+      `No more outcomes will be sent to ${hook.url}${hook.behind > 0 ? `, including the ${count(hook.behind)} still pending` : ""}. The webhook's secret and feed position are deleted.`,
     ],
     act: (api) => api.call("DELETE", pathOf(hook.name)),
     done: () => null,
@@ -163,10 +163,10 @@ export function end(hook) {
 /** Ends a named reader. */
 export function endReader(reader) {
   return {
-    title: `End the reader ${reader.name}?`,
-    verb: "End it",
+    title: `Delete reader ${reader.name}?`,
+    verb: "Delete reader",
     isDanger: true,
-    text: ["Its place is forgotten, and nothing is kept for it any more. Should it read again, it begins with the oldest outcome that is kept."],
+    text: ["The reader's position is deleted, and outcomes are no longer retained for it. If it reads again, it starts from the oldest retained outcome."],
     act: (api) => api.call("DELETE", `v1/outcomes/readers/${encodeURIComponent(reader.name)}`),
     done: () => null,
   };

@@ -27,9 +27,9 @@ const isFinal = (error) => error instanceof Refused && [403, 404].includes(error
 /** Why a list can't be shown. Pure. */
 export function whyNot(error, name) {
   const what = { webhooks: "webhooks", readers: "named readers" }[name];
-  if (error instanceof Refused && error.status === 404) return `This node is of an earlier version, which has no ${what}. They are here once it is upgraded.`;
-  if (error instanceof Refused && error.status === 403) return `Your key is not enough to see ${what}: ${error.message}. Log in with another one to see them.`;
-  return `The ${what} can't be read now: ${error.message}.`;
+  if (error instanceof Refused && error.status === 404) return `This node runs an older version that does not support ${what}. Upgrade it to use them.`;
+  if (error instanceof Refused && error.status === 403) return `Your key can't view ${what}: ${error.message}. Log in with another key.`;
+  return `Could not load ${what}: ${error.message}.`;
 }
 
 /** The path of a webhook. */

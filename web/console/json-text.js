@@ -41,39 +41,39 @@ function firstFault(text) {
     const closing = CLOSING[open.at(-1)];
     if (sign === undefined) {
       if (wanted === "next" && open.length === 0) return null;
-      return fault(open.length > 0 ? `it ends before ${closing} closes it` : "there is nothing yet");
+      return fault(open.length > 0 ? `missing closing ${closing}` : "expected a JSON value");
     }
     if (sign === closing && ["next", "first name", "first value"].includes(wanted)) {
       open.pop();
       index += 1;
       wanted = "next";
     } else if (wanted === "next") {
-      if (open.length === 0) return fault("something follows behind its end");
-      if (sign !== ",") return fault(`a comma or ${closing} is missing before this`);
+      if (open.length === 0) return fault("unexpected text after the JSON value");
+      if (sign !== ",") return fault(`expected a comma or ${closing}`);
       index += 1;
       wanted = open.at(-1) === "{" ? "name" : "value";
     } else if (wanted === "colon") {
-      if (sign !== ":") return fault("a colon is missing before this");
+      if (sign !== ":") return fault("expected a colon");
       index += 1;
       wanted = "value";
     } else if (sign === closing) {
       const isComma = text.slice(0, index).trimEnd().endsWith(",");
-      return fault(isComma ? `there is a comma too many before ${closing}` : "a value is missing before this");
+      return fault(isComma ? `trailing comma before ${closing}` : "expected a value");
     } else if (/[\s\u200b]/.test(sign)) {
-      return fault("an unusual blank stands here: delete it");
+      return fault("invalid whitespace character; delete it");
     } else if (sign === '"') {
       take(STRING);
-      if (text[index] === "\\") return fault("a backslash is written \\\\");
-      if (text[index] === "\t") return fault("a tab within a text is written \\t");
-      if (text[index] !== '"') return fault("this text has no closing quote", start);
+      if (text[index] === "\\") return fault("invalid escape; write a backslash as \\\\");
+      if (text[index] === "\t") return fault("write a tab inside a string as \\t");
+      if (text[index] !== '"') return fault("this string has no closing quote", start);
       index += 1;
       wanted = wanted.endsWith("name") ? "colon" : "next";
     } else if (/['‘’“”„«»`]/.test(sign)) {
-      return fault('texts stand in straight double quotes: "…"');
+      return fault('strings must use straight double quotes: "…"');
     } else if (wanted.endsWith("name")) {
-      return fault("a name in double quotes is missing here");
+      return fault("expected a property name in double quotes");
     } else if (sign === ",") {
-      return fault("a value is missing before this");
+      return fault("expected a value");
     } else if (sign in CLOSING) {
       open.push(sign);
       index += 1;
@@ -82,9 +82,9 @@ function firstFault(text) {
       wanted = "next";
     } else {
       const number = take(NUMBER);
-      if (!number) return fault("this is no value: texts stand in double quotes");
+      if (!number) return fault("invalid value; strings must use double quotes");
       if (LONG.test(number) && BigInt(number) !== BigInt(Number(number)))
-        return fault("so long a number loses its last digits in browsers: put it in quotes", start);
+        return fault("this number is too long for browsers to store exactly; put it in quotes", start);
       wanted = "next";
     }
   }

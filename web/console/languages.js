@@ -39,15 +39,15 @@ export function languages({ draft, lang, fault, edit, show }) {
     "div",
     { class: "columns", key: "languages" },
     select("payload.lang", "Language", fault, {
-      choices: [...(isSaid ? [] : [["", "that of the page"]]), ...all.filter(([one]) => one === draft.lang || !draft.langs.includes(one))],
+      choices: [...(isSaid ? [] : [["", "same as the page"]]), ...all.filter(([one]) => one === draft.lang || !draft.langs.includes(one))],
       value: isSaid ? draft.lang : "",
       change: relabel,
     }),
     select("languages", "Translate into", null, {
-      choices: [["", "add one…"], ...all.filter(([one]) => !draft.langs.includes(one))],
+      choices: [["", "add a language…"], ...all.filter(([one]) => !draft.langs.includes(one))],
       value: "",
       // Nobody but its writer knows what it is translated from.
-      hint: isSaid ? undefined : "choose its own language first",
+      hint: isSaid ? undefined : "Choose a language first",
       disabled: !isSaid,
       change: translate,
     }),
@@ -75,7 +75,7 @@ export function languageTabs({ draft, lang, edit, show }) {
   return h(
     "fieldset",
     { class: "tabs", key: "tabs" },
-    h("legend", { class: "unseen" }, "Written now"),
+    h("legend", { class: "unseen" }, "Language to edit"),
     h("div", { class: "choice" }, draft.langs.map(tab)),
     lang !== draft.lang && act(`Remove ${languageName(lang)}`, remove, { class: "small quiet", key: "remove" }),
   );

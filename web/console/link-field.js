@@ -22,11 +22,11 @@ export function linkField(name, fault, { value, change }) {
     change(meant);
     focusNext(controlOf(name));
   };
-  return control(name, "Opens", meant ? { control: controlOf(name), said: "Without https:// this is a page of your own site. " } : fault, {
+  return control(name, "Link URL", meant ? { control: controlOf(name), said: "Without https://, this links to a page on your own site. " } : fault, {
     value,
     placeholder: "https://… or /settings",
-    hint: "empty: nothing",
+    hint: "Optional",
     oninput: (event) => change(event.target.value),
-    below: meant && h("button", { type: "button", class: "small", onclick: take, key: "meant" }, `Make it ${meant}`),
+    below: meant && h("button", { type: "button", class: "small", onclick: take, key: "meant" }, `Use ${meant}`),
   });
 }

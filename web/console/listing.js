@@ -21,11 +21,11 @@ export async function listUsers(api, path, users, { progress, signal }) {
   const found = { listed: 0, duplicate: 0, refused: [] };
   for (let sent = 0; sent < users.length; sent += PART) {
     const far = `${exact(sent)} of ${people(users.length)}`;
-    progress(`${far} are listed so far. Closing this stops it.`);
+    progress(`Added ${far} so far. Closing this dialog stops the upload.`);
     try {
       await sendPart(api, path, users.slice(sent, sent + PART), found, signal);
     } catch (error) {
-      throw new Error(`${far} are listed, and then ${error.message}. Try again with all of them: nobody is listed twice`, { cause: error });
+      throw new Error(`added ${far}, then ${error.message}. Try again with the full list; no user is added twice`, { cause: error });
     }
   }
   return found;
@@ -68,7 +68,7 @@ export function listedWords({ listed, duplicate, refused }) {
     if (!users.has(detail)) users.set(detail, []);
     users.get(detail).push(user);
   }
-  const reasons = [...users].map(([detail, all]) => `${people(all.length)} can't be listed (${list(all, NAMED_MAX)}): ${detail}.`);
-  const before = duplicate > 0 ? [`${people(duplicate)} stood on the list before.`] : [];
-  return [`${people(listed)} ${listed === 1 ? "is" : "are"} listed.`, ...before, ...reasons].join(" ");
+  const reasons = [...users].map(([detail, all]) => `Could not add ${people(all.length)} (${list(all, NAMED_MAX)}): ${detail}.`);
+  const before = duplicate > 0 ? [`Skipped ${people(duplicate)} already on the list.`] : [];
+  return [`Added ${people(listed)}.`, ...before, ...reasons].join(" ");
 }

@@ -5,11 +5,11 @@ import { h } from "./dom.js";
 
 /** What is said to a key that does not get in; each names what is missing. */
 export function refusal(error) {
-  if (!(error instanceof Refused)) return "The node doesn't answer. Is it running?";
+  if (!(error instanceof Refused)) return "The node did not respond. Is it running?";
   if (error.status === 401)
-    return "No node of this cluster knows this key. Keys stand in auth.api_keys; a node that made its own keeps it in secrets.toml in its data directory.";
-  if (error.status === 403) return `This key is known, but it is not enough: ${error.message}. Keys and their roles stand in auth.api_keys.`;
-  return `The node answered ${error.status}: ${error.message}`;
+    return "Invalid API key. Keys are configured in auth.api_keys. A key that the node generated is in secrets.toml in its data directory.";
+  if (error.status === 403) return `This key lacks permission: ${error.message}. Keys and their roles are configured in auth.api_keys.`;
+  return `The node returned HTTP ${error.status}: ${error.message}`;
 }
 
 /** Checks a key: gives the API that speaks with it, or throws. */
@@ -25,7 +25,7 @@ export function login(state, submit) {
     "form",
     { class: "card login", onsubmit: submit, key: "login", "aria-labelledby": "login-title" },
     h("h1", { id: "login-title" }, h("span", { class: "mark", "aria-hidden": "true" }), "engage console"),
-    h("p", { class: "hint" }, "For operators: how the cluster does, and what to do about it."),
+    h("p", { class: "hint" }, "Monitor the cluster and manage campaigns."),
     // Password managers file a key under a name.
     h("input", {
       class: "unseen",
@@ -37,7 +37,7 @@ export function login(state, submit) {
       "aria-hidden": "true",
       readonly: true,
     }),
-    h("label", { for: "key" }, "API key of role ", h("code", {}, "admin")),
+    h("label", { for: "key" }, "API key with role ", h("code", {}, "admin")),
     h("input", {
       id: "key",
       name: "key",
@@ -52,6 +52,6 @@ export function login(state, submit) {
     }),
     h("p", { id: "login-said", role: "alert", class: "bad" }, state.said ?? ""),
     h("button", { class: "main", disabled: state.isBusy }, state.isBusy ? "Checking…" : "Log in"),
-    h("p", { class: "hint small" }, "It is kept in this tab alone, until you log out or close it, and sent to this node only."),
+    h("p", { class: "hint small" }, "The key is stored in this tab until you log out or close the tab. It is sent only to this node."),
   );
 }

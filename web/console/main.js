@@ -58,7 +58,7 @@ function draw() {
   document.title = `${mark}${TITLES[view]} · engage`;
   const words = spoken(app);
   if (alert.textContent !== words) alert.textContent = words;
-  const body = cluster ? VIEWS[view](app, app.actions) : h("p", { class: "empty", key: "wait" }, app.lostSince === null ? "Reading…" : "");
+  const body = cluster ? VIEWS[view](app, app.actions) : h("p", { class: "empty", key: "wait" }, app.lostSince === null ? "Loading…" : "");
   patch(
     page,
     bar(app, () => logOut("")),

@@ -35,7 +35,7 @@ export function outcomeTable({ rows, caption, when, key }) {
       h(
         "th",
         { scope: "row" },
-        one.user === null ? h("span", { class: "dim" }, "forgotten") : h("a", { href: `#users/${encodeURIComponent(one.user)}` }, one.user),
+        one.user === null ? h("span", { class: "dim" }, "erased user") : h("a", { href: `#users/${encodeURIComponent(one.user)}` }, one.user),
       ),
       h("td", {}, one.id),
       h("td", { class: "number" }, one.step || ""),
@@ -43,7 +43,7 @@ export function outcomeTable({ rows, caption, when, key }) {
       h("td", {}, one.reason?.replaceAll("_", " ") ?? ""),
       h("td", { class: "answers" }, answers(one.data)),
     );
-  const head = ["At", "Outcome", "User", "Engagement", "Step", "Device", "Reason", "Answers"].map((label) =>
+  const head = ["Time", "Outcome", "User", "Engagement", "Step", "Device", "Reason", "Answers"].map((label) =>
     h("th", { scope: "col", class: label === "Step" ? "number" : undefined }, label),
   );
   return h(

@@ -74,7 +74,7 @@ export function drainProgress({ first, left }) {
   const still = left.leaders + left.connections;
   const isDone = still === 0;
   const parts = [left.leaders > 0 && plural(left.leaders, "leader"), left.connections > 0 && plural(left.connections, "connection")].filter(Boolean);
-  return { isDone, part: begun === 0 ? 1 : (begun - still) / begun, words: isDone ? "leads nothing, holds no connections" : `${parts.join(" and ")} left` };
+  return { isDone, part: begun === 0 ? 1 : (begun - still) / begun, words: isDone ? "leads no shards and has no connections" : `${parts.join(" and ")} left` };
 }
 
 /** A ratio as a small bar with its words. */

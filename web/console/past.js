@@ -61,7 +61,7 @@ export async function page(api, query, start) {
 /** The cursor behind all that has happened. */
 async function end(api) {
   const { outcomes_cursor: cursor } = await api.get("v1/cluster/figures");
-  if (!cursor) throw new Error("not every shard has a leader");
+  if (!cursor) throw new Error("some shards have no leader");
   return cursor;
 }
 
@@ -99,7 +99,7 @@ async function back(api, query, ends) {
       oldest = positions(error.problem.oldest).map((place, shard) => (place > starts[shard] ? place : oldest[shard]));
     }
   }
-  throw new Error("there is too much to look through; name a user or an engagement");
+  throw new Error("too many outcomes to search; filter by user or engagement");
 }
 
 /** What is asked for between the places, or null where that is more than `most`. */
@@ -146,14 +146,14 @@ export function fileName(query) {
 
 /** What went wrong in words. `isGone`: what comes next is lost, and it goes on at `oldest`; `isOld`: nothing is wrong but the node's version. Pure. */
 export function troubleOf(error) {
-  if (!(error instanceof Refused)) return { said: `The outcomes can't be read now: ${error.message}.` };
+  if (!(error instanceof Refused)) return { said: `Could not load outcomes: ${error.message}.` };
   if (error.code === "cursor_expired") {
     const { gone, oldest = null } = error.problem;
-    const what = gone > 0 ? `${plural(gone, "outcome")} after this page ${gone === 1 ? "is" : "are"}` : "What came after this page is";
-    return { said: `${what} no longer kept.`, isGone: true, oldest };
+    const what = gone > 0 ? `${plural(gone, "outcome")} after this page ${gone === 1 ? "is" : "are"}` : "The outcomes after this page are";
+    return { said: `${what} no longer retained.`, isGone: true, oldest };
   }
   if (["unknown_field", OTHER_FORM].includes(error.code)) {
-    return { said: "This node is of an earlier version, which shows only what happens from now on. The past is here once it is upgraded.", isOld: true };
+    return { said: "This node runs an older version that shows only live outcomes. Upgrade it to browse past outcomes.", isOld: true };
   }
-  return { said: `The outcomes can't be read: ${error.message}.` };
+  return { said: `Could not load outcomes: ${error.message}.` };
 }

@@ -146,7 +146,7 @@ export function chosen(list, change = {}) {
         ids.add(id);
         count += 1;
         if (SHORTENED.test(id)) shortened ??= id;
-        if (id.includes("\n")) fault ??= `a quote is missing near ${id.split("\n")[0]}`;
+        if (id.includes("\n")) fault ??= `missing quote near ${id.split("\n")[0]}`;
       }
       if (column !== "all") break;
     }
@@ -175,7 +175,7 @@ function rowsOf(text) {
     let end = index + (quoted?.[0].length ?? 0);
     if (!quoted) while (end < text.length && text[end] !== sign && text[end] !== "\n") end += 1;
     const plain = (quoted ? quoted[1].replaceAll('""', '"') : text.slice(index, end)).trim();
-    if (!quoted && plain.startsWith('"')) fault ??= `a quote is not closed: ${plain.slice(0, 40)}`;
+    if (!quoted && plain.startsWith('"')) fault ??= `unclosed quote: ${plain.slice(0, 40)}`;
     row.push(plain.replace(AS_TEXT, ""));
     index = end + 1;
     if (text[end] === sign) continue;

@@ -20,8 +20,8 @@ export function preview({ payload, lang, round, restart }) {
     h("div", { class: "heading" }, h("h3", {}, "Preview"), isDrawn && h("button", { type: "button", class: "small quiet", onclick: restart }, "Restart")),
     isDrawn
       ? h("div", { class: "screen", key: "screen", foreign: (node) => draw(node, payload, lang, round) })
-      : h("p", { class: "empty", key: "none" }, "Your app draws this payload: there is no preview of it."),
-    isDrawn && h("p", { class: "hint", key: "hint" }, "Try it: nothing that you answer here is sent."),
+      : h("p", { class: "empty", key: "none" }, "No preview is available, because your app renders this payload."),
+    isDrawn && h("p", { class: "hint", key: "hint" }, "Try it out. Answers in the preview are not sent."),
   );
 }
 
@@ -59,12 +59,12 @@ async function show(payload, lang) {
     });
     await kit;
   } catch {
-    return say("This node has no preview to give. Everything else works without it.");
+    return say("Could not load the preview. You can still edit and save the campaign.");
   }
   if (now !== mine) return;
   mine.drawn?.stop();
   mine.drawn = null;
   mine.screen.replaceChildren();
   mine.drawn = (await kit).preview(mine.screen, payload, { lang });
-  if (mine.screen.childElementCount === 0) say("Something is missing in it. The preview comes back with it.");
+  if (mine.screen.childElementCount === 0) say("Fill in the missing fields to see the preview.");
 }

@@ -5,7 +5,7 @@ import { act, measured, watch } from "./trouble.js";
 
 /** Clocks may differ by that much. */
 const CLOCK_MS = 1_000;
-/** What docs/operations.md says to alert on. */
+/** What docs/operating/monitoring.md says to alert on. */
 const SYNC_SECONDS = 0.05;
 /** Fewer syncs say nothing about a disk. */
 const SYNCS_MIN = 20;
@@ -27,9 +27,9 @@ function clocks({ cluster, figures }) {
     .flatMap(({ name, ahead }) =>
       act(
         `clock ${name}`,
-        `The clock of ${name} is ${ahead > 0 ? "ahead" : "behind"}`,
-        `By about ${words.span(Math.abs(ahead))}, compared with the others. Windows and ttls go by what most clocks say: one more that is off may move them.`,
-        "Set it right: keep ntp or chrony running on every node.",
+        `The clock on ${name} is ${ahead > 0 ? "ahead" : "behind"}`,
+        `It differs from the other nodes by about ${words.span(Math.abs(ahead))}. Windows and TTLs follow the majority of clocks, so another wrong clock could shift them.`,
+        "Correct the clock, and run NTP or chrony on every node.",
       ),
     );
 }
@@ -44,9 +44,9 @@ function disks(look) {
       const level = used > 0.98 || free < 2e8 ? act : watch;
       return level(
         `disk ${name}`,
-        `The disk of ${name} is nearly full`,
-        `${words.bytes(free)} of ${words.bytes(all)} are free. A node that can't write ends itself.`,
-        "Make room, or move its data directory to a larger disk.",
+        `The disk on ${name} is nearly full`,
+        `${words.bytes(free)} of ${words.bytes(all)} free. The node shuts down if it can't write.`,
+        "Free up space, or move the data directory to a larger disk.",
       );
     });
 }
@@ -57,9 +57,9 @@ function slowDisks(look) {
     if (sync99 === null || sync99 <= SYNC_SECONDS || look.history.syncsOf(name) < SYNCS_MIN) return [];
     return watch(
       `sync ${name}`,
-      `The disk of ${name} is slow`,
-      `In the last minute one sync of the log in a hundred took ${words.took(sync99)} or more: every confirm waits for it.`,
-      "Give it a faster local disk, or longer timeouts.",
+      `The disk on ${name} is slow`,
+      `The p99 log sync latency was ${words.took(sync99)} in the last minute. Every confirm waits for a sync.`,
+      "Use a faster local disk, or increase the timeouts.",
     );
   });
 }
@@ -72,9 +72,9 @@ function fullLedgers(look) {
     const level = fullest < AT ? watch : act;
     return level(
       `ledger ${name}`,
-      `The buffers on ${name} are nearly full`,
-      `A shard that it leads holds ${words.percent(fullest)} of limits.ledger_bytes_per_shard (${words.bytes(bound)}). When it is full, publishes are answered 507.`,
-      "Publish with shorter windows, or raise the bound on all nodes.",
+      `A ledger on ${name} is nearly full`,
+      `One of its shards uses ${words.percent(fullest)} of limits.ledger_bytes_per_shard (${words.bytes(bound)}). At the limit, publishes are rejected with HTTP 507.`,
+      "Publish with shorter windows, or raise the limit on all nodes.",
     );
   });
 }
@@ -85,9 +85,9 @@ function fullQueues(look) {
     if (fullest < NEAR) return [];
     return act(
       `queue ${name}`,
-      `${name} does not keep up`,
-      `${words.percent(fullest)} of a shard's queue of commands wait there. When it is full, calls are answered 503.`,
-      "Look at its disk and processor; more nodes take some of its shards over.",
+      `${name} is overloaded`,
+      `A shard's command queue is ${words.percent(fullest)} full. At the limit, requests are rejected with HTTP 503.`,
+      "Check the node's disk and CPU, or add nodes to take over some of its shards.",
     );
   });
 }
@@ -100,18 +100,18 @@ function fullNodes(look) {
       connections && open / connections >= NEAR
         ? watch(
             `places ${name}`,
-            `${name} has few places left`,
-            `It holds ${words.count(open)} of ${words.count(connections)} connections; beyond that, clients are turned away.`,
-            "Let another node join, or raise limits.connections.",
+            `${name} is near its connection limit`,
+            `It has ${words.count(open)} of ${words.count(connections)} connections. At the limit, new clients are rejected.`,
+            "Add a node, or raise limits.connections.",
           )
         : [];
     const handles =
       files && figures.open_files && figures.open_files / files >= NEAR
         ? act(
             `files ${name}`,
-            `${name} runs out of files`,
-            `${words.count(figures.open_files)} of ${words.count(files)} are open.`,
-            "Raise the hard limit of open files (ulimit -Hn), and restart it.",
+            `${name} is running out of file descriptors`,
+            `${words.count(figures.open_files)} of ${words.count(files)} are in use.`,
+            "Raise the hard limit on open files (ulimit -Hn) and restart the node.",
           )
         : [];
     return [...places, ...handles];
@@ -123,9 +123,9 @@ function leases({ history }) {
   if (many === 0) return [];
   return watch(
     "leases",
-    "Clients lost what they held",
-    `${words.plural(many, "connection")} in the last minute: no owner spoke for them in time. It is offered again.`,
-    "Look at the links, and whether every shard has a majority.",
+    "Client leases expired",
+    `${words.plural(many, "connection")} lost a lease in the last minute because no owner renewed it in time. The affected deliveries are offered again.`,
+    "Check the links between nodes, and that every shard has a quorum.",
   );
 }
 
@@ -133,9 +133,9 @@ function limited({ history }) {
   return refusals(history.growth("limited"), (labels, many) =>
     watch(
       "limited",
-      `Bounds are met: ${labels}`,
-      `${words.plural(many, "request or message", "requests and messages")} refused in the last minute.`,
-      "Find the caller who is unruly; or the cluster is too small for the load.",
+      `Limits reached: ${labels}`,
+      `${words.plural(many, "request or message", "requests and messages")} rejected in the last minute.`,
+      "Look for a misbehaving caller. If the load is legitimate, add capacity.",
     ),
   );
 }
@@ -144,9 +144,9 @@ function refused({ history }) {
   return refusals(history.growth("refused"), (labels, many) =>
     watch(
       "refused",
-      `Callers are turned away: ${labels}`,
-      `${words.plural(many, "credential")} refused in the last minute.`,
-      "Somebody uses an old token or a wrong key. Who calls stands in your proxy's log.",
+      `Authentication failures: ${labels}`,
+      `${words.plural(many, "credential")} rejected in the last minute.`,
+      "A caller is using an outdated token or a wrong key. Check your proxy's access log to identify it.",
     ),
   );
 }
@@ -157,9 +157,9 @@ function removed({ history }) {
   if (many === 0) return [];
   return watch(
     "removed",
-    "A removed node wants back in",
-    `${words.plural(many, "time")} in the last minute.`,
-    "On its machine, engage join … --set-aside lets it in as a new node, and keeps its old data. Else stop it there.",
+    "A removed node is trying to reconnect",
+    `${words.plural(many, "attempt")} in the last minute.`,
+    "Stop that node, or run engage join … --set-aside on its machine to join it as a new node and keep its old data.",
   );
 }
 
@@ -170,9 +170,9 @@ function knocks({ history }) {
     (labels, many) =>
       watch(
         "knocks",
-        `A stranger knocks at the cluster port: ${labels}`,
-        `${words.plural(many, "time")} in the last minute.`,
-        "The log says from where. A node with another secret or version, or somebody who should not reach that port.",
+        `Connections rejected on the cluster port: ${labels}`,
+        `${words.plural(many, "attempt")} in the last minute.`,
+        "Check the log for the source address. It is either a node with a different secret or version, or a host that should not have access to this port.",
       ),
     1,
   );

@@ -30,9 +30,9 @@ function promises(look) {
   const who = words.list(breakers.map(({ name }) => name));
   return act(
     "redelivered",
-    "A promise was broken: something confirmed was offered again",
-    `${words.plural(times, "time")} on ${who}, since its process began.`,
-    "Keep the logs and the data directories of all nodes, and open an issue with them.",
+    "Guarantee violated: a confirmed delivery was offered again",
+    `${words.plural(times, "time")} on ${who} since the process started.`,
+    "Save the logs and data directories of all nodes, and report a bug.",
   );
 }
 
@@ -40,7 +40,7 @@ function promises(look) {
 function advised({ cluster }) {
   return (cluster.advice ?? []).flatMap((advice) => {
     const [what, todo] = advice.split("; hint: ");
-    return watch(`advice ${what}`, "The configuration can be better", `${what}.`, `${todo ?? "See docs/operations.md"}.`);
+    return watch(`advice ${what}`, "Configuration warning", `${what}.`, `${todo ?? "See docs/operating/troubleshooting.md"}.`);
   });
 }
 
@@ -52,9 +52,9 @@ function unreachable({ cluster, memory, now }) {
       if (now - since < SILENT_MS) return [];
       return act(
         `unreachable ${node.name}`,
-        `${node.name} can't be reached`,
-        `No word of it since ${words.time(since)}, at ${node.cluster}.`,
-        "Start it again: it catches up by itself. If its disk is lost, remove it and let a new node join.",
+        `${node.name} is unreachable`,
+        `No response since ${words.time(since)}, at ${node.cluster}.`,
+        "Restart the node; it catches up automatically. If its disk is lost, remove it and add a new node.",
       );
     });
 }
@@ -70,11 +70,11 @@ function leaderless({ cluster, memory, now }) {
   const away = cluster.nodes.filter((node) => holders.has(node.name) && node.state === "unreachable").map((node) => node.name);
   const todo =
     away.length > 0
-      ? `Bring ${away.length > 1 ? "at least one of " : ""}${words.list(away)} back: more than half of a shard's replicas must answer.`
-      : "Look at the links between the nodes, and at their logs.";
+      ? `Bring ${away.length > 1 ? "at least one of " : ""}${words.list(away)} back online. A shard needs more than half of its replicas.`
+      : "Check the links between nodes, and the node logs.";
   const one = lost.length === 1;
   const what = lost.length === cluster.shards.length ? "No shard has a leader" : `${one ? "Shard" : "Shards"} ${numbers} ${one ? "has" : "have"} no leader`;
-  const more = `${one ? "Its" : "Their"} users are offered nothing new, and publishes for them are refused.`;
+  const more = `${one ? "Its" : "Their"} users get no new offers, and publishes for them are rejected.`;
   return act("leaderless", what, more, todo).map((trouble) => ({ ...trouble, say: "Shards have no leader" }));
 }
 
@@ -84,9 +84,9 @@ function failed(look) {
     .flatMap(({ name, figures }) =>
       act(
         `failed ${name}`,
-        `${name} has failed for good`,
-        `Its part of shard ${words.list(figures.failed_shards.map(String), 12)} has stopped, and its process is ending.`,
-        "Read the end of its log: a disk that is full or can't be written is the usual cause. Then start it again.",
+        `${name} had a fatal error`,
+        `Its replica of shard ${words.list(figures.failed_shards.map(String), 12)} has stopped, and the process is shutting down.`,
+        "Check the end of its log, fix the cause and restart the node. The usual cause is a full or unwritable disk.",
       ),
     );
 }
@@ -99,9 +99,9 @@ function notReady({ cluster, memory, now }) {
     .flatMap((node) =>
       act(
         `not ready ${node.name}`,
-        `${node.name} answers and can't serve`,
+        `${node.name} is reachable but not ready`,
         `Since ${words.time(memory.nodes[node.name].since)}.`,
-        `Its /readyz says why, at ${node.http}. A restart heals nothing here.`,
+        `Check /readyz at ${node.http} for the reason. A restart will not fix this.`,
       ),
     );
 }
@@ -116,7 +116,7 @@ function stuck({ cluster, memory, now }) {
         `stuck ${node.name}`,
         `The drain of ${node.name} is stuck`,
         `It still has ${words.plural(left.leaders, "leader")} and ${words.plural(left.connections, "connection")}, unchanged since ${words.time(movedAt)}.`,
-        "See that the other nodes are ready and no replica is behind: leaders move only to one that has caught up. To call it off, restart the node.",
+        "Check that the other nodes are ready and no replica is lagging. Leadership moves only to an up-to-date replica. To cancel the drain, restart the node.",
       );
     });
 }
@@ -129,8 +129,8 @@ function drained({ cluster }) {
       watch(
         `drained ${name}`,
         `${name} is drained`,
-        "It leads nothing, and clients are sent elsewhere.",
-        "Stop it for maintenance, or remove it for good. Started again, it takes part as before.",
+        "It leads no shards, and clients are sent to other nodes.",
+        "Stop it for maintenance, or remove it permanently. A restart returns it to service.",
       ),
     );
 }
@@ -145,8 +145,8 @@ function cut({ memory, now }) {
     act(
       `cut ${pair}`,
       `${pair} can't reach each other`,
-      `Since ${words.time(since)}, while both answer this node.`,
-      "Look at the network between them: routes, firewalls, the cluster port.",
+      `Since ${words.time(since)}, although this node can reach both.`,
+      "Check the network between them: routes, firewalls and the cluster port.",
     ),
   );
 }
@@ -160,9 +160,9 @@ function quorums(look) {
   const longest = Math.max(...old.map(({ shard }) => shard.quorum_age_ms));
   return act(
     `quorum ${owners}`,
-    `${owners} no longer ${owners.includes(" ") ? "hear" : "hears"} from a majority`,
-    `For ${words.span(longest)} at ${words.plural(old.length, "shard")}: at the end of its lease it may not speak for its users any more.`,
-    "Look at the other nodes, and at the links between them.",
+    `${owners} ${owners.includes(" ") ? "have" : "has"} lost contact with a quorum`,
+    `No quorum for ${words.span(longest)} on ${words.plural(old.length, "shard")}. An owner stops serving its users when its lease expires.`,
+    "Check the other nodes and the links between them.",
   );
 }
 
@@ -178,9 +178,9 @@ function behind({ memory, nodes, figures, now }) {
     .flatMap(([name, lag]) =>
       watch(
         `behind ${name}`,
-        `${name} is behind`,
-        `For more than a minute it lacks up to ${words.plural(lag, "entry", "entries")} of a shard: it is of no use when that shard's leader dies.`,
-        "Look at its disk, its processor and its links.",
+        `${name} is lagging`,
+        `A replica has been up to ${words.plural(lag, "entry", "entries")} behind for over a minute. It can't take over if the shard's leader fails.`,
+        "Check the node's disk, CPU and network links.",
       ),
     );
 }
@@ -189,12 +189,12 @@ function fewNodes(look) {
   const wanted = measured(look)[0]?.figures.bounds.replication;
   const holding = look.cluster.nodes.filter((node) => !["leaving", "joining"].includes(node.state)).length;
   if (!wanted || holding >= wanted) return [];
-  const todo = `Let ${words.plural(wanted - holding, "more node", "more nodes")} join: engage join, see the operations guide.`;
-  const what = holding === 1 ? "This node is alone" : `${holding} nodes are fewer than the ${wanted} that each shard wants`;
+  const todo = `Add ${words.plural(wanted - holding, "more node", "more nodes")} with engage join. See docs/operating/cluster.md.`;
+  const what = holding === 1 ? "The cluster has only one node" : `The cluster has ${holding} nodes, but the replication factor is ${wanted}`;
   return watch(
     "few nodes",
     what,
-    holding === 1 ? `Each shard wants ${wanted} replicas. While this one is down, nobody is served.` : "When one more dies, shards have no majority.",
+    holding === 1 ? `The replication factor is ${wanted}. If this node goes down, no users are served.` : "Shards can lose their quorum after fewer node failures.",
     todo,
   );
 }
@@ -204,9 +204,9 @@ function elections({ memory, now }) {
   if (restless.length === 0) return [];
   return watch(
     "elections",
-    "Leaders change again and again",
-    `More than ${TERMS_MAX} times in ten minutes, at ${restless.length > 6 ? words.plural(restless.length, "shard") : `shard ${words.list(restless.map(([number]) => number))}`}.`,
-    "Look for a slow disk, a lossy link, or a processor that is starved.",
+    "Frequent leader elections",
+    `More than ${TERMS_MAX} elections in ten minutes on ${restless.length > 6 ? words.plural(restless.length, "shard") : `shard ${words.list(restless.map(([number]) => number))}`}.`,
+    "Check for a slow disk, a lossy link or CPU starvation.",
   );
 }
 
@@ -215,9 +215,9 @@ function versions(look) {
   if (known.length < 2) return [];
   return watch(
     "versions",
-    "The nodes run different versions",
+    "Nodes are running different versions",
     `${words.list(known)}.`,
-    "Finish the upgrade: two neighbouring versions work side by side for hours, not for weeks.",
+    "Finish the upgrade. Adjacent versions are meant to run side by side for hours, not weeks.",
   );
 }
 
@@ -229,9 +229,9 @@ function silent({ cluster, memory, now }) {
     .flatMap((node) =>
       watch(
         `silent ${node.name}`,
-        `${node.name} gives no figures`,
-        "It is reached, and does not answer within 700 ms.",
-        "It is very busy, paused, or of an earlier version. What is shown leaves it out.",
+        `${node.name} is not reporting metrics`,
+        "It is reachable but does not return metrics within 700 ms.",
+        "The node may be overloaded, paused or running an older version. The metrics shown exclude it.",
       ),
     );
 }

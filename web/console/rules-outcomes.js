@@ -12,9 +12,9 @@ function webhooks({ hooks }) {
     .flatMap((hook) =>
       watch(
         `webhook ${hook.name}`,
-        `The webhook ${hook.name} can't send`,
-        `Since ${words.time(hook.failing_since)}: ${hook.error}. Nothing is lost: it goes on by itself once that is over.`,
-        "See to what the error names, mostly its receiver. The view of the webhooks has a test for it.",
+        `Webhook ${hook.name} is failing`,
+        `Since ${words.time(hook.failing_since)}: ${hook.error}. Pending outcomes are retried automatically.`,
+        "Fix the cause of the error, which is usually the receiver. You can send a test from the Webhooks page.",
       ),
     );
 }
@@ -25,9 +25,9 @@ function readers({ hooks }) {
     .flatMap((reader) =>
       act(
         `reader ${reader.name}`,
-        `${reader.name} is about to lose outcomes`,
-        `What it has not read takes more than 80 % of outcomes.max_bytes. Beyond that the oldest go.`,
-        "Have it read on, raise outcomes.max_bytes, or end it.",
+        `Reader ${reader.name} is about to lose outcomes`,
+        `Its unread outcomes use more than 80 % of outcomes.max_bytes. At the limit, the oldest are deleted.`,
+        "Resume the reader, raise outcomes.max_bytes, or delete the reader.",
       ),
     );
 }

@@ -26,10 +26,10 @@ export async function read(api, search) {
     if (error instanceof Refused && error.status === 404) {
       // Looked for once: it takes the node some work.
       const near = search.near ?? (await api.get(`v1/users?contains=${encodeURIComponent(search.id)}`).catch(() => null));
-      return { ...nothing(), id: search.id, near, said: `The ledger knows nothing of a user ${search.id}, and no device of that name is connected.` };
+      return { ...nothing(), id: search.id, near, said: `User ${search.id} was not found. The ledger has no record of this user, and none of their devices are connected.` };
     }
     if (error instanceof Refused && error.status === 401) throw error;
-    return { ...search, said: `Can't be read now: ${error.message}.`, isBad: true };
+    return { ...search, said: `Could not load the user: ${error.message}.`, isBad: true };
   }
 }
 

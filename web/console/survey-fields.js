@@ -12,12 +12,12 @@ import { textField } from "./text-field.js";
 const QUESTIONS_MAX = 20;
 const CHOICES_MAX = 20;
 const RULES_MAX = 20;
-export const TYPES = { rating: "rating", one: "one of", some: "some of", text: "text", info: "info" };
+export const TYPES = { rating: "rating", one: "single choice", some: "multiple choice", text: "text", info: "info" };
 const SCALES = {
   nps: "recommendation, 0 to 10 (NPS)",
   csat: "satisfaction, 1 to 5 (CSAT)",
   ces: "effort, 1 to 7 (CES)",
-  "": "a scale of its own",
+  "": "custom scale",
 };
 const range = (from, to) => Array.from({ length: to - from + 1 }, (_, index) => String(from + index));
 const plain = (values) => values.map((one) => [one, one]);
@@ -38,7 +38,7 @@ export function surveyFields(at) {
       ? h(
           "p",
           { class: "hint", key: "fixed" },
-          "People are in the midst of it, so the questions stay, and so does their order. Their words and choices can change. For other questions, close this and press “Use again…”.",
+          "You can edit text and choices, but you can't add, remove or reorder questions, because users may be partway through. To use different questions, close this dialog and choose “Duplicate…”.",
         )
       : draft.questions.length < QUESTIONS_MAX &&
           h(
@@ -53,11 +53,11 @@ export function surveyFields(at) {
               ),
             ),
           ),
-    h("div", { class: "columns", key: "thanks" }, textField(at, "payload.thanks", "Thanks", { ...own, ...long, name: "thanks", hint: "said at the end" })),
+    h("div", { class: "columns", key: "thanks" }, textField(at, "payload.thanks", "Thank-you message", { ...own, ...long, name: "thanks", hint: "Shown at the end" })),
     h(
       "details",
       { key: "before" },
-      h("summary", {}, "A heading over the questions"),
+      h("summary", {}, "Heading and introduction"),
       h(
         "div",
         { class: "columns" },
@@ -73,16 +73,16 @@ function question(at, one, index) {
   const path = `payload.questions[${index}]`;
   const change = (more) => edit((now) => ({ questions: changed(now.questions, one.key, more) }));
   const set = (name) => (value) => change(() => ({ [name]: value }));
-  const skip = check(`${path}.optional`, "People may skip it", one.optional, set("optional"));
+  const skip = check(`${path}.optional`, "Optional", one.optional, set("optional"));
   const part = { at, one, path, change, set, skip };
-  const warning = one.next.every((rule) => leadsOn(draft.questions, one.key, rule)) ? "" : "a way leads nowhere now";
+  const warning = one.next.every((rule) => leadsOn(draft.questions, one.key, rule)) ? "" : "a rule has no valid target";
   const kind = [one.score ? one.score.toUpperCase() : TYPES[one.type], waysWords(draft, one)].filter(Boolean).join(" · ");
   return folded(at, { one, index, path, title: one.title, kind, warning }, [
     h(
       "div",
       { class: "columns", key: "fields" },
       textField(at, `${path}.title`, "Question", { owner: one, name: "title", change, isWhole: true, maxlength: 200, required: true }),
-      select(`${path}.type`, "Answered by", fault, {
+      select(`${path}.type`, "Type", fault, {
         choices: Object.entries(TYPES),
         value: one.type,
         disabled: isFixed,
@@ -93,11 +93,11 @@ function question(at, one, index) {
     h(
       "details",
       { key: "more" },
-      h("summary", {}, "An explanation below the question"),
+      h("summary", {}, "Description"),
       h(
         "div",
         { class: "columns" },
-        textField(at, `${path}.text`, "Explanation", {
+        textField(at, `${path}.text`, "Text below the question", {
           owner: one,
           name: "text",
           change,
@@ -119,12 +119,12 @@ function ratingFields({ at, one, path, change, set, skip }) {
   const texts = (name, label) => textField(at, `${path}.${name}`, label, { owner: one, name, change, maxlength: 60 });
   return [
     select(`${path}.score`, "Scale", fault, { choices: Object.entries(SCALES).sort(byUse), value: one.score, disabled: isFixed, change: set("score") }),
-    select(`${path}.look`, "Looks like", fault, { choices: plain(["numbers", "stars", "faces"]), value: one.look, change: set("look") }),
+    select(`${path}.look`, "Style", fault, { choices: plain(["numbers", "stars", "faces"]), value: one.look, change: set("look") }),
     skip,
     !(one.score in SCORES) && select(`${path}.from`, "From", fault, { choices: plain(["0", "1"]), value: one.from, disabled: isFixed, change: set("from") }),
     !(one.score in SCORES) && select(`${path}.to`, "To", fault, { choices: plain(range(2, 10)), value: one.to, disabled: isFixed, change: set("to") }),
-    texts("low", "The lowest means"),
-    texts("high", "The highest means"),
+    texts("low", "Low-end label"),
+    texts("high", "High-end label"),
   ];
 }
 
@@ -150,7 +150,7 @@ function choiceFields({ at, one, path, change, set, skip }) {
         class: "small quiet",
         disabled: choices.length <= 2,
         "aria-label": `Remove choice ${index + 1}`,
-        title: "Remove it",
+        title: "Remove",
       }),
     );
   const add = () => {
@@ -173,16 +173,16 @@ function choiceFields({ at, one, path, change, set, skip }) {
       h(
         "p",
         { class: "hint whole", key: "renamed" },
-        "Answers given so far count under a choice’s new words. For another choice, remove the old one and add one.",
+        "A renamed choice keeps its existing answers. To replace a choice, remove it and add a new one.",
       ),
     h(
       "p",
       { class: "acts whole", key: "add" },
       choices.length < CHOICES_MAX && act("Add a choice", add),
-      check(`${path}.other`, "and one in their own words", one.other, set("other")),
-      check(`${path}.shuffle`, "in random order", one.shuffle, set("shuffle")),
+      check(`${path}.other`, "Allow a write-in answer", one.other, set("other")),
+      check(`${path}.shuffle`, "Shuffle choices", one.shuffle, set("shuffle")),
     ),
-    one.type === "some" && [number("min", "At least so many"), number("max", "At most so many")],
+    one.type === "some" && [number("min", "Minimum selections"), number("max", "Maximum selections")],
   ];
 }
 
@@ -190,18 +190,18 @@ const forgotten = (next, key) => next.map((rule) => ({ ...rule, is: rule.is.filt
 
 function writingFields({ at: { fault }, one, path, set, skip }) {
   return [
-    select(`${path}.input`, "They write", fault, {
+    select(`${path}.input`, "Input type", fault, {
       choices: [
-        ["text", "anything"],
-        ["email", "an e-mail address"],
-        ["number", "a number"],
-        ["tel", "a phone number"],
-        ["url", "a link"],
+        ["text", "any text"],
+        ["email", "email address"],
+        ["number", "number"],
+        ["tel", "phone number"],
+        ["url", "URL"],
       ],
       value: one.input,
       change: set("input"),
     }),
-    control(`${path}.max`, "Most characters", fault, {
+    control(`${path}.max`, "Maximum length", fault, {
       type: "number",
       min: 1,
       max: 1000,
@@ -215,7 +215,7 @@ function writingFields({ at: { fault }, one, path, set, skip }) {
 
 function infoFields({ at, one, path, change, set }) {
   return [
-    textField(at, `${path}.button`, "Words on its button", { owner: one, name: "button", change, maxlength: 60 }),
+    textField(at, `${path}.button`, "Button label", { owner: one, name: "button", change, maxlength: 60 }),
     linkField(`${path}.href`, at.fault, { value: one.href, change: set("href") }),
   ];
 }
@@ -251,7 +251,7 @@ function rules({ at, one, path, change }) {
       }),
       own.when === "range" && [bound("min", "from"), bound("max", "to")],
       own.when === "is" && picks(at, one, own, place, set("is")),
-      select(`${place}.to`, "go on with", fault, {
+      select(`${place}.to`, "go to", fault, {
         choices: [
           ...later.map(({ key, title }) => [key, `${draft.questions.findIndex((other) => other.key === key) + 1}: ${wordsOf(title, draft.lang) || "…"}`]),
           ["end", "the end"],
@@ -263,18 +263,18 @@ function rules({ at, one, path, change }) {
       act("×", () => change((now) => ({ next: without(now.next, own.key) })), {
         key: "remove",
         class: "small quiet",
-        "aria-label": `Remove way ${index + 1}`,
-        title: "Remove it",
+        "aria-label": `Remove rule ${index + 1}`,
+        title: "Remove",
       }),
     );
   };
   return h(
     "details",
     { key: "next", open: one.next.length > 0 },
-    h("summary", {}, "Where to go on by the answer"),
-    h("p", { class: "hint" }, one.next.length > 0 ? "The first that fits; else with the next question." : "With the next question, unless you say otherwise."),
+    h("summary", {}, "Branching"),
+    h("p", { class: "hint" }, one.next.length > 0 ? "The first matching rule applies. If none matches, the next question follows." : "Add a rule to skip ahead based on the answer."),
     h("ol", { class: "rules" }, one.next.map(rule)),
-    one.next.length < RULES_MAX && h("p", { class: "acts" }, act("Add a way", add)),
+    one.next.length < RULES_MAX && h("p", { class: "acts" }, act("Add a rule", add)),
   );
 }
 
@@ -293,23 +293,23 @@ function waysWords({ questions, lang }, one) {
 function answerWords({ choices, other }, { when, is, min, max }, lang) {
   if (when === "range") return min === max ? min : min === "" ? `${max} or less` : max === "" ? `${min} or more` : `${min} to ${max}`;
   const picked = choicesWords({ choices, other }, lang).filter(([key]) => is.includes(key));
-  return { is: picked.map(([, words]) => words).join(" or "), skipped: "skipped", always: "in any case" }[when];
+  return { is: picked.map(([, words]) => words).join(" or "), skipped: "skipped", always: "always" }[when];
 }
 
 /** What can be chosen, as `[key, words]`. */
 function choicesWords({ choices, other }, lang) {
-  return [...choices.map(({ key, text }, index) => [key, wordsOf(text, lang) || `choice ${index + 1}`]), ...(other ? [["other", "their own words"]] : [])];
+  return [...choices.map(({ key, text }, index) => [key, wordsOf(text, lang) || `choice ${index + 1}`]), ...(other ? [["other", "Other"]] : [])];
 }
 
 /** Where a rule led that leads nowhere now. */
 function lost(questions, { to }) {
   const index = questions.findIndex(({ key }) => key === to);
-  return index === -1 ? "left out: it was removed" : `left out: ${index + 1} comes earlier`;
+  return index === -1 ? "ignored: question removed" : `ignored: ${index + 1} comes earlier`;
 }
 
 function waysOf({ type, optional }) {
-  const answer = { rating: ["range", "the rating is"], one: ["is", "they choose"], some: ["is", "they choose"] }[type];
-  return [answer, optional && ["skipped", "it was skipped"], ["always", "in any case"]].filter(Boolean);
+  const answer = { rating: ["range", "the rating is"], one: ["is", "the answer is"], some: ["is", "the answer is"] }[type];
+  return [answer, optional && ["skipped", "skipped"], ["always", "always"]].filter(Boolean);
 }
 
 /** Any of these choices. */

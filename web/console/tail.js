@@ -72,7 +72,7 @@ export class Follower {
         if (signal.aborted) return;
         if (error instanceof Refused && error.status === 410) return this.#lost();
         this.#isInterrupted = true;
-        this.#take({ trouble: "The feed is interrupted; it goes on by itself." });
+        this.#take({ trouble: "The outcome feed was interrupted. Reconnecting…" });
       }
       failures += 1;
       await new Promise((resolve) => setTimeout(resolve, pauseAfter(failures)));
@@ -83,6 +83,6 @@ export class Follower {
   #lost() {
     this.reset();
     this.#isInterrupted = false;
-    this.#take({ trouble: "Some outcomes were missed: they came faster than they are kept." });
+    this.#take({ trouble: "Some outcomes were deleted from the feed before this page could read them." });
   }
 }

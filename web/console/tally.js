@@ -25,13 +25,13 @@ export function askedOf(payload) {
       score: one.score ?? null,
       scale: SCORES[one.score] ?? [one.from ?? 1, one.to ?? 5],
       ends: [words(one.low), words(one.high)],
-      choices: [...choicesOf(one.choices ?? []), ...(one.other ? [{ id: "other", words: "in their own words" }] : [])],
+      choices: [...choicesOf(one.choices ?? []), ...(one.other ? [{ id: "other", words: "Other" }] : [])],
       next: one.next ?? [],
     }));
   }
   if (["banner", "toast", "modal"].includes(payload?.kind) && payload.buttons?.length > 0) {
     const choices = payload.buttons.map(({ text }, index) => ({ id: index + 1, words: words(text) }));
-    return [{ id: "button", type: "one", title: "Which button they pressed", choices, next: [], score: null }];
+    return [{ id: "button", type: "one", title: "Button clicks", choices, next: [], score: null }];
   }
   return [];
 }

@@ -1,5 +1,5 @@
 // Whether all is well, and if not, what an operator is to do about it, in words. Pure: everything it knows is handed in, and what it says of a thing stays the same while the
-// thing does, so that a screen reader hears it once. What is to be done in each case stands in docs/operations.md at length.
+// thing does, so that a screen reader hears it once. What is to be done in each case stands in docs/operating/troubleshooting.md at length.
 
 import * as words from "./format.js";
 import { BOUNDS_RULES } from "./rules-bounds.js";
@@ -24,7 +24,7 @@ function sentence(cluster, troubles) {
   const size = `${words.plural(cluster.nodes.length, "node")}, ${words.plural(cluster.shards.length, "shard")}`;
   const acts = troubles.filter(({ level }) => level === "act").length;
   const watches = troubles.length - acts;
-  if (acts > 0) return `${acts === 1 ? "One thing needs" : `${acts} things need`} you now`;
-  if (watches > 0) return `It serves; ${watches === 1 ? "one thing is" : `${watches} things are`} worth a look`;
-  return `All is well: ${size}, each with a leader and no replica behind`;
+  if (acts > 0) return `${acts === 1 ? "1 problem needs" : `${acts} problems need`} attention`;
+  if (watches > 0) return `Serving, with ${watches === 1 ? "1 warning" : `${watches} warnings`}`;
+  return `Healthy: ${size}, all with a leader and no lagging replicas`;
 }

@@ -32,17 +32,17 @@ function all({ campaigns: { all: known, said, filter }, now }, actions) {
           type: "search",
           class: "filter",
           key: "filter",
-          "aria-label": "Show only what contains",
-          placeholder: "id, state, audience",
+          "aria-label": "Filter campaigns",
+          placeholder: "ID, state or audience",
           value: filter,
           oninput: (event) => actions.filterCampaigns(event.target.value),
         }),
     ),
     told(said),
-    known === null && !said && h("p", { class: "card empty", key: " wait" }, "Reading…"),
+    known === null && !said && h("p", { class: "card empty", key: " wait" }, "Loading…"),
     known?.length === 0 &&
-      h("p", { class: "card empty", key: " none" }, "There are none. A campaign brings a survey, a banner or a tour to many people, to each of them once."),
-    known?.length > 0 && rows.length === 0 && h("p", { class: "card empty", key: " other" }, "None of them contains that."),
+      h("p", { class: "card empty", key: " none" }, "No campaigns yet. A campaign delivers a survey, banner or tour to many users, once each."),
+    known?.length > 0 && rows.length === 0 && h("p", { class: "card empty", key: " other" }, "No campaigns match the filter."),
     h(
       "ul",
       { class: "campaign-list", key: " all" },
@@ -66,23 +66,23 @@ function card(one, now) {
       h("span", { class: "hint" }, whenWords(one, now)),
     ),
     smallFunnel(totals),
-    h("p", { class: "hint others" }, others.length > 0 ? `The others: ${list(others)}.` : ""),
+    h("p", { class: "hint others" }, others.length > 0 ? `Not completed: ${list(others)}.` : ""),
   );
 }
 
 /** When it begins, or began, and ends, in words. */
 function whenWords({ state, created_at: created, starts_at: starts, ends_at: ends }, now) {
   const at = Math.max(created, starts ?? 0);
-  const begin = `${at > now ? "begins" : "began"} ${moment(at)}`;
+  const begin = `${at > now ? "starts" : "started"} ${moment(at)}`;
   return ends !== null && state !== "ended" ? `${begin}, ends ${moment(ends)}` : begin;
 }
 
-const ENDED_BY = { publisher: "It was taken back.", ends_at: "Its end has come.", stop_after: "It has reached as many people as it was to." };
+const ENDED_BY = { publisher: "This campaign was ended manually.", ends_at: "This campaign reached its end time.", stop_after: "This campaign reached its user limit." };
 
 function opened({ campaigns: state, ui }, actions) {
   const { id, one, said, refused } = state;
   const back = h("a", { href: "#campaigns" }, "All campaigns");
-  if (one === null) return h("section", { key: "none" }, heading(id, back), told(said) || h("p", { class: "card empty", key: " wait" }, "Reading…"));
+  if (one === null) return h("section", { key: "none" }, heading(id, back), told(said) || h("p", { class: "card empty", key: " wait" }, "Loading…"));
   const isOver = one.state === "ended";
   return [
     h(
@@ -99,9 +99,9 @@ function opened({ campaigns: state, ui }, actions) {
           { class: "buttons" },
           !isOver && button(one.state === "paused" ? "Resume" : "Pause", () => actions.pauseCampaign(one.state !== "paused"), { key: "pause" }),
           one.ended_by !== "publisher" && button("Edit…", () => actions.askEdit(one)),
-          one.audience === "listed" && !isOver && button("Add people…", () => actions.askUsers(one)),
-          button("Use again…", () => actions.askCampaign(one)),
-          one.ended_by !== "publisher" && button("Take back…", () => actions.askTakeBack(one), { class: "small danger" }),
+          one.audience === "listed" && !isOver && button("Add users…", () => actions.askUsers(one)),
+          button("Duplicate…", () => actions.askCampaign(one)),
+          one.ended_by !== "publisher" && button("End…", () => actions.askTakeBack(one), { class: "small danger" }),
         ),
       ),
       said && h("p", { class: "bad", role: "status", key: "said" }, said),
@@ -126,16 +126,16 @@ function facts(one) {
   return h(
     "dl",
     { class: "facts" },
-    fact("For", audienceWords(one)),
-    fact("Made", moment(one.created_at)),
+    fact("Audience", audienceWords(one)),
+    fact("Created", moment(one.created_at)),
     one.starts_at !== null && fact("Start", moment(one.starts_at)),
     one.ends_at !== null && fact("End", moment(one.ends_at)),
     stop && fact("Stops after", stop),
     fact("Steps", exact(engagement.steps)),
-    fact("Done", engagement.settle_on === "shown" ? "once shown" : "once completed"),
-    (engagement.window ?? FOREVER) !== FOREVER && fact("Asks again", `every ${engagement.window}`),
-    engagement.snooze && fact("When put off", `comes back after ${engagement.snooze}`),
-    engagement.unseen_after && fact("Not seen", `is told after ${engagement.unseen_after}`),
+    fact("Settles", engagement.settle_on === "shown" ? "when shown" : "when completed"),
+    (engagement.window ?? FOREVER) !== FOREVER && fact("Repeats", `every ${engagement.window}`),
+    engagement.snooze && fact("Snooze", `shown again after ${engagement.snooze}`),
+    engagement.unseen_after && fact("Unseen", `reported after ${engagement.unseen_after}`),
     engagement.priority !== 0 && fact("Priority", engagement.priority),
     engagement.group && fact("Group", engagement.group),
     engagement.spacing && fact("Spacing", engagement.spacing),
@@ -143,7 +143,7 @@ function facts(one) {
   );
 }
 
-const UNCOUNTED = "Clicks on its buttons aren't counted: for each person it is over once it was shown.";
+const UNCOUNTED = "Button clicks aren't counted, because each delivery of this campaign settles as soon as it is shown.";
 
 function answers({ id, one, answers: read, saving, saved }, actions) {
   const { rows = [], people: all, counts, isCut } = read ?? {};
@@ -155,7 +155,7 @@ function answers({ id, one, answers: read, saving, saved }, actions) {
     { key: "answers" },
     heading(
       "Answers",
-      saving ? button("Stop saving", actions.stopSavingAnswers, { key: "save" }) : button("Save as CSV", actions.saveAnswers, { key: "save" }),
+      saving ? button("Cancel download", actions.stopSavingAnswers, { key: "save" }) : button("Save as CSV", actions.saveAnswers, { key: "save" }),
       // A comma would part two engagements.
       !id.includes(",") && h("a", { href: addressOfPast({ id }), key: "past" }, "Past outcomes"),
       h("span", { class: "hint", role: "status", key: "saving" }, saving ? `${bytes(saving.size)} so far…` : saved),
@@ -163,17 +163,17 @@ function answers({ id, one, answers: read, saving, saved }, actions) {
     read?.said && h("p", { class: "card said bad", role: "status", key: "trouble" }, read.said),
     !isCounted && (read?.isBusy ?? true) && h("p", { class: "hint", role: "status", key: "counting" }, "Counting…"),
     isAsked && h("div", { class: "results", key: "charts" }, answerCharts(counts, actions.texts)),
-    isCut && h("p", { class: "hint", key: "cut" }, `These are the answers of ${people(all)}. More have answered; the file has everybody.`),
+    isCut && h("p", { class: "hint", key: "cut" }, `These results cover only ${people(all)}. Save as CSV to get all answers.`),
     rows.length > 0 &&
       (isAsked
-        ? h("details", { key: "newest" }, h("summary", {}, "The newest, person by person"), h("div", { class: "card" }, answerTable(rows)))
+        ? h("details", { key: "newest" }, h("summary", {}, "Latest answers by user"), h("div", { class: "card" }, answerTable(rows)))
         : h("div", { class: "card", key: "newest" }, answerTable(rows))),
-    rows.length === 0 && !isAsked && !read?.said && isCounted && h("p", { class: "card empty", key: "empty" }, isLost ? UNCOUNTED : "There are no answers yet."),
+    rows.length === 0 && !isAsked && !read?.said && isCounted && h("p", { class: "card empty", key: "empty" }, isLost ? UNCOUNTED : "No answers yet."),
   );
 }
 
 function answerTable(rows) {
-  const caption = `The newest answers, at most ${ANSWERS_SHOWN}`;
+  const caption = `Latest answers (up to ${ANSWERS_SHOWN})`;
   const line = (one) =>
     h(
       "tr",
@@ -182,13 +182,13 @@ function answerTable(rows) {
       h(
         "th",
         { scope: "row" },
-        one.user === null ? h("span", { class: "dim" }, "forgotten") : h("a", { href: `#users/${encodeURIComponent(one.user)}` }, one.user),
+        one.user === null ? h("span", { class: "dim" }, "erased user") : h("a", { href: `#users/${encodeURIComponent(one.user)}` }, one.user),
       ),
       h("td", { class: "answers" }, answerWords(one.data)),
       h("td", { class: "number" }, one.step),
       h("td", {}, badge(one.state)),
     );
-  const head = ["At", "User", "Answers", "Step", "State"].map((label) => h("th", { scope: "col", class: label === "Step" ? "number" : undefined }, label));
+  const head = ["Time", "User", "Answers", "Step", "State"].map((label) => h("th", { scope: "col", class: label === "Step" ? "number" : undefined }, label));
   return h(
     "div",
     { class: "scroll tail", tabindex: 0, role: "region", "aria-label": caption, key: "table" },

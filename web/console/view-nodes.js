@@ -8,7 +8,7 @@ import { isDrained } from "./track.js";
 
 const CELLS = [
   ["trip50", "round trip"],
-  ["out", "bytes a second"],
+  ["out", "bytes per second"],
   ["queued", "bytes queued"],
 ];
 
@@ -48,12 +48,12 @@ function list(app, actions) {
       sort: (node) => node.state,
       cell: (node) => [badge(isDrained(node) ? "drained" : node.state), node.state !== "ready" && h("div", { class: "hint" }, `since ${time(node.since)}`)],
     },
-    number("leaders", "Leads", (node) => node.leaders, count, "shards that it leads"),
-    number("replicas", "Holds", (node) => node.replicas, count, "shards that it holds a replica of"),
-    number("connections", "Connections", (node) => node.connections, count),
-    number("acks", "Acks/s", (node) => node.rates.acks, rate, "confirmed"),
+    number("leaders", "Leaders", (node) => node.leaders, count, "Shards that this node leads"),
+    number("replicas", "Replicas", (node) => node.replicas, count, "Shard replicas on this node"),
+    number("connections", "Clients", (node) => node.connections, count),
+    number("acks", "Acks/s", (node) => node.rates.acks, rate, "Confirmed acks per second"),
     number("offers", "Offers/s", (node) => node.rates.offers, rate),
-    number("sync", "Sync p99", (node) => node.rates.sync99, took, "99 of 100 syncs of its log took at most that long in the last minute"),
+    number("sync", "Sync p99", (node) => node.rates.sync99, took, "99th percentile of log sync latency in the last minute"),
     number(
       "memory",
       "Memory",
@@ -68,7 +68,7 @@ function list(app, actions) {
     },
     number(
       "up",
-      "Up for",
+      "Uptime",
       figure((figures) => figures.up_ms),
       span,
     ),
@@ -79,21 +79,21 @@ function list(app, actions) {
         h(
           "span",
           { class: "addresses" },
-          h("code", { title: "for publishers and clients" }, node.http),
-          h("code", { class: "dim", title: "for other nodes" }, node.cluster),
+          h("code", { title: "HTTP address, for publishers and clients" }, node.http),
+          h("code", { class: "dim", title: "Cluster address, for other nodes" }, node.cluster),
         ),
     },
     { key: "act", label: h("span", { class: "unseen" }, "Actions"), cell: (node) => buttons(node, actions) },
   ];
   return table({
     id: "nodes",
-    caption: "Nodes of the cluster",
+    caption: "Cluster nodes",
     columns,
     rows: rowsOf(app),
     rowKey: (node) => String(node.id),
     rowClass: (node) => (node.figures ? undefined : "silent"),
     sorts: actions.sorts,
-    empty: "No nodes are known.",
+    empty: "No nodes.",
   });
 }
 
@@ -111,7 +111,7 @@ function buttons(node, actions) {
 
 function drain({ memory }, node, actions) {
   const progress = drainProgress(memory.nodes[node.name]);
-  const done = "It is safe to stop it for maintenance now, or to remove it for good. Started again, it takes part as before.";
+  const done = "You can now stop it for maintenance or remove it permanently. A restart returns it to service.";
   return h(
     "section",
     { class: progress.isDone ? "card drain done" : "card drain", key: `drain ${node.name}`, "aria-label": `Drain of ${node.name}` },
@@ -130,7 +130,7 @@ function choice({ ui }, actions) {
   return h(
     "fieldset",
     { class: "choice" },
-    h("legend", { class: "unseen" }, "What the links show"),
+    h("legend", { class: "unseen" }, "Link metric"),
     CELLS.map(([value, label]) =>
       h(
         "label",
@@ -149,7 +149,7 @@ function matrix(app) {
   const measured = new Map((figures?.nodes ?? []).map((node) => [node.name, node.figures]));
   const cell = (from, to) => {
     const key = `${from} ${to}`;
-    if (from === to) return h("td", { class: "self", key, "aria-label": "itself" });
+    if (from === to) return h("td", { class: "self", key, "aria-label": "same node" });
     const link = measured.get(from)?.links.find((one) => one.node === to);
     if (!measured.get(from)) return h("td", { class: "unknown", key }, NONE);
     if (!link?.up) return h("td", { class: "down", key }, "down");
@@ -162,7 +162,7 @@ function matrix(app) {
       {
         key,
         class: ui.matrix === "queued" && link.queued_bytes > 1e6 ? "busy" : undefined,
-        title: `${from} to ${to}: opened ${link.opened} times, ${link.not_sent} messages found it full`,
+        title: `${from} to ${to}: opened ${link.opened} times, ${link.not_sent} messages not sent because the queue was full`,
       },
       value,
     );
@@ -183,7 +183,7 @@ function matrix(app) {
   );
   return h(
     "div",
-    { class: "scroll", tabindex: 0, role: "region", "aria-label": "Links between the nodes" },
+    { class: "scroll", tabindex: 0, role: "region", "aria-label": "Links between nodes" },
     h("table", { class: "matrix" }, h("thead", {}, head), h("tbody", {}, rows)),
   );
 }

@@ -14,7 +14,7 @@ export function outcomes(app, actions) {
 
 function choice(isPast) {
   const way = (href, label, isHere) => h("a", { href, key: label, "aria-current": isHere ? "true" : undefined }, label);
-  return h("nav", { class: "choice", "aria-label": "When", key: "when" }, way("#outcomes", "live", !isPast), way(addressOf({}), "past", isPast));
+  return h("nav", { class: "choice", "aria-label": "Live or past outcomes", key: "when" }, way("#outcomes", "Live", !isPast), way(addressOf({}), "Past", isPast));
 }
 
 function live(tail, when, actions) {
@@ -27,17 +27,17 @@ function live(tail, when, actions) {
       "section",
       { key: "outcomes" },
       heading(
-        "Outcomes as they happen",
+        "Live outcomes",
         when,
         h("input", {
           type: "search",
           class: "filter",
-          "aria-label": "Show only what contains",
-          placeholder: "user, engagement, device, outcome",
+          "aria-label": "Filter outcomes",
+          placeholder: "User, engagement, device, outcome",
           value: tail.filter,
           oninput: (event) => actions.filterTail(event.target.value),
         }),
-        h("button", { type: "button", class: "small", "aria-pressed": String(tail.isPaused), onclick: actions.pauseTail }, tail.isPaused ? "Go on" : "Pause"),
+        h("button", { type: "button", class: "small", "aria-pressed": String(tail.isPaused), onclick: actions.pauseTail }, tail.isPaused ? "Resume" : "Pause"),
         h("span", { class: "hint", role: "status" }, said(tail)),
       ),
       h(
@@ -47,7 +47,7 @@ function live(tail, when, actions) {
           ? h(
               "p",
               { class: "empty" },
-              tail.rows.length === 0 ? "Nothing has happened since you came. Outcomes appear here by themselves." : "Nothing of what came contains that.",
+              tail.rows.length === 0 ? "No outcomes since you opened this page. New ones appear automatically." : "No outcomes match the filter.",
             )
           : outcomeTable({ rows, caption: "Outcomes, newest first", when: time }),
       ),
@@ -57,6 +57,6 @@ function live(tail, when, actions) {
 
 function said({ count: all, rows, isPaused, trouble }) {
   if (trouble) return trouble;
-  const came = all > rows.length ? `${count(all)} came, the last ${count(rows.length)} are shown` : `${count(all)} came`;
-  return isPaused ? `paused; ${came}` : came;
+  const came = all > rows.length ? `${count(all)} received, showing the last ${count(rows.length)}` : `${count(all)} received`;
+  return isPaused ? `Paused. ${came}` : came;
 }

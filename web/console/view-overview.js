@@ -8,7 +8,7 @@ import { heading, tile, troubles } from "./parts.js";
 const CHARTS = [
   {
     id: "flow",
-    title: "Publishes, offers, acks a second",
+    title: "Throughput per second",
     show: rate,
     least: 1,
     lines: [
@@ -19,22 +19,22 @@ const CHARTS = [
   },
   {
     id: "confirm",
-    title: "From an ack to its confirm",
+    title: "Ack-to-confirm latency",
     show: took,
     least: 0.001,
     lines: [
-      { field: "confirm50", label: "half within", className: "one" },
-      { field: "confirm99", label: "99 % within", className: "two" },
+      { field: "confirm50", label: "p50", className: "one" },
+      { field: "confirm99", label: "p99", className: "two" },
     ],
   },
   {
     id: "commit",
-    title: "Commit and disk",
+    title: "Commit and disk latency",
     show: took,
     least: 0.001,
     lines: [
-      { field: "commit99", label: "99 % of commits", className: "one" },
-      { field: "sync99", label: "99 % of syncs", className: "two" },
+      { field: "commit99", label: "commit p99", className: "one" },
+      { field: "sync99", label: "sync p99", className: "two" },
     ],
   },
   { id: "connections", title: "Client connections", show: count, least: 10, lines: [{ field: "connections", label: "open", className: "one" }] },
@@ -53,7 +53,7 @@ export function overview(app, actions) {
     h(
       "section",
       { key: "charts" },
-      heading("The last minutes"),
+      heading("Recent activity"),
       h(
         "div",
         { class: "charts" },
@@ -79,9 +79,9 @@ function tiles({ cluster, figures, history }) {
   const now = history.points.at(-1) ?? {};
   return [
     tile("Nodes ready", `${ready} of ${cluster.nodes.length}`),
-    tile("Shards led", `${led} of ${cluster.shards.length}`),
-    tile("Users known", sum(cluster.shards, "users")),
-    tile("In replay buffers", sum(owned, "buffered_deliveries"), bytes(sum(owned, "buffered_bytes"))),
+    tile("Shards with a leader", `${led} of ${cluster.shards.length}`),
+    tile("Users", sum(cluster.shards, "users")),
+    tile("Buffered deliveries", sum(owned, "buffered_deliveries"), bytes(sum(owned, "buffered_bytes"))),
     tile("Connections", now.connections ?? null, now.acks > 0 && `${rate(now.acks)} acks/s`),
     tile("Memory", bytes(sum(measured, "memory_bytes")), `on ${plural(measured.length, "node")}`),
   ];

@@ -8,8 +8,8 @@ import { heading } from "./parts.js";
 /** What can be asked for besides each outcome alone. */
 const GROUPS = [
   ["", "all"],
-  ["step,completed,dismissed", "what people did"],
-  ["completed,dismissed,expired,withdrawn,dropped", "how it ended"],
+  ["step,completed,dismissed", "user actions"],
+  ["completed,dismissed,expired,withdrawn,dropped", "final outcomes"],
 ];
 const ORDERS = [
   ["newest", "newest first"],
@@ -21,7 +21,7 @@ export function past(state, when, actions) {
   const { rows, query, pages, next, isBusy, trouble } = state;
   const [on, back] = query.from === "oldest" ? ["Newer", "Older"] : ["Older", "Newer"];
   return [
-    h("section", { key: "asked" }, heading("Outcomes of the past", when), form(state, actions)),
+    h("section", { key: "asked" }, heading("Past outcomes", when), form(state, actions)),
     h(
       "section",
       { key: "past", "aria-busy": String(isBusy) },
@@ -29,8 +29,8 @@ export function past(state, when, actions) {
         "div",
         { class: "card" },
         trouble && told(trouble, actions),
-        rows.length > 0 && outcomeTable({ rows, caption: `Outcomes of the past, ${query.from} first`, when: date, key: `page ${pages.length}` }),
-        rows.length === 0 && !trouble && h("p", { class: "empty", key: "empty" }, isBusy ? "Reading…" : empty(query)),
+        rows.length > 0 && outcomeTable({ rows, caption: `Past outcomes, ${query.from} first`, when: date, key: `page ${pages.length}` }),
+        rows.length === 0 && !trouble && h("p", { class: "empty", key: "empty" }, isBusy ? "Loading…" : empty(query)),
       ),
       (rows.length > 0 || pages.length > 1) &&
         h(
@@ -50,14 +50,14 @@ function turn(label, isThere, act) {
 }
 
 function empty({ id, user, outcome }) {
-  return id || user || outcome ? "Nothing like that is kept." : "No outcomes are kept: nothing was published lately.";
+  return id || user || outcome ? "No outcomes match the filters." : "No outcomes within the retention period.";
 }
 
 function said({ rows, pages, next, isBusy }) {
-  if (isBusy) return "Reading…";
+  if (isBusy) return "Loading…";
   if (rows.length === 0) return "";
   const times = [...new Set([rows[0], rows.at(-1)].map(({ at }) => date(at)))].join(" to ");
-  return `Page ${pages.length}: ${plural(rows.length, "outcome")}, ${times}${next === null ? ". There are no more" : ""}.`;
+  return `Page ${pages.length}: ${plural(rows.length, "outcome")}, ${times}${next === null ? ". This is the last page" : ""}.`;
 }
 
 function told({ said: words, isGone, isOld }, actions) {
@@ -66,7 +66,7 @@ function told({ said: words, isGone, isOld }, actions) {
     { class: isOld ? "said" : "said bad", role: "alert", key: "trouble" },
     words,
     " ",
-    isGone && h("button", { type: "button", class: "small", onclick: actions.skipGone }, "Go on from the oldest kept"),
+    isGone && h("button", { type: "button", class: "small", onclick: actions.skipGone }, "Skip to the oldest retained"),
   );
 }
 
@@ -105,8 +105,8 @@ function form({ typed, saving, saved }, actions) {
   return h(
     "form",
     { class: "card asked", role: "search", onsubmit: actions.findPast },
-    text("id", "Engagement", "id, or several: a,b"),
-    text("user", "User", "id, or several: a,b"),
+    text("id", "Engagement", "Comma-separated IDs"),
+    text("user", "User", "Comma-separated IDs"),
     pick("outcome", "Outcome", choices),
     pick("from", "Order", ORDERS),
     h(
@@ -114,8 +114,8 @@ function form({ typed, saving, saved }, actions) {
       { class: "buttons", key: "buttons" },
       h("button", { class: "main", key: "show" }, "Show"),
       saving
-        ? h("button", { type: "button", onclick: actions.stopSaving, key: "stop" }, "Stop saving")
-        : h("button", { type: "button", title: "all that is asked for, of all pages", onclick: actions.savePast, key: "save" }, "Save as CSV"),
+        ? h("button", { type: "button", onclick: actions.stopSaving, key: "stop" }, "Cancel download")
+        : h("button", { type: "button", title: "Download all pages of matching outcomes", onclick: actions.savePast, key: "save" }, "Save as CSV"),
     ),
     h("span", { class: "hint", role: "status", key: "saving" }, saving ? `${bytes(saving.size)} so far…` : saved),
   );

@@ -13,7 +13,7 @@ export function shards(app, actions) {
   const rows = rowsOf(app);
   const wanted = rows.filter(filterOf(app.ui.shards));
   return [
-    h("section", { key: "map" }, heading("Where they lie", legend()), h("div", { class: "card" }, map(app))),
+    h("section", { key: "map" }, heading("Replica placement", legend()), h("div", { class: "card" }, map(app))),
     h(
       "section",
       { key: "shards" },
@@ -35,14 +35,14 @@ export function filterOf({ leader, onlyOdd }) {
 }
 
 function filters({ cluster, ui }, actions) {
-  const leaders = [["", "any node"], ...cluster.nodes.map((node) => [node.name, node.name]), ["none", "nobody"]];
+  const leaders = [["", "any node"], ...cluster.nodes.map((node) => [node.name, node.name]), ["none", "no leader"]];
   return h(
     "span",
     { class: "filters" },
     h(
       "label",
       {},
-      "led by ",
+      "Led by ",
       h(
         "select",
         { onchange: (event) => actions.setShards({ leader: event.target.value }), value: ui.shards.leader },
@@ -53,7 +53,7 @@ function filters({ cluster, ui }, actions) {
       "label",
       {},
       h("input", { type: "checkbox", checked: ui.shards.onlyOdd, onchange: (event) => actions.setShards({ onlyOdd: event.target.checked }) }),
-      " only those that want a look",
+      " Only shards with problems",
     ),
   );
 }
@@ -73,7 +73,7 @@ function list(rows, actions) {
       key: "leader",
       label: "Leader",
       sort: (shard) => shard.leader,
-      cell: (shard) => (shard.leader === null ? h("span", { class: "badge bad" }, "nobody") : h("b", {}, shard.leader)),
+      cell: (shard) => (shard.leader === null ? h("span", { class: "badge bad" }, "none") : h("b", {}, shard.leader)),
     },
     { key: "voters", label: "Voters", sort: (shard) => shard.voters.join(" "), cell: (shard) => chips(shard.voters, shard.leader) },
     {
@@ -88,30 +88,30 @@ function list(rows, actions) {
       "Applied",
       (shard) => shard.applied_index,
       (value) => (value === null ? NONE : value.toLocaleString("en")),
-      "the last log entry that its leader has applied",
+      "Last log entry applied by the leader",
     ),
-    { ...number("lag", "Lag", (shard) => shard.lag, count, "entries that its slowest replica lacks"), cell: lag },
+    { ...number("lag", "Lag", (shard) => shard.lag, count, "Log entries missing on the slowest replica"), cell: lag },
     number(
       "quorum",
       "Quorum",
       (shard) => shard.owned?.quorum_age_ms ?? null,
       (value) => (value === null ? NONE : `${count(value)} ms`),
-      "since a majority stood behind its leader",
+      "Time since a quorum last acknowledged the leader",
     ),
-    number("queued", "Queue", (shard) => shard.owned?.queued ?? null, count, "commands that wait to be proposed"),
+    number("queued", "Queue", (shard) => shard.owned?.queued ?? null, count, "Commands waiting to be proposed"),
     number("users", "Users", (shard) => shard.users),
-    number("buffered", "Buffered", (shard) => shard.owned?.buffered_deliveries ?? null, count, "deliveries in replay buffers; campaigns need none"),
-    number("ledger", "Ledger", (shard) => shard.owned?.ledger_bytes ?? null, bytes, "about the memory of its ledger"),
+    number("buffered", "Buffered", (shard) => shard.owned?.buffered_deliveries ?? null, count, "Deliveries in replay buffers (campaigns don't use them)"),
+    number("ledger", "Ledger", (shard) => shard.owned?.ledger_bytes ?? null, bytes, "Approximate memory used by the ledger"),
   ];
   return table({
     id: "shards",
-    caption: "Shards of the cluster",
+    caption: "Cluster shards",
     columns,
     rows,
     rowKey: (shard) => String(shard.shard),
     rowClass: (shard) => (shard.leader === null ? "alarm" : undefined),
     sorts: actions.sorts,
-    empty: "No shard is like that.",
+    empty: "No shards match the filters.",
   });
 }
 
@@ -131,7 +131,7 @@ function chips(names, leader) {
 
 function legend() {
   const one = (kind, label) => h("span", { key: kind }, h("i", { class: `dot ${kind}`, "aria-hidden": "true" }), label);
-  return h("span", { class: "key", "aria-hidden": "true" }, one("leads", "leads"), one("votes", "replica"), one("learns", "learner"), one("lost", "no leader"));
+  return h("span", { class: "key", "aria-hidden": "true" }, one("leads", "leader"), one("votes", "replica"), one("learns", "learner"), one("lost", "no leader"));
 }
 
 /** A row for each node, a column for each shard; what it shows stands in the table below. */

@@ -23,7 +23,7 @@ export function users(app, actions) {
           autocomplete: "off",
           autocapitalize: "off",
           spellcheck: "false",
-          placeholder: "id of the user, or a part of it",
+          placeholder: "Full or partial user ID",
           maxlength: 128,
           required: true,
           value: search.typed ?? search.id ?? "",
@@ -43,9 +43,9 @@ function near({ id, near }) {
   return h(
     "section",
     { class: "card near" },
-    h("h2", {}, `Ids with “${id}” in them`),
+    h("h2", {}, `User IDs containing “${id}”`),
     h("ul", {}, ...near.users.map((user) => h("li", {}, h("a", { href: `#users/${encodeURIComponent(user)}` }, user)))),
-    near.more && h("p", { class: "hint" }, "And others: type more of it."),
+    near.more && h("p", { class: "hint" }, "More users match. Type more of the ID to narrow the search."),
   );
 }
 
@@ -64,16 +64,16 @@ function found(search, now, actions) {
           // A comma would part two users.
           !user.user.includes(",") && h("a", { href: addressOf({ user: user.user }) }, "Past outcomes"),
           // That would forget nobody: all that is known stands under the other id.
-          !person && h("button", { type: "button", class: "small danger", onclick: () => actions.askForget(user) }, "Forget…"),
+          !person && h("button", { type: "button", class: "small danger", onclick: () => actions.askForget(user) }, "Erase…"),
         ),
       ),
-      person && h("p", { key: "person" }, "This person is ", h("a", { href: `#users/${encodeURIComponent(person)}` }, person), " now."),
+      person && h("p", { key: "person" }, "This user was merged into ", h("a", { href: `#users/${encodeURIComponent(person)}` }, person), "."),
       h(
         "dl",
         { class: "facts" },
         fact("Shard", user.shard),
-        fact("Owner", user.owner ?? "nobody now"),
-        fact("Window", window ? [h("code", {}, window.id), ` since ${date(window.opened_at)}, closes ${until(window.closes_at, now)}`] : "none is open"),
+        fact("Owner", user.owner ?? "none"),
+        fact("Window", window ? [h("code", {}, window.id), ` since ${date(window.opened_at)}, closes ${until(window.closes_at, now)}`] : "no open window"),
         fact("Waiting", waiting(deliveries, cursor)),
         fact("Replay buffer", `${plural(user.buffered.deliveries, "delivery", "deliveries")}, ${bytes(user.buffered.bytes)}`),
       ),
@@ -107,7 +107,7 @@ function waiting(deliveries, cursor) {
 function devices(rows, now, actions) {
   const columns = [
     { key: "device", label: "Device", sort: (one) => one.device, cell: (one) => h("b", {}, one.device) },
-    { key: "node", label: "Connected to", sort: (one) => one.node, cell: (one) => one.node ?? "a node that is gone" },
+    { key: "node", label: "Connected to", sort: (one) => one.node, cell: (one) => one.node ?? "unknown node" },
     { key: "visible", label: "Visible", sort: (one) => String(one.visible), cell: (one) => (one.visible ? "yes" : "no") },
     { key: "since", label: "Since", sort: (one) => one.connected_at, cell: (one) => date(one.connected_at) },
     {
@@ -116,18 +116,18 @@ function devices(rows, now, actions) {
       sort: (one) => one.lease_until ?? 0,
       cell: (one) =>
         one.lease_until
-          ? h("span", { class: "badge busy" }, `lost, keeps what it holds ${until(one.lease_until, now)}`)
+          ? h("span", { class: "badge busy" }, `lost, lease expires ${until(one.lease_until, now)}`)
           : h("span", { class: "badge good" }, "open"),
     },
   ];
   return table({
     id: "devices",
-    caption: "Devices of the user",
+    caption: "User devices",
     columns,
     rows,
     rowKey: (one) => one.device,
     sorts: actions.sorts,
-    empty: "No device is connected: what is published waits.",
+    empty: "No devices are connected. Deliveries wait until one connects.",
   });
 }
 
@@ -158,26 +158,26 @@ const ABOUT = [
 function open(search, rows, now, actions) {
   const columns = [
     { key: "offers", label: "Offers", number: true, sort: (one) => one.offers, cell: (one) => count(one.offers) },
-    { key: "holders", label: "On the screen of", sort: (one) => one.holders.join(" "), cell: (one) => one.holders.join(", ") || "nobody now" },
+    { key: "holders", label: "Held by", sort: (one) => one.holders.join(" "), cell: (one) => one.holders.join(", ") || "none" },
     { key: "published", label: "Published", sort: (one) => one.published_at, cell: (one) => date(one.published_at) },
-    { key: "ends", label: "Ends", sort: (one) => one.expires_at, cell: (one) => ends(one, now) },
+    { key: "ends", label: "Expires", sort: (one) => one.expires_at, cell: (one) => ends(one, now) },
   ];
   return deliveryTable(search, rows, actions, {
     id: "deliveries",
-    caption: "Deliveries of the user",
+    caption: "User deliveries",
     columns,
     first: { key: "published", descending: true },
-    empty: "Nothing waits for this user.",
+    empty: "No pending deliveries.",
   });
 }
 
 function settled(search, rows, actions) {
   return deliveryTable(search, rows, actions, {
     id: "settled",
-    caption: "Settled deliveries of the user",
+    caption: "Settled user deliveries",
     columns: [{ key: "settled", label: "Settled", sort: (one) => one.settled_at ?? null, cell: (one) => date(one.settled_at) }],
     first: { key: "settled", descending: true },
-    empty: "Nothing is settled yet.",
+    empty: "No settled deliveries.",
   });
 }
 
@@ -223,8 +223,8 @@ function buttons(search, one, actions) {
 }
 
 function timeline(events) {
-  if (!events) return h("p", { class: "hint" }, "Reading…");
-  if (events.length === 0) return h("p", { class: "hint" }, "What happened is no longer kept.");
+  if (!events) return h("p", { class: "hint" }, "Loading…");
+  if (events.length === 0) return h("p", { class: "hint" }, "The timeline is no longer retained.");
   const from = events[0].at;
   return h(
     "ol",

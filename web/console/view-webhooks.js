@@ -15,15 +15,15 @@ export function webhooks({ hooks, now }, actions) {
       heading("Webhooks", make),
       said.webhooks && h("p", { class: "card said", role: "status", key: " said" }, said.webhooks),
       all?.length === 0 &&
-        h("p", { class: "card empty", key: " none" }, "There are none. A webhook sends what becomes of deliveries to a URL of yours, as it happens."),
-      all === null && !said.webhooks && h("p", { class: "card empty", key: " wait" }, "Reading…"),
+        h("p", { class: "card empty", key: " none" }, "No webhooks yet. A webhook sends outcomes to your URL as they happen."),
+      all === null && !said.webhooks && h("p", { class: "card empty", key: " wait" }, "Loading…"),
       all?.map((hook) => card(hook, tests.get(hook.name), now, actions)),
     ),
     h(
       "section",
       { key: "readers" },
       heading("Named readers"),
-      h("div", { class: "card" }, readers ? readersTable(readers, now, actions) : h("p", { class: "empty", key: " said" }, said.readers || "Reading…")),
+      h("div", { class: "card" }, readers ? readersTable(readers, now, actions) : h("p", { class: "empty", key: " said" }, said.readers || "Loading…")),
     ),
   ];
 }
@@ -45,7 +45,7 @@ function card(hook, tested, now, actions) {
         { class: "buttons" },
         button("Test", "Test", () => tested?.isBusy || actions.testHook(name)),
         button("Replay…", "Replay to", () => actions.askReplay(hook)),
-        button("Change…", "Change", () => actions.askHook(hook)),
+        button("Edit…", "Edit", () => actions.askHook(hook)),
         button("Rotate secret…", "Rotate secret of", () => actions.askRotate(hook)),
         button("Delete…", "Delete", () => actions.askDelete(hook), "danger"),
       ),
@@ -54,8 +54,8 @@ function card(hook, tested, now, actions) {
     h(
       "dl",
       { class: "facts" },
-      fact("Behind", behind === 0 ? "nothing waits" : plural(behind, "outcome")),
-      fact("Last sent", lastSentAt === null ? "nothing yet" : h("span", { title: date(lastSentAt) }, until(lastSentAt, now))),
+      fact("Backlog", behind === 0 ? "caught up" : plural(behind, "outcome")),
+      fact("Last sent", lastSentAt === null ? "never" : h("span", { title: date(lastSentAt) }, until(lastSentAt, now))),
       fact("Sent", count(sent)),
       fact("Outcomes", wanted(hook)),
     ),
@@ -66,25 +66,25 @@ function card(hook, tested, now, actions) {
 
 function wanted({ outcomes, campaigns }) {
   const what = outcomes.length > 0 ? list(outcomes.map((one) => one.replaceAll("_", " "))) : "all outcomes";
-  return campaigns.length > 0 ? `${what} of ${list(campaigns)}` : what;
+  return campaigns.length > 0 ? `${what} for ${list(campaigns)}` : what;
 }
 
 function trouble({ state, error, tries, failing_since: since, next_try_at: next }, now) {
-  if (state === "ended") return h("p", { class: "bad", key: "trouble" }, "Its receiver answered 410: it wants no more. Change and save it to begin again.");
+  if (state === "ended") return h("p", { class: "bad", key: "trouble" }, "The webhook stopped because the receiver returned 410. Edit and save the webhook to restart it.");
   if (!error) return null;
-  const soon = next === null ? "" : next > now ? `The next try is ${until(next, now)}.` : "It is tried again now.";
-  const failed = since === null ? "" : `Failing since ${date(since)}, ${plural(tries, "try", "tries")}. `;
+  const soon = next === null ? "" : next > now ? `Next retry ${until(next, now)}.` : "Retrying now.";
+  const failed = since === null ? "" : `Failing since ${date(since)}, ${plural(tries, "attempt")}. `;
   // Without its secret the node can't even try.
-  const more = tries === 0 ? "It goes on by itself once that is mended." : `${failed}${soon}`;
+  const more = tries === 0 ? "Sending resumes automatically once this is fixed." : `${failed}${soon}`;
   return h("p", { key: "trouble" }, h("b", { class: "bad" }, "Last error: "), h("span", { class: "words" }, error), `. ${more}`);
 }
 
 /** What came of a test, in words. Pure. */
 export function resultOf({ isBusy, refused, delivered, status, error, took_ms: ms }) {
-  if (isBusy) return "The test is on its way…";
-  if (refused) return `The test was not sent: ${refused}.`;
-  if (delivered) return `The test arrived: its receiver answered ${status} after ${count(ms)} ms.`;
-  return `The test did not arrive: ${error ?? `its receiver answered ${status}`}.`;
+  if (isBusy) return "Sending test…";
+  if (refused) return `Could not send the test: ${refused}.`;
+  if (delivered) return `Test succeeded: the receiver returned ${status} in ${count(ms)} ms.`;
+  return `Test failed: ${error ?? `the receiver returned ${status}`}.`;
 }
 
 function readersTable(rows, now, actions) {
@@ -95,18 +95,18 @@ function readersTable(rows, now, actions) {
       sort: (one) => one.name,
       cell: (one) => [
         h("b", {}, one.name),
-        one.at_risk && [" ", h("span", { class: "badge bad", title: "it will lose outcomes before long, unless it reads on" }, "at risk")],
+        one.at_risk && [" ", h("span", { class: "badge bad", title: "This reader will soon lose outcomes unless it catches up" }, "at risk")],
       ],
     },
-    { key: "behind", label: "Behind", number: true, sort: (one) => one.behind, cell: (one) => count(one.behind), title: "outcomes that it has not read" },
+    { key: "behind", label: "Backlog", number: true, sort: (one) => one.behind, cell: (one) => count(one.behind), title: "Unread outcomes" },
     {
       key: "risk",
-      label: "Kept for it",
-      title: "so much of what outcomes may take is kept from its place on",
+      label: "Storage used",
+      title: "Share of outcomes.max_bytes used by this reader's unread outcomes",
       sort: (one) => one.held_percent ?? null,
       cell: (one) => (one.held_percent === undefined ? "" : meter(one.held_percent / 100, `${one.held_percent} %`)),
     },
-    { key: "said", label: "Last heard of", sort: (one) => one.said_at ?? null, cell: (one) => (one.said_at === undefined ? "" : until(one.said_at, now)) },
+    { key: "said", label: "Last seen", sort: (one) => one.said_at ?? null, cell: (one) => (one.said_at === undefined ? "" : until(one.said_at, now)) },
     {
       key: "act",
       label: h("span", { class: "unseen" }, "Actions"),
@@ -114,17 +114,17 @@ function readersTable(rows, now, actions) {
         h(
           "span",
           { class: "buttons" },
-          h("button", { type: "button", class: "small danger", "aria-label": `End ${one.name}`, onclick: () => actions.askEndReader(one) }, "End…"),
+          h("button", { type: "button", class: "small danger", "aria-label": `Delete ${one.name}`, onclick: () => actions.askEndReader(one) }, "Delete…"),
         ),
     },
   ];
   return table({
     id: "readers",
-    caption: "Named readers of outcomes",
+    caption: "Named readers",
     columns,
     rows,
     rowKey: (one) => one.name,
     sorts: actions.sorts,
-    empty: "There are none. A named reader asks for outcomes itself, and says how far it has read.",
+    empty: "No named readers yet. A named reader pulls outcomes from the feed and reports its position.",
   });
 }

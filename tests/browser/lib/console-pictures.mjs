@@ -15,11 +15,11 @@ const BYTES_MAX = 300_000;
 /** What people give, again and again, and what some of them write. */
 const RATINGS = [10, 9, 9, 8, 10, 7, 3, 9, 6, 10, 8, 9];
 const REASONS = [
-  "It is quick, and the support answers at once.",
+  "It's fast, and support replies right away.",
   "Too many clicks to export a table.",
   "It just works. My whole team uses it every day.",
   null,
-  "I miss a dark mode.",
+  "I'd like a dark mode.",
   "The new reports save me an hour a week.",
 ];
 const PEOPLE = 48;
@@ -43,7 +43,7 @@ try {
   await page.getByRole("heading", { name: "nps" }).waitFor();
   for (let index = 0; index < PEOPLE; index += 1) await answer(`visitor-${index + 1}`, index);
   await page.getByText(/n = 4\d/).waitFor();
-  await until("all are counted", async () => /completed 3[0-9]/.test(await page.getByRole("figure", { name: "How far people came" }).textContent()));
+  await until("all are counted", async () => /completed 3[0-9]/.test(await page.getByRole("figure", { name: "Funnel" }).textContent()));
   await page.setViewportSize({ width: 1280, height: 1010 });
   await take(page, "console-answers");
 } finally {
