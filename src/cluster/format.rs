@@ -1,30 +1,29 @@
-//! How messages and records of this room become bytes: a version, then postcard. What has another version is refused with a word about it, never guessed at.
+//! The encoding of this module's messages and records: a version byte, then postcard. Other versions are rejected.
 
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The version of every format of this room. A change of what is sent or kept is a new one.
+/// Shared by all formats of this module. Any change to data that is sent or stored needs a new version.
 const VERSION: u8 = 1;
 
-/// Bytes that can't be read.
+/// A decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unreadable {
-    /// Another version of this program wrote them.
-    #[error("format version {version} is not known; hint: run the same version of engage on all nodes")]
+    /// The data was written by another version of Engage.
+    #[error("unknown format version {version}; hint: run the same version of engage on all nodes")]
     Version { version: u8 },
-    /// They are no message of this kind.
-    #[error("the bytes are damaged")]
+    /// The data is not a valid message of the expected type.
+    #[error("the data is corrupt")]
     Damaged,
 }
 
-/// A message as bytes.
 pub(super) fn encode<T: Serialize>(message: &T) -> Bytes {
-    let bytes = postcard::to_extend(message, vec![VERSION]).expect("a message is plain data, and a vector grows");
+    let bytes = postcard::to_extend(message, vec![VERSION]).expect("encoding plain data into a vector cannot fail");
     Bytes::from(bytes)
 }
 
-/// The message that bytes hold.
+/// Decodes a message. Trailing bytes are an error.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Unreadable> {
     match bytes.split_first() {
         Some((&VERSION, body)) => match postcard::take_from_bytes(body) {
@@ -41,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_written_is_read_and_all_else_is_refused() {
+    fn decode_accepts_only_valid_messages() {
         let bytes = encode(&(7_u64, "n1".to_owned()));
         assert_eq!(decode::<(u64, String)>(&bytes), Ok((7, "n1".to_owned())));
         assert_eq!(decode::<u64>(&bytes), Err(Unreadable::Damaged));

@@ -1,5 +1,8 @@
-//! How far the disk of each member is, by the count of its syncs, as it was last heard. A disk that comes back with fewer has gone back in time, or is a copy: it has forgotten
-//! votes and entries that its node answered for, and the others must not count on it. Told in the handshake of a link, and then as it grows; reads no file.
+//! Detects members whose disk was rolled back or copied, by tracking each disk's sync count.
+//!
+//! A disk that returns with a lower count has lost votes and log entries that its node acknowledged, so the cluster
+//! must not rely on it. Nodes report their count in the link handshake and then as it grows. This module reads no
+//! files.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,68 +20,69 @@ use crate::ledger::model::ids::EdgeId;
 use crate::ports::network::Network;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Serve, Service};
 
-/// The others hear that often how far this node's disk is, where that changes.
+/// How often a changed sync count is sent to peers.
 const TELL_EVERY: Duration = Duration::from_millis(100);
 
-/// How far a disk is.
+/// The sync count of a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskState {
-    /// The run of the node that says so.
+    /// The run that reported it.
     pub run: EdgeId,
-    /// The count with which this run began. 0: the disk counts none, as in memory, or the node is of a version that did not count.
+    /// The count at the start of this run. 0 if syncs are not counted, as with in-memory storage or an earlier version.
     pub began_at: u64,
-    /// The syncs of the disk since it was new; each run begins with one. 0: it takes part in no group yet, and what it counts means nothing to others.
+    /// Syncs since the disk was initialized. Every run starts with one. 0 while the process takes part in no group,
+    /// because its count does not matter to peers yet.
     pub sync_count: u64,
 }
 
 impl DiskState {
-    /// Of a process that takes part in no group yet.
+    /// Returns the state to report while the process takes part in no group.
     #[must_use]
     pub fn without_a_part(self) -> DiskState {
         DiskState { sync_count: 0, ..self }
     }
 }
 
-/// A disk that has forgotten what its node had answered for.
+/// A disk has lost acknowledged writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("it began at sync {found} of its disk, of which {known} were heard before")]
+#[error("the node started at disk sync {found} but had already reported {known}")]
 pub struct WentBack {
     pub found: u64,
     pub known: u64,
 }
 
-/// See the head of the file.
+/// The last known sync count of each member.
 #[derive(Debug)]
 pub struct KnownDisks {
     run: EdgeId,
-    /// Of this node; set when its log is open.
+    /// This node's initial and current count. Set when its log is opened.
     own: OnceLock<(u64, Arc<AtomicU64>)>,
     heard: Mutex<BTreeMap<NodeId, DiskState>>,
     second_run: Notify,
 }
 
 impl KnownDisks {
-    /// What was heard before, and the run of this node.
+    /// Starts from the counts saved by an earlier run.
     #[must_use]
     pub fn new(run: EdgeId, heard: BTreeMap<NodeId, DiskState>) -> KnownDisks {
         KnownDisks { run, own: OnceLock::new(), heard: Mutex::new(heard), second_run: Notify::new() }
     }
 
-    /// The log is open, and this counts its syncs.
+    /// Registers the sync counter of this node's log.
     pub fn count_own(&self, count: Arc<AtomicU64>) {
         let is_first = self.own.set((count.load(Ordering::Acquire), count)).is_ok();
         assert!(is_first, "invariant: a node opens its log once");
     }
 
-    /// How far this node's disk is.
+    /// Returns the state of this node's disk.
     #[must_use]
     pub fn own(&self) -> DiskState {
         let (began_at, sync_count) = self.own.get().map_or((0, 0), |(began_at, count)| (*began_at, count.load(Ordering::Acquire)));
         DiskState { run: self.run, began_at, sync_count }
     }
 
-    /// Whether a run of a member has all that the member has answered for, as far as this node has heard: it began after the last sync of any other. Where two runs have gone on from one
-    /// disk, the one that was heard first stays.
+    /// Checks that a member's run started after the last known sync of any other run. If two runs continue from the
+    /// same disk, the one seen first wins.
     ///
     /// # Errors
     /// [`WentBack`].
@@ -93,45 +97,46 @@ impl KnownDisks {
         }
     }
 
-    /// A second run of a member was refused, since the first one is heard.
+    /// Signals that a second run of a member was rejected.
     pub fn refused_second_run(&self) {
         if !mutant!(SecondRunNotNoted) {
             self.second_run.notify_one();
         }
     }
 
-    /// Waits that long, unless a second run of a member is refused before: then until the first one has had the time to say that it has gone on. For one caller.
+    /// Waits for `longest`. If a second run is rejected before then, waits only until the first run has had time to
+    /// report its count. Supports a single caller.
     pub async fn until_second_run(&self, longest: Duration) {
         if tokio::time::timeout(longest, self.second_run.notified()).await.is_ok() {
             tokio::time::sleep(2 * TELL_EVERY).await;
         }
     }
 
-    /// A member that was let in says how far it is.
+    /// Records the count of an admitted member.
     fn hear(&self, node: NodeId, said: DiskState) {
         if said.sync_count == 0 {
             return;
         }
         let mut heard = self.heard();
         let known = heard.entry(node).or_insert(said);
-        // What an earlier run had on its way arrives late.
+        // A report from an earlier run may arrive late.
         if said.sync_count > known.sync_count {
             *known = said;
         }
     }
 
-    /// Removed for good: its id is never used again.
+    /// Drops the count of a removed node. Its ID is never reused.
     pub fn forget(&self, node: NodeId) {
         self.heard().remove(&node);
     }
 
-    /// All that was heard, to be kept over a restart.
+    /// Returns all known counts, to be saved across restarts.
     #[must_use]
     pub fn all(&self) -> BTreeMap<NodeId, DiskState> {
         self.heard().clone()
     }
 
-    /// Tells the others how far this node's disk is, for as long as it is polled.
+    /// Sends this node's count to its peers until dropped.
     pub async fn tell(self: Arc<Self>, directory: Arc<Directory>, peers: Arc<dyn Network>) {
         let mut told = DiskState { run: self.run, began_at: 0, sync_count: 0 };
         loop {
@@ -143,7 +148,7 @@ impl KnownDisks {
             let body = format::encode(&own);
             let mut is_told = true;
             for (node, _) in directory.echoes() {
-                // Who can't be told now hears it with the next link.
+                // A peer whose link is down gets the count in the next handshake.
                 is_told &= peers.tell(node, Lane::Raft, Service::Disk, body.clone()).is_ok();
             }
             if is_told {
@@ -161,12 +166,12 @@ impl Serve for KnownDisks {
     fn told(&self, from: NodeId, body: Bytes) {
         match format::decode::<DiskState>(&body) {
             Ok(said) => self.hear(from, said),
-            Err(error) => debug!(node = from.0, %error, "what a node says of its disk is not understood"),
+            Err(error) => debug!(node = from.0, %error, "failed to decode disk state"),
         }
     }
 
     fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
-        debug!(node = from.0, "how far a disk is wants no answer");
+        debug!(node = from.0, "dropped request to the disk service");
     }
 }
 
@@ -176,7 +181,7 @@ mod tests {
 
     const NODE: NodeId = NodeId(3);
 
-    /// A run that has just begun.
+    /// The state of a run that has just started.
     fn state(run: u64, sync_count: u64) -> DiskState {
         DiskState { run: EdgeId(run), began_at: sync_count, sync_count }
     }
@@ -186,22 +191,22 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_went_back_is_known_by_its_count() {
+    fn rollback_is_detected_by_sync_count() {
         assert_eq!(known(1, 60).judge(NODE, state(2, 40)), Err(WentBack { found: 40, known: 60 }));
         assert_eq!(known(1, 60).judge(NODE, state(2, 60)), Err(WentBack { found: 60, known: 60 }), "two runs have counted the same sync");
         assert_eq!(known(1, 60).judge(NODE, state(2, 61)), Ok(()), "a restart");
-        assert_eq!(known(1, 60).judge(NODE, state(1, 40)), Ok(()), "the same run, in what it said earlier");
+        assert_eq!(known(1, 60).judge(NODE, state(1, 40)), Ok(()), "an earlier report from the same run");
     }
 
     #[test]
-    fn of_two_runs_that_went_on_from_one_disk_the_first_that_was_heard_stays() {
+    fn first_run_seen_from_a_disk_wins() {
         let original = DiskState { run: EdgeId(1), began_at: 50, sync_count: 90 };
-        // Cut off from the others, it has counted more than its copy, which they heard meanwhile.
+        // The isolated original has the higher count, but the cluster has accepted its copy in the meantime.
         assert_eq!(known(2, 60).judge(NODE, original), Err(WentBack { found: 50, known: 60 }));
     }
 
     #[test]
-    fn who_takes_no_part_yet_is_judged_and_leaves_no_mark() {
+    fn inactive_run_is_checked_but_not_recorded() {
         let disks = known(1, 60);
         let copy = DiskState { run: EdgeId(2), began_at: 61, sync_count: 0 };
         assert_eq!(disks.judge(NODE, copy), Ok(()));
@@ -210,13 +215,13 @@ mod tests {
     }
 
     #[test]
-    fn who_counts_nothing_is_judged_by_nothing() {
+    fn missing_counts_are_accepted() {
         assert_eq!(known(1, 60).judge(NODE, state(2, 0)), Ok(()), "a version that did not count");
-        assert_eq!(known(1, 60).judge(NodeId(4), state(2, 1)), Ok(()), "a node that was never heard");
+        assert_eq!(known(1, 60).judge(NodeId(4), state(2, 1)), Ok(()), "an unknown node");
     }
 
     #[test]
-    fn what_is_heard_never_gets_less() {
+    fn known_count_never_decreases() {
         let disks = known(1, 60);
         disks.told(NODE, format::encode(&state(1, 70)));
         disks.told(NODE, format::encode(&state(1, 65)));

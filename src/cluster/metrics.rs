@@ -1,5 +1,5 @@
-//! What all nodes measure, for a caller on any of them: each member is asked, all at once, and whoever does not answer soon has no figures. Nothing is kept, and nothing is sent
-//! that nobody asked for.
+//! Collects metrics from all members on demand. Members are queried concurrently, and those that do not respond in time
+//! are reported without metrics. Nothing is cached.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,9 +17,9 @@ use crate::clock;
 use crate::ports::figures::{Figures, Measure, MemberFigures, NodeFigures};
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
-/// A node that takes longer has no figures this time: whoever asks comes again in a second.
-const PATIENCE: Duration = Duration::from_millis(700);
-/// Questions of other nodes that are being answered; more get no answer.
+/// Short, because callers poll every second.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(700);
+/// Maximum concurrent requests from other nodes. More are dropped.
 const ANSWERS_MAX: usize = 16;
 
 /// Implements [`Figures`].
@@ -30,7 +30,6 @@ pub struct AllFigures {
 }
 
 impl AllFigures {
-    /// Puts the parts together.
     #[must_use]
     pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, own: Arc<dyn Measure>) -> AllFigures {
         AllFigures { directory, peers, own }
@@ -41,7 +40,7 @@ impl AllFigures {
             return MemberFigures { name, id, figures: Some(self.own.measure().await), clock_ahead_ms: Some(0) };
         }
         let (asked_at, started) = (clock::wall_ms(), clock::monotonic_ms());
-        let answer = self.peers.ask(id, Lane::Session, Service::Figures, Bytes::new(), PATIENCE).await;
+        let answer = self.peers.ask(id, Lane::Session, Service::Figures, Bytes::new(), REQUEST_TIMEOUT).await;
         let took_ms = clock::monotonic_ms().saturating_sub(started);
         let figures = answer.ok().and_then(|bytes| format::decode::<NodeFigures>(&bytes).ok());
         let clock_ahead_ms = figures.as_ref().map(|figures| difference(figures.at, asked_at + took_ms / 2));
@@ -66,29 +65,29 @@ impl Figures for AllFigures {
     }
 }
 
-/// Answers other nodes with what this one measures.
+/// Serves this node's metrics to other nodes.
 pub struct ServeFigures {
     own: Arc<dyn Measure>,
     runtime: Handle,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 impl ServeFigures {
-    /// Measures on `runtime`.
+    /// Collects metrics on `runtime`.
     #[must_use]
     pub fn new(own: Arc<dyn Measure>, runtime: Handle) -> ServeFigures {
-        ServeFigures { own, runtime, places: Arc::new(Semaphore::new(ANSWERS_MAX)) }
+        ServeFigures { own, runtime, permits: Arc::new(Semaphore::new(ANSWERS_MAX)) }
     }
 }
 
 impl Serve for ServeFigures {
     fn told(&self, from: NodeId, _body: Bytes) {
-        debug!(node = from.0, "a question for figures that wants no answer is dropped");
+        debug!(node = from.0, "dropped one-way message to the metrics service");
     }
 
     fn asked(&self, from: NodeId, _body: Bytes, answer: PeerAnswer) {
-        let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else {
-            debug!(node = from.0, "figures are asked for too often");
+        let Ok(place) = Arc::clone(&self.permits).try_acquire_owned() else {
+            debug!(node = from.0, "too many metrics requests in flight");
             return;
         };
         let own = Arc::clone(&self.own);

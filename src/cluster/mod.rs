@@ -1,11 +1,21 @@
-//! Which node does what: links between nodes, who owns which shard, who is a member, and where replicas lie. It moves replicas and leaders; it never looks into a ledger.
+//! Coordinates the nodes of a cluster: membership, shard ownership and replica placement. It never inspects a ledger.
 //!
-//! [`links`] carry everything. The meta group makes [`meta::MetaState`] of [`meta_command::Command`]s, the same on every node: members, settings, and where replicas are wanted,
-//! which [`placement`] says. [`known_disks`] tells a disk that went back in time.
-//! [`pulse`]s tell who owns what, and [`directory`] keeps it; [`forward`] finds the owner by it. [`membership`] changes the members,
-//! [`balancer`] brings replicas and leaders to where they are wanted, [`wall_clocks`] finds the clock that is off, [`status`] shows all of it, [`figures`] what the nodes measure.
+//! - [`links`] carries all traffic between nodes.
+//! - [`meta`] holds the replicated metadata: members, settings and placement. Start reading here.
+//! - [`membership`] joins, drains and removes nodes.
+//! - [`balancer`] computes the placement and moves replicas and leaders to match it.
+//! - [`directory`] tracks shard owners and their leases from heartbeats.
+//! - [`forward`] routes calls to the owner of a shard.
+//! - [`known_disks`] detects a disk that was rolled back or copied.
+//! - [`wall_clocks`] detects a wall clock that is off.
+//! - [`status`] and [`metrics`](mod@self::metrics) report on the whole cluster.
 //!
-//! Words of this room: a **group** is a shard's Raft group or the meta group; a node's **standing** is what it is in the cluster, its state is how it is.
+//! # Terms
+//!
+//! - A **group** is the Raft group of a shard, or the metadata group.
+//! - A **run** is one lifetime of a node's process, identified by an `EdgeId`.
+//! - A node's **status** (`standing` in code) is its membership stage in the metadata. Its **state** is the readiness
+//!   that it reports in heartbeats.
 
 pub mod known_disks;
 pub mod links;

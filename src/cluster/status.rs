@@ -1,4 +1,4 @@
-//! The cluster as this node sees it, put together from what the nodes say of themselves. Changes nothing but through [`Membership`].
+//! Builds the cluster status from the metadata and node heartbeats. Drain and remove requests go to [`Membership`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,13 +19,12 @@ use crate::ports::{Read, ShardStatus};
 pub struct ClusterStatus {
     directory: Arc<Directory>,
     membership: Arc<Membership>,
-    /// The shards of this node: what is known of a shard that has no owner.
+    /// The local replicas, used for shards without a known owner.
     local: Arc<dyn Read>,
     clocks: Arc<WallClocks>,
 }
 
 impl ClusterStatus {
-    /// Puts the parts together.
     #[must_use]
     pub fn new(directory: Arc<Directory>, membership: Arc<Membership>, local: Arc<dyn Read>, clocks: Arc<WallClocks>) -> ClusterStatus {
         ClusterStatus { directory, membership, local, clocks }
@@ -45,7 +44,7 @@ impl ClusterStatus {
     fn node(&self, (id, member): (NodeId, &Member), shards: &[ShardView]) -> NodeView {
         let is_me = id == self.directory.node();
         let about = if is_me { Some(self.directory.own()) } else { self.directory.neighbour(id).map(|neighbour| neighbour.about) };
-        let word = about.as_ref().map(|about| about.state);
+        let reported = about.as_ref().map(|about| about.state);
         let count = |is_counted: &dyn Fn(&ShardView) -> bool| {
             u32::try_from(shards.iter().filter(|shard| is_counted(shard)).count()).unwrap_or(u32::MAX)
         };
@@ -54,7 +53,7 @@ impl ClusterStatus {
             id,
             http: member.http.clone(),
             cluster: member.cluster.clone(),
-            state: state_of(member.standing, word),
+            state: state_of(member.standing, reported),
             leaders: count(&|shard| shard.leader == Some(id)),
             replicas: count(&|shard| shard.voters.contains(&id) || shard.learners.contains(&id)),
             connections: about.map(|about| about.connection_count),
@@ -63,19 +62,19 @@ impl ClusterStatus {
     }
 }
 
-fn state_of(standing: MemberStatus, word: Option<NodeState>) -> NodeState {
-    match (standing, word) {
+fn state_of(standing: MemberStatus, reported: Option<NodeState>) -> NodeState {
+    match (standing, reported) {
         (MemberStatus::Leaving | MemberStatus::Removed, _) => NodeState::Leaving,
         (MemberStatus::Joining, _) => NodeState::Joining,
         (_, None) => NodeState::Unreachable,
         (MemberStatus::Draining, Some(_)) => NodeState::Draining,
-        (MemberStatus::Ready, Some(word)) => word,
+        (MemberStatus::Ready, Some(reported)) => reported,
     }
 }
 
 fn owned_shard(shard: ShardId, leader: NodeId, owned: Owned) -> ShardView {
     let Owned { term, members, applied_index, user_count, .. } = owned;
-    // Who has not answered yet lacks nobody knows how much.
+    // The lag is unknown until every member has responded.
     let others: Vec<_> = members.voters.iter().chain(&members.learners).filter(|node| **node != leader).collect();
     let lags: Option<Vec<u64>> = others.iter().map(|node| members.lags.get(*node).copied()).collect();
     let lag = lags.map(|lags| lags.into_iter().max().unwrap_or(0));
@@ -91,7 +90,7 @@ fn owned_shard(shard: ShardId, leader: NodeId, owned: Owned) -> ShardView {
     }
 }
 
-/// What is known of a shard that nobody is known to own.
+/// Builds the view of a shard without a known owner.
 fn ownerless(shard: ShardId, state: &MetaState, local: Option<&ShardStatus>) -> ShardView {
     ShardView {
         shard,

@@ -1,4 +1,4 @@
-//! Stand-ins for tests of this room: nodes that reach each other through queues of tasks instead of sockets.
+//! Test doubles for this module, including an in-memory network.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
@@ -24,7 +24,7 @@ use crate::shard::Replicated as _;
 pub const LEASE_MS: u64 = 10_000;
 pub const SHARDS: u16 = 4;
 
-/// What is logged from level info on, for as long as this lives, by a test whose tasks all run on its own thread.
+/// Captures logs at info level and above until dropped. All tasks of the test must run on the test's thread.
 pub struct Logged {
     file: tempfile::NamedTempFile,
     _guard: tracing::subscriber::DefaultGuard,
@@ -42,7 +42,7 @@ impl Logged {
         Logged { file, _guard: tracing::subscriber::set_default(log) }
     }
 
-    /// How many lines have this in them.
+    /// Counts the lines that contain `part`.
     pub fn count(&self, part: &str) -> usize {
         std::fs::read_to_string(self.file.path()).unwrap().lines().filter(|line| line.contains(part)).count()
     }
@@ -53,13 +53,13 @@ pub fn settings() -> Settings {
     Settings { shards: SHARDS, replication: 3, lease_ms: LEASE_MS, ledger: BTreeMap::new() }
 }
 
-/// What a node says of itself.
+/// Builds the introduction of a test node.
 pub fn introduction(name: &str, run: u64) -> Introduction {
     let (http, cluster) = (format!("{name}:7400"), format!("{name}:7401"));
     Introduction { uuid: format!("uuid of {name}"), name: name.to_owned(), http, cluster, run: EdgeId(run) }
 }
 
-/// A meta state of nodes 1 to `count`, all ready, called n1, n2 …; node 1 runs as edge 1 …
+/// Builds metadata with ready nodes 1 to `count`. Node 1 is named n1 and runs as edge 1, and so on.
 pub fn meta_of(count: u64) -> Arc<Meta> {
     let meta = Arc::new(Meta::default());
     assert_eq!(do_to(&meta, Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() }), Reply::Done);
@@ -78,7 +78,7 @@ pub fn do_to(meta: &Meta, command: Command) -> Reply {
     format::decode(&meta.apply(&format::encode(&command))).unwrap()
 }
 
-/// A directory of a node in a cluster of `meta`.
+/// Creates the directory of a node in the cluster described by `meta`.
 pub fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
     Arc::new(Directory::new(DirectoryParts {
         me: NodeId(node),
@@ -92,14 +92,14 @@ pub fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
     }))
 }
 
-/// A user's shard is the length of the id.
+/// Maps a user to a shard by the length of its ID.
 pub fn shard_of(user: &UserId, shard_count: u16) -> ShardId {
     ShardId(u16::try_from(user.as_str().len()).unwrap() % shard_count)
 }
 
 type Services = BTreeMap<(NodeId, u8), Arc<dyn Serve>>;
 
-/// A network of nodes.
+/// An in-memory network.
 #[derive(Default)]
 pub struct Net {
     services: Mutex<Services>,
@@ -111,12 +111,12 @@ impl Net {
         self.services.lock().unwrap().insert((NodeId(node), service as u8), with);
     }
 
-    /// From now on, nothing passes between the two.
+    /// Blocks all traffic between two nodes.
     pub fn cut(&self, one: u64, other: u64) {
         self.cut.lock().unwrap().extend([(NodeId(one), NodeId(other)), (NodeId(other), NodeId(one))]);
     }
 
-    /// The way of one node to the others.
+    /// Returns a node's handle to the network.
     pub fn peers_of(self: &Arc<Self>, node: u64) -> Arc<dyn Peers> {
         Arc::new(FakePeers { me: NodeId(node), net: Arc::downgrade(self) })
     }
@@ -140,7 +140,7 @@ impl FakePeers {
 
 #[async_trait]
 impl Peers for FakePeers {
-    /// There is a member that this node has never had a link with.
+    /// Behaves as if one member had never been linked.
     fn version(&self) -> Version {
         Version::RELEASED
     }
@@ -164,33 +164,33 @@ impl Peers for FakePeers {
     }
 }
 
-/// What a node knows of itself, as a test sets it.
-pub struct FakeOneself {
+/// A local report that the test controls.
+pub struct FakeLocalReport {
     pub owned: Mutex<BTreeMap<ShardId, Owned>>,
     changed: watch::Sender<u64>,
 }
 
-impl FakeOneself {
-    pub fn owning(shards: impl IntoIterator<Item = (u16, u64)>) -> Arc<FakeOneself> {
-        let oneself = FakeOneself { owned: Mutex::default(), changed: watch::Sender::new(0) };
-        oneself.now_owns(shards);
-        Arc::new(oneself)
+impl FakeLocalReport {
+    pub fn owning(shards: impl IntoIterator<Item = (u16, u64)>) -> Arc<FakeLocalReport> {
+        let local = FakeLocalReport { owned: Mutex::default(), changed: watch::Sender::new(0) };
+        local.now_owns(shards);
+        Arc::new(local)
     }
 
-    /// These shards, each with its term, and no others.
+    /// Replaces the owned shards, given as pairs of shard and term.
     pub fn now_owns(&self, shards: impl IntoIterator<Item = (u16, u64)>) {
         let owned = |(shard, term)| (ShardId(shard), Owned { term, ..Owned::default() });
         *self.owned.lock().unwrap() = shards.into_iter().map(owned).collect();
         self.tell();
     }
 
-    /// Says that it has changed.
+    /// Signals a change.
     pub fn tell(&self) {
         self.changed.send_modify(|count| *count += 1);
     }
 }
 
-impl LocalReport for FakeOneself {
+impl LocalReport for FakeLocalReport {
     fn owned(&self) -> BTreeMap<ShardId, Owned> {
         self.owned.lock().unwrap().clone()
     }
@@ -204,7 +204,7 @@ impl LocalReport for FakeOneself {
     }
 }
 
-/// A meta group of one replica, led by a node that a test names.
+/// A single-replica metadata group whose leader the test sets.
 pub struct FakeMetaLog {
     pub meta: Arc<Meta>,
     pub leader: watch::Sender<Option<NodeId>>,
@@ -233,7 +233,7 @@ impl MetaLog for FakeMetaLog {
     }
 }
 
-/// Groups that do at once what they are told, shared by all nodes of a test.
+/// Groups that apply steps immediately, shared by all nodes of a test.
 #[derive(Default)]
 pub struct FakeGroups {
     pub groups: Mutex<BTreeMap<Group, (NodeId, GroupMembers)>>,
@@ -241,7 +241,7 @@ pub struct FakeGroups {
 }
 
 impl FakeGroups {
-    /// All groups have node 1 as their one voter.
+    /// Creates all groups with node 1 as their only voter.
     pub fn founded() -> Arc<FakeGroups> {
         let groups = FakeGroups::default();
         let all = (0..SHARDS).map(|shard| Group::Shard(ShardId(shard))).chain([Group::Meta]);
@@ -250,7 +250,7 @@ impl FakeGroups {
         Arc::new(groups)
     }
 
-    /// What a node owns of them.
+    /// Returns the shards that a node leads.
     pub fn owned_by(&self, node: u64) -> BTreeMap<ShardId, Owned> {
         let groups = self.groups.lock().unwrap();
         let owned = groups.iter().filter_map(|(group, (leader, members))| match group {
@@ -300,11 +300,11 @@ impl ShardOps for FakeOps {
     }
 }
 
-/// Waits until something is so.
+/// Waits until a condition holds.
 pub async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = crate::clock::monotonic() + Duration::from_secs(10);
     while !is_so() {
-        assert!(crate::clock::monotonic() < deadline, "it never came that {what}");
+        assert!(crate::clock::monotonic() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
 }

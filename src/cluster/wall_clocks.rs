@@ -1,5 +1,7 @@
-//! Compares the wall clocks of all members, so that one that is wrong bends no ledger time: each node asks the others what theirs shows, when a link comes up and every few
-//! seconds, and says when its own is off. Sets no clock.
+//! Compares the wall clocks of all members, so that one wrong clock cannot distort ledger time.
+//!
+//! Each node queries a peer's clock when their link comes up and every few seconds afterwards. It logs a warning if its
+//! own clock is off, but never sets a clock.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,31 +20,32 @@ use crate::clock::{self, Band, Reading};
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 use crate::telemetry::names;
 
-/// The others are asked that often.
+/// How often peers are queried.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// What comes later says little: half of the way there and back is unknown. Nor does a leader that has just started wait longer before it stamps time.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// A clock that is further from what all agree on is off, and the operator is told.
+/// Slower responses are too imprecise, because the error is up to half the round trip. This also limits how long a new
+/// leader waits before it assigns timestamps.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(500);
+/// The offset from the agreed time at which a warning is logged.
 const OFF_MS: u64 = 1_000;
 
-/// See the head of this file. Serves [`Service::Clock`].
+/// Compares clocks with peers and serves [`Service::Clock`].
 pub struct WallClocks {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
     runtime: Handle,
-    /// The last word of each node. It counts until the node is no member any more, whether it is reached or not.
+    /// The latest reading of each node, kept for as long as it is a member, even while it is unreachable.
     readings: Mutex<BTreeMap<NodeId, Reading>>,
     is_off: AtomicBool,
 }
 
 impl WallClocks {
-    /// Asks nobody before a link comes up.
     #[must_use]
     pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, runtime: Handle) -> Arc<WallClocks> {
         Arc::new(WallClocks { directory, peers, runtime, readings: Mutex::default(), is_off: AtomicBool::new(false) })
     }
 
-    /// A link to a node came up. Until one that has never told its time has answered, no leader here begins to stamp any.
+    /// Queries a node whose link came up. If it has no reading yet, local leaders do not start assigning timestamps
+    /// until the query ends.
     pub fn met(self: &Arc<Self>, node: NodeId) {
         let first = (!self.readings().contains_key(&node)).then(clock::asking);
         let clocks = Arc::clone(self);
@@ -52,7 +55,7 @@ impl WallClocks {
         });
     }
 
-    /// Goes on comparing, for as long as it is polled.
+    /// Compares clocks periodically until dropped.
     pub async fn run(self: Arc<Self>) {
         loop {
             tokio::time::sleep(INTERVAL).await;
@@ -61,7 +64,7 @@ impl WallClocks {
         }
     }
 
-    /// By how many ms the clock of a member is ahead of what all agree on; none of a node that has not told.
+    /// Returns how far a member's clock is ahead of the agreed time, or `None` if there is no reading.
     #[must_use]
     pub fn offset_ms(&self, node: NodeId) -> Option<i64> {
         let own = clock::reading();
@@ -71,11 +74,11 @@ impl WallClocks {
 
     async fn ask(&self, node: NodeId) {
         let asked_ms = clock::monotonic_ms();
-        let answer = self.peers.ask(node, Lane::Raft, Service::Clock, Bytes::new(), PATIENCE).await;
+        let answer = self.peers.ask(node, Lane::Raft, Service::Clock, Bytes::new(), REQUEST_TIMEOUT).await;
         let took_ms = clock::monotonic_ms().saturating_sub(asked_ms);
-        // A node of an earlier version has no answer, and is not counted.
+        // Earlier versions do not respond and are not counted.
         let Some(wall_ms) = answer.ok().and_then(|body| format::decode::<u64>(&body).ok()) else { return };
-        if u128::from(took_ms) <= PATIENCE.as_millis() {
+        if u128::from(took_ms) <= REQUEST_TIMEOUT.as_millis() {
             self.readings().insert(node, clock::reading_of(wall_ms, asked_ms + took_ms / 2));
             clock::agree_on(self.band());
         }
@@ -84,7 +87,7 @@ impl WallClocks {
     fn band(&self) -> Band {
         let state = self.directory.meta().state();
         let mut readings = self.readings();
-        // Before the cluster's state is known here, links say who is a member.
+        // Until the metadata has arrived, every linked node counts as a member.
         readings.retain(|node, _| self.directory.is_reachable(*node) || state.members().any(|(member, _)| member == *node));
         Band::of(readings.values().copied())
     }
@@ -99,21 +102,21 @@ impl WallClocks {
         if is_off {
             warn!(
                 offset_ms,
-                "this node's clock is off from the others', which ledger time goes by; hint: see that ntp or chrony runs here"
+                "this node's clock is off from the cluster clock used for ledger time; hint: check that ntp or chrony is running on this node"
             );
         } else {
-            info!(offset_ms, "this node's clock agrees with the others' again");
+            info!(offset_ms, "this node's clock agrees with the cluster again");
         }
     }
 
     fn readings(&self) -> MutexGuard<'_, BTreeMap<NodeId, Reading>> {
-        self.readings.lock().expect("no holder panics")
+        self.readings.lock().expect("lock is not poisoned")
     }
 }
 
 impl Serve for WallClocks {
     fn told(&self, from: NodeId, _body: Bytes) {
-        debug!(node = from.0, "a question for the time that wants no answer is dropped");
+        debug!(node = from.0, "dropped one-way message to the clock service");
     }
 
     fn asked(&self, _from: NodeId, _body: Bytes, answer: PeerAnswer) {

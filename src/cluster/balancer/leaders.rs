@@ -1,14 +1,14 @@
-//! Which replica of each shard should lead, so that leaders are as even over the nodes as the replicas allow, and as few as possible move.
+//! Chooses a leader for each shard, balancing leaders across nodes with as few moves as possible.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
-/// Who leads which shard. A shard none of whose voters may lead is left out.
+/// The leader of each shard. Shards without an eligible voter are omitted.
 pub(crate) type Leaders = BTreeMap<ShardId, NodeId>;
 
-/// Chooses leaders among the voters that may lead; `current` goes on where it can.
+/// Chooses leaders among the eligible voters, keeping the `current` leader where possible.
 pub(crate) fn choose(
     may_lead: &BTreeSet<NodeId>,
     voters: &BTreeMap<ShardId, Vec<NodeId>>,
@@ -26,13 +26,13 @@ pub(crate) fn choose(
             choice.set(shard, leader.expect("a shard without candidates is left out"));
         }
     }
-    // Each round brings two loads closer together, so it ends.
+    // Terminates because each round brings two loads closer together.
     while choice.even_once() {}
     choice.leaders
 }
 
 struct Choice {
-    /// The voters of each shard that may lead it; invariant: not empty.
+    /// The eligible voters of each shard. Invariant: no list is empty.
     candidates: BTreeMap<ShardId, Vec<NodeId>>,
     leaders: Leaders,
     loads: BTreeMap<NodeId, usize>,
@@ -47,12 +47,13 @@ impl Choice {
 
     fn set(&mut self, shard: ShardId, leader: NodeId) {
         if let Some(before) = self.leaders.insert(shard, leader) {
-            *self.loads.get_mut(&before).expect("who leads is counted") -= 1;
+            *self.loads.get_mut(&before).expect("every leader has a load entry") -= 1;
         }
-        *self.loads.get_mut(&leader).expect("who leads is counted") += 1;
+        *self.loads.get_mut(&leader).expect("every leader has a load entry") += 1;
     }
 
-    /// Hands one leadership on from a node to one that leads two less, over as few others as possible. Where no node can, the loads are as even as they can be.
+    /// Shifts one leadership to a node that leads at least two fewer shards, along the shortest chain of transfers.
+    /// Returns `false` if the loads are already as even as possible.
     fn even_once(&mut self) -> bool {
         let mut nodes: Vec<NodeId> = self.loads.keys().copied().collect();
         nodes.sort_by_key(|node| (std::cmp::Reverse(self.loads[node]), *node));
@@ -67,7 +68,7 @@ impl Choice {
         false
     }
 
-    /// The shards to hand on, and to whom, so that a node leads one less and one that leads two less leads one more.
+    /// Finds the shortest chain of transfers from `from` to a node that leads at least two fewer shards.
     fn path_down(&self, from: NodeId) -> Option<Vec<(ShardId, NodeId)>> {
         let enough = self.loads[&from].checked_sub(2)?;
         let mut came_by: BTreeMap<NodeId, (NodeId, ShardId)> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! What the balancer has the leader of a group do: the words of it, the way to a leader on another node, and the serving of it here. Decides nothing.
+//! The operations that the balancer asks a group's leader to perform, with their client and server.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,10 +16,10 @@ use crate::cluster::format;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
 
-/// A step may have to wait for a majority of two memberships.
+/// A step may need a quorum in both the old and the new membership.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const MEMBERS_TIMEOUT: Duration = Duration::from_secs(1);
-/// Steps in progress here; more are refused. The balancer has four under way at most.
+/// Maximum concurrent steps on this node; more are rejected. The balancer runs at most four.
 const STEPS_MAX: usize = 32;
 
 /// A Raft group.
@@ -38,73 +38,73 @@ impl fmt::Display for Group {
     }
 }
 
-/// Who is in a group, as its leader knows it.
+/// The membership of a group, as its leader sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupMembers {
     pub term: u64,
-    /// While they are being changed, those of before and those of after.
+    /// During a change, the union of the old and new voters.
     pub voters: Vec<NodeId>,
     pub learners: Vec<NodeId>,
-    /// A change of voters is half done.
+    /// Whether the group is in a joint configuration.
     pub is_joint: bool,
-    /// The last change is not committed yet, and may be undone by another leader.
+    /// Whether the last change is uncommitted, so that another leader could still undo it.
     pub is_changing: bool,
-    /// Log entries that each other member lacks; who has not answered is left out.
+    /// How many log entries each other member is behind. Members that have not responded are omitted.
     pub lags: BTreeMap<NodeId, u64>,
 }
 
-/// One change of a group. Each is safe to ask for again.
+/// One idempotent change to a group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
-    /// The leader sends its log to one more node. It does not wait until that has caught up.
+    /// Starts replicating to a node, without waiting for it to catch up.
     AddLearner { node: NodeId, name: String },
-    /// These vote, and no others, by one joint change.
+    /// Replaces the voters in one joint change.
     SetVoters { voters: Vec<NodeId> },
-    /// The leader sends nothing to that node any more.
+    /// Stops replicating to a node.
     RemoveLearner { node: NodeId },
-    /// A voter takes the lead.
+    /// Transfers leadership to a voter.
     Transfer { to: NodeId },
 }
 
 impl Step {
-    /// Afterwards another node leads.
+    /// Whether this step changes the leader.
     #[must_use]
     pub fn moves_leader(&self) -> bool {
         matches!(self, Step::Transfer { .. })
     }
 }
 
-/// Why a step was not, or may not have been, done. The balancer looks again, and goes on from what it sees.
+/// Why a step failed or has an unknown result. The balancer re-reads the group's state and continues from there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum OpError {
     #[error("the node does not lead the group")]
     NotLeader,
-    #[error("too much is under way")]
+    #[error("too many operations in flight")]
     Busy,
-    #[error("no answer came")]
+    #[error("no response")]
     NoAnswer,
     #[error("{0}")]
     Failed(String),
 }
 
-/// What a leader can be asked, by a node that has groups.
+/// Operations on the groups that this node leads.
 #[async_trait]
 pub trait ShardOps: Send + Sync {
-    /// Who is in a group that this node leads.
+    /// Returns the membership of a group.
     async fn members(&self, group: Group) -> Result<GroupMembers, OpError>;
-    /// Does a step in a group that this node leads.
+    /// Performs a step.
     async fn perform(&self, group: Group, step: Step) -> Result<(), OpError>;
 }
 
-/// A question to a leader.
+/// A request to a group's leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LeaderQuestion {
     pub(crate) group: Group,
-    /// None: only the members are asked for.
+    /// `None` only queries the membership.
     pub(crate) step: Option<Step>,
 }
 
-/// Asks leaders, wherever they are.
+/// A client for group leaders, local or remote.
 #[derive(Clone)]
 pub struct Leaders {
     pub me: NodeId,
@@ -113,7 +113,7 @@ pub struct Leaders {
 }
 
 impl Leaders {
-    /// Who is in a group that a node leads.
+    /// Queries `leader` for the membership of a group.
     ///
     /// # Errors
     /// [`OpError`].
@@ -124,7 +124,7 @@ impl Leaders {
         self.ask(leader, LeaderQuestion { group, step: None }).await
     }
 
-    /// Has a group's leader do a step.
+    /// Asks `leader` to perform a step.
     ///
     /// # Errors
     /// [`OpError`].
@@ -146,32 +146,32 @@ impl Leaders {
     }
 }
 
-/// Answers [`Service::Shard`].
+/// Serves [`Service::Shard`].
 pub struct ServeSteps {
     ops: Arc<dyn ShardOps>,
     runtime: Handle,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 impl ServeSteps {
     /// Steps run on `runtime`.
     #[must_use]
     pub fn new(ops: Arc<dyn ShardOps>, runtime: Handle) -> ServeSteps {
-        ServeSteps { ops, runtime, places: Arc::new(Semaphore::new(STEPS_MAX)) }
+        ServeSteps { ops, runtime, permits: Arc::new(Semaphore::new(STEPS_MAX)) }
     }
 }
 
 impl Serve for ServeSteps {
     fn told(&self, from: NodeId, _body: Bytes) {
-        debug!(node = from.0, "a message to the shards that wants no answer is dropped");
+        debug!(node = from.0, "dropped one-way message to the shard service");
     }
 
     fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
         let Ok(LeaderQuestion { group, step }) = format::decode(&body) else {
-            debug!(node = from.0, "a question to the shards is not understood");
+            debug!(node = from.0, "failed to decode shard request");
             return;
         };
-        let Ok(place) = self.places.clone().try_acquire_owned() else {
+        let Ok(place) = self.permits.clone().try_acquire_owned() else {
             return answer.send(format::encode(&Err::<GroupMembers, _>(OpError::Busy)));
         };
         let ops = self.ops.clone();

@@ -1,7 +1,8 @@
-//! The next step that brings one group to where it is wanted: a pure function of what is wanted and what its leader sees, so that the work can be broken off at any step
-//! and gone on with by another node.
+//! Picks the next step that moves a group towards its target. It is a pure function of the target and the leader's
+//! view, so another node can resume after any step.
 //!
-//! learner → caught up → voters swapped in one joint change → leader moved → learners that nobody wants removed. A replacement comes first, then what it replaces goes.
+//! The order is: add learners, wait for them to catch up, swap voters in one joint change, transfer the leader, remove
+//! surplus learners. A replacement is always added before the replica that it replaces is removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,47 +10,46 @@ use super::ops::{GroupMembers, Step};
 use crate::cluster::directory::catch_up::CAUGHT_UP_LAG;
 use crate::ports::peers::NodeId;
 
-/// How a group should be.
+/// The desired membership of a group.
 #[derive(Clone, Debug, Default)]
 pub struct GroupTarget {
     pub voters: Vec<NodeId>,
-    /// Who follows without a vote.
     pub learners: BTreeSet<NodeId>,
-    /// Who should lead; any that may, if none is named.
+    /// The preferred leader. If `None`, any eligible node may lead.
     pub leader: Option<NodeId>,
 }
 
-/// How the nodes are.
+/// The current state of the nodes.
 #[derive(Clone, Debug, Default)]
 pub struct Live {
     pub reachable: BTreeSet<NodeId>,
     pub may_lead: BTreeSet<NodeId>,
-    /// What they are called in the memberships that the groups keep.
+    /// Node names, as stored in Raft memberships.
     pub names: BTreeMap<NodeId, String>,
 }
 
 impl Live {
-    /// The same, while leaders stay where they are: voters come and go around them.
+    /// Returns a copy that allows voter changes but no leader transfers.
     #[must_use]
     pub fn without_moves(&self) -> Live {
         Live { may_lead: BTreeSet::new(), ..self.clone() }
     }
 }
 
-/// What is to be done with a group.
+/// The next action for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// It is as it should be, or as near to it as it can be without nodes that can't be reached.
+    /// The group matches its target as closely as the reachable nodes allow.
     Done,
     /// A learner is catching up.
     Wait,
     Do(Step),
 }
 
-/// What comes next.
+/// Returns the next action for a group.
 #[must_use]
-pub fn next_step(wanted: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &Live) -> Next {
-    let view = View { wanted, leader, members, live };
+pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, live: &Live) -> Next {
+    let view = View { desired, leader, members, live };
     if let Some(node) = view.to_add() {
         return Next::Do(Step::AddLearner { node, name: live.names.get(&node).cloned().unwrap_or_default() });
     }
@@ -59,14 +59,14 @@ pub fn next_step(wanted: &GroupTarget, leader: NodeId, members: &GroupMembers, l
     if let Some(to) = view.better_leader() {
         return Next::Do(Step::Transfer { to });
     }
-    if let Some(node) = view.to_forget() {
+    if let Some(node) = view.to_remove() {
         return Next::Do(Step::RemoveLearner { node });
     }
     if view.someone_catches_up() { Next::Wait } else { Next::Done }
 }
 
 struct View<'a> {
-    wanted: &'a GroupTarget,
+    desired: &'a GroupTarget,
     leader: NodeId,
     members: &'a GroupMembers,
     live: &'a Live,
@@ -89,21 +89,21 @@ impl View<'_> {
         node == self.leader || self.members.lags.get(&node).is_some_and(|lag| *lag <= CAUGHT_UP_LAG)
     }
 
-    /// Somebody who should be in the group, is not, and answers.
+    /// Finds a reachable node that is in the target but not in the group.
     fn to_add(&self) -> Option<NodeId> {
-        let mut wanted = self.wanted.voters.iter().chain(&self.wanted.learners).copied();
-        wanted.find(|node| !self.is_member(*node) && self.is_reachable(*node))
+        let mut desired = self.desired.voters.iter().chain(&self.desired.learners).copied();
+        desired.find(|node| !self.is_member(*node) && self.is_reachable(*node))
     }
 
-    /// A learner that nobody wants.
-    fn to_forget(&self) -> Option<NodeId> {
-        let is_wanted = |node: &NodeId| self.wanted.voters.contains(node) || self.wanted.learners.contains(node);
-        self.members.learners.iter().copied().find(|node| !is_wanted(node) && !self.is_voter(*node))
+    /// Finds a learner that is not in the target.
+    fn to_remove(&self) -> Option<NodeId> {
+        let is_desired = |node: &NodeId| self.desired.voters.contains(node) || self.desired.learners.contains(node);
+        self.members.learners.iter().copied().find(|node| !is_desired(node) && !self.is_voter(*node))
     }
 
-    /// Somebody wanted as a voter who answers and is on the way.
+    /// Whether a reachable future voter is still catching up.
     fn someone_catches_up(&self) -> bool {
-        self.wanted.voters.iter().any(|node| !self.is_voter(*node) && self.is_reachable(*node) && !self.is_caught_up(*node))
+        self.desired.voters.iter().any(|node| !self.is_voter(*node) && self.is_reachable(*node) && !self.is_caught_up(*node))
     }
 
     fn voters_step(&self) -> Option<Step> {
@@ -115,12 +115,12 @@ impl View<'_> {
         if target.contains(&self.leader) {
             return Some(Step::SetVoters { voters: target });
         }
-        // The leader goes too: first it hands over to one that stays.
+        // The leader is being removed, so it first hands over to a voter that stays.
         let staying = target.iter().copied().filter(|node| self.is_voter(*node));
         match self.fit_leader(staying) {
             Some(to) if !self.members.is_joint => Some(Step::Transfer { to }),
             Some(_) => Some(Step::SetVoters { voters: self.with_leader(target) }),
-            // None of those that stay votes yet: the new ones come in beside the leader.
+            // No current voter can take over yet, so add the new voters alongside the leader.
             None => {
                 let both = self.with_leader(target);
                 (!same(&both, &self.members.voters) || self.members.is_joint).then_some(Step::SetVoters { voters: both })
@@ -133,18 +133,19 @@ impl View<'_> {
         voters
     }
 
-    /// Who should vote now; none while it is better to wait. A change that is half done is never waited with: then those who vote go on.
+    /// Returns the voters to set now, or `None` to wait. A joint configuration never waits: it falls back to the
+    /// current voters.
     fn target(&self) -> Option<Vec<NodeId>> {
-        let wanted = if self.someone_catches_up() { None } else { self.wanted_now() };
-        wanted.or_else(|| self.members.is_joint.then(|| self.members.voters.clone()))
+        let desired = if self.someone_catches_up() { None } else { self.desired_voters() };
+        desired.or_else(|| self.members.is_joint.then(|| self.members.voters.clone()))
     }
 
-    fn wanted_now(&self) -> Option<Vec<NodeId>> {
+    fn desired_voters(&self) -> Option<Vec<NodeId>> {
         let may_vote = |node: &NodeId| self.is_voter(*node) || (self.is_reachable(*node) && self.is_caught_up(*node));
-        let mut target: Vec<NodeId> = self.wanted.voters.iter().copied().filter(may_vote).collect();
-        // For those that can't come now, some that are to go stay, if they are of use.
-        let lacking = self.wanted.voters.len() - target.len();
-        let staying = self.members.voters.iter().copied().filter(|node| !self.wanted.voters.contains(node) && self.is_reachable(*node));
+        let mut target: Vec<NodeId> = self.desired.voters.iter().copied().filter(may_vote).collect();
+        // Keep reachable outgoing voters in place of target voters that cannot join yet.
+        let lacking = self.desired.voters.len() - target.len();
+        let staying = self.members.voters.iter().copied().filter(|node| !self.desired.voters.contains(node) && self.is_reachable(*node));
         target.extend(staying.take(lacking));
         (!target.is_empty() && self.has_live_majority(&target)).then_some(target)
     }
@@ -153,12 +154,12 @@ impl View<'_> {
         voters.iter().filter(|node| self.is_reachable(**node)).count() * 2 > voters.len()
     }
 
-    /// A voter that should lead instead of the one that does.
+    /// Returns the voter to transfer leadership to, if a transfer is needed.
     fn better_leader(&self) -> Option<NodeId> {
-        if self.wanted.leader == Some(self.leader) {
+        if self.desired.leader == Some(self.leader) {
             return None;
         }
-        if let Some(to) = self.fit_leader(self.wanted.leader.into_iter()) {
+        if let Some(to) = self.fit_leader(self.desired.leader.into_iter()) {
             return Some(to);
         }
         if self.live.may_lead.contains(&self.leader) {
@@ -167,7 +168,7 @@ impl View<'_> {
         self.fit_leader(self.members.voters.iter().copied())
     }
 
-    /// The first that could lead at once.
+    /// Returns the first node that could take over as leader immediately.
     fn fit_leader(&self, mut nodes: impl Iterator<Item = NodeId>) -> Option<NodeId> {
         let is_fit = |node: &NodeId| {
             *node != self.leader

@@ -1,4 +1,4 @@
-//! The balancer on a small cluster whose groups do at once what they are told: it gets every cluster to where it should be, from wherever it was broken off.
+//! Tests of the balancer on a small cluster whose groups apply steps immediately.
 
 use std::time::Duration;
 
@@ -10,14 +10,14 @@ use crate::cluster::balancer::ops::{ServeSteps, Step};
 use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::testing::{FakeGroups, FakeMetaLog, FakeOneself, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
+use crate::cluster::testing::{FakeGroups, FakeMetaLog, FakeLocalReport, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
 use crate::ports::peers::Service;
 
-/// What a node owns of the shared groups.
+/// Reports the fake groups that one node leads.
 struct Owns {
     node: u64,
     groups: Arc<FakeGroups>,
-    changed: Arc<FakeOneself>,
+    changed: Arc<FakeLocalReport>,
 }
 
 impl LocalReport for Owns {
@@ -50,7 +50,7 @@ impl Drop for Cluster {
 }
 
 impl Cluster {
-    /// Nodes that all reach each other, with pulses every few ms.
+    /// Creates fully connected nodes that send heartbeats every few milliseconds.
     fn of(count: u64) -> Cluster {
         let (meta, groups, net) = (meta_of(count), FakeGroups::founded(), Arc::new(Net::default()));
         let log = FakeMetaLog::led_by(1, &meta);
@@ -63,11 +63,11 @@ impl Cluster {
             }
             let ops = Arc::new(FakeOps { me: NodeId(node), groups: cluster.groups.clone() });
             cluster.net.serve(node, Service::Shard, Arc::new(ServeSteps::new(ops, Handle::current())));
-            let changed = FakeOneself::owning([]);
+            let changed = FakeLocalReport::owning([]);
             let owns = Owns { node, groups: cluster.groups.clone(), changed: changed.clone() };
-            let pulses = Arc::new(Heartbeats::new(directory, Arc::new(owns), cluster.net.peers_of(node)));
-            cluster.net.serve(node, Service::Pulse, pulses.clone());
-            cluster.tasks.push(tokio::spawn(pulses.run()));
+            let heartbeats = Arc::new(Heartbeats::new(directory, Arc::new(owns), cluster.net.peers_of(node)));
+            cluster.net.serve(node, Service::Pulse, heartbeats.clone());
+            cluster.tasks.push(tokio::spawn(heartbeats.run()));
             cluster.tasks.push(tokio::spawn(async move {
                 loop {
                     changed.now_owns([]);
@@ -97,18 +97,18 @@ impl Cluster {
         }
     }
 
-    /// Every group is as the placement wants it.
+    /// Whether every group matches the placement.
     fn is_settled(&self) -> bool {
         let state = self.meta.state();
         let groups = self.groups.groups.lock().unwrap();
         let is_placed = state.placement.len() == usize::from(SHARDS) && state.placement_revision == state.nodes_revision;
         is_placed
             && groups.iter().all(|(group, (leader, members))| {
-                let wanted = wanted(*group, &state).expect("all groups are placed");
+                let desired = desired(*group, &state).expect("all groups are placed");
                 let set = |nodes: &[NodeId]| nodes.iter().copied().collect::<BTreeSet<_>>();
-                set(&members.voters) == set(&wanted.voters)
-                    && set(&members.learners) == wanted.learners
-                    && wanted.leader.is_none_or(|wanted| wanted == *leader)
+                set(&members.voters) == set(&desired.voters)
+                    && set(&members.learners) == desired.learners
+                    && desired.leader.is_none_or(|desired| desired == *leader)
             })
     }
 
@@ -126,7 +126,7 @@ impl Cluster {
 async fn replicas_and_leaders_spread_over_the_nodes() {
     let mut cluster = Cluster::of(3);
     cluster.balance_on(1);
-    until("all is where it should be", || cluster.is_settled()).await;
+    until("the cluster is balanced", || cluster.is_settled()).await;
     let mut leads: Vec<_> = (1..=3).map(|node| cluster.leads(node)).collect();
     leads.sort_unstable();
     assert_eq!(leads, [1, 1, 2]);
@@ -134,19 +134,19 @@ async fn replicas_and_leaders_spread_over_the_nodes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn that_all_is_where_it_should_be_is_a_line_of_the_log_and_no_step_on_the_way_is() {
+async fn balance_is_logged_but_steps_are_not() {
     let log = Logged::from_now_on();
     let mut cluster = Cluster::of(3);
     cluster.balance_on(1);
-    until("that is said", || log.count("replicas and leaders are where they should be") > 0).await;
+    until("the balance is logged", || log.count("replicas and leaders are balanced") > 0).await;
     assert_eq!(log.count("balancing"), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_drains_leads_nothing_and_one_that_leaves_holds_nothing() {
+async fn drain_moves_leaders_and_removal_moves_replicas() {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
-    until("all is where it should be", || cluster.is_settled()).await;
+    until("the cluster is balanced", || cluster.is_settled()).await;
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     until("it leads nothing", || cluster.leads(2) == 0 && cluster.is_settled()).await;
     assert!(cluster.holds(2) > 0);
@@ -159,11 +159,11 @@ async fn a_node_that_drains_leads_nothing_and_one_that_leaves_holds_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_node_keeps_its_place_until_it_is_removed() {
+async fn dead_node_keeps_replicas_until_removed() {
     let mut cluster = Cluster::of(4);
     cluster.balance_on(1);
-    until("all is where it should be", || cluster.is_settled()).await;
-    // Its leaderships fall to others, as by elections.
+    until("the cluster is balanced", || cluster.is_settled()).await;
+    // Simulate elections for the groups that node 4 led.
     for (leader, members) in cluster.groups.groups.lock().unwrap().values_mut() {
         if leader.0 == 4 {
             *leader = *members.voters.iter().find(|node| node.0 != 4).unwrap();
@@ -174,7 +174,7 @@ async fn a_dead_node_keeps_its_place_until_it_is_removed() {
     cluster.disappear(4);
     let held = cluster.holds(4);
     cluster.groups.steps.lock().unwrap().clear();
-    // Something else happens meanwhile.
+    // Trigger an unrelated rebalance.
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(3) });
     until("another node is drained", || cluster.leads(3) == 0).await;
     assert_eq!(cluster.holds(4), held);
@@ -184,13 +184,13 @@ async fn a_dead_node_keeps_its_place_until_it_is_removed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_node_goes_on_where_the_first_one_was_broken_off() {
+async fn new_leader_resumes_interrupted_work() {
     let mut cluster = Cluster::of(3);
     let first = cluster.balance_on(1);
-    until("it has begun", || cluster.groups.steps.lock().unwrap().len() > 2).await;
+    until("balancing has started", || cluster.groups.steps.lock().unwrap().len() > 2).await;
     cluster.tasks[first].abort();
     cluster.log.leader.send_replace(Some(NodeId(2)));
-    // The meta group has followed its leader.
+    // Make the fake metadata group match its new leader.
     {
         let mut groups = cluster.groups.groups.lock().unwrap();
         let (leader, members) = groups.get_mut(&Group::Meta).unwrap();
@@ -200,7 +200,7 @@ async fn another_node_goes_on_where_the_first_one_was_broken_off() {
         members.lags = [(NodeId(1), 0), (NodeId(3), 0)].into();
     }
     cluster.balance_on(2);
-    until("all is where it should be", || cluster.is_settled()).await;
+    until("the cluster is balanced", || cluster.is_settled()).await;
     let steps = cluster.groups.steps.lock().unwrap();
     for group in (0..SHARDS).map(|shard| Group::Shard(ShardId(shard))) {
         let swaps = steps.iter().filter(|(of, step)| *of == group && matches!(step, Step::SetVoters { .. })).count();
@@ -209,7 +209,7 @@ async fn another_node_goes_on_where_the_first_one_was_broken_off() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_does_not_lead_the_meta_group_does_nothing() {
+async fn balancer_is_idle_on_followers() {
     let mut cluster = Cluster::of(2);
     cluster.balance_on(2);
     until("owners are known", || cluster.directory(2).owner_of(ShardId(0)).is_some()).await;
@@ -217,9 +217,9 @@ async fn a_node_that_does_not_lead_the_meta_group_does_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_voter_that_is_missing_does_not_wait_for_the_rest_of_a_leader_that_was_moved() {
+async fn missing_voter_ignores_leader_cooldown() {
     let mut cluster = Cluster::of(3);
-    // Its replicas are all there but one, whose node is not reached yet.
+    // Node 3 is unreachable at first, so each group lacks one replica.
     for other in [1, 2] {
         cluster.directory(other).link_down(NodeId(3), 1);
     }
@@ -235,17 +235,17 @@ async fn a_voter_that_is_missing_does_not_wait_for_the_rest_of_a_leader_that_was
     }
     until("all three vote", || cluster.groups.groups.lock().unwrap()[&moved].1.voters.len() == 3).await;
     let waited = clock::monotonic() - since;
-    assert!(waited < REST_OF_LEADER / 2, "one death more within {waited:?}, and it would have stood still");
+    assert!(waited < LEADER_COOLDOWN / 2, "the group could not tolerate a failure for {waited:?}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_gets_what_it_is_to_hold_as_soon_as_it_has_a_link() {
+async fn node_gets_replicas_as_soon_as_it_links() {
     let mut cluster = Cluster::of(3);
     for other in [1, 2] {
         cluster.directory(other).link_down(NodeId(3), 1);
     }
     cluster.balance_on(1);
-    // By then the others have what is theirs, and the balancer looks seldom.
+    // Let the other nodes settle and the balancer go idle.
     tokio::time::sleep(Duration::from_secs(30)).await;
     assert_eq!(cluster.holds(3), 0);
     let since = clock::monotonic();

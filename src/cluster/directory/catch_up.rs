@@ -1,23 +1,23 @@
-//! When a replica of this node has caught up with its owner, by that one's word: pure arithmetic.
+//! Decides when a local replica has caught up, based on the lag that the shard's owner reports.
 
-/// A member that lacks no more entries than this is caught up: the rest comes within a round trip.
+/// A replica that is at most this many entries behind counts as caught up. The rest arrives within a round trip.
 pub(crate) const CAUGHT_UP_LAG: u64 = 128;
 
-/// How a replica follows its owner since this node has started.
+/// The progress of a replica since this node started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum CatchUp {
-    /// The owner has said nothing yet.
+    /// The owner has not reported yet.
     #[default]
     Begun,
-    /// It lacked so many entries when the owner had applied up to that one.
+    /// The replica was `lacking` entries behind when the owner had applied index `way_to`.
     Under { way_to: u64, lacking: u64 },
-    /// Once is enough: what comes later, any replica may lack for a moment.
+    /// Caught up. This is final, because any replica may lag briefly later.
     Over,
 }
 
 impl CatchUp {
-    /// Takes what the owner says: what it has applied, and how many entries the replica lacks. It is over when those are next to none. Under a load that the replica can't keep up
-    /// with, they never are: then it is over when the replica has all of a while ago, and lacks no less than it did then.
+    /// Advances the state with the owner's latest report. Catch-up ends when the lag is small. So that an overloaded
+    /// replica does not wait forever, it also ends when the replica has reached `way_to` without reducing its lag.
     #[must_use]
     pub(crate) fn goes_on(self, applied_index: u64, lag: u64) -> CatchUp {
         match self {
@@ -34,29 +34,30 @@ impl CatchUp {
 mod tests {
     use super::*;
 
-    /// A replica that lacks a million entries of two, and gets 1,000 a tick while `load` come; how many it lacks when it counts as caught up.
+    /// Simulates a replica that starts a million entries behind and receives 1,000 per tick while `load` are added.
+    /// Returns its lag when it counts as caught up.
     fn lag_at_the_end(load: u64) -> u64 {
-        let (mut pursuit, mut applied_index, mut has) = (CatchUp::default(), 2_000_000, 1_000_000);
+        let (mut catch_up, mut applied_index, mut has) = (CatchUp::default(), 2_000_000, 1_000_000);
         for _ in 0..1_000_000 {
-            pursuit = pursuit.goes_on(applied_index, applied_index - has);
-            if pursuit == CatchUp::Over {
+            catch_up = catch_up.goes_on(applied_index, applied_index - has);
+            if catch_up == CatchUp::Over {
                 return applied_index - has;
             }
             applied_index += load;
             has = applied_index.min(has + 1_000);
         }
-        panic!("it never catches up with {load} a tick");
+        panic!("never caught up at {load} entries per tick");
     }
 
     #[test]
-    fn a_replica_that_can_keep_up_has_caught_up_when_it_lacks_next_to_nothing() {
+    fn fast_replica_catches_up_with_small_lag() {
         for load in [0, 100, 900] {
             assert!(lag_at_the_end(load) <= CAUGHT_UP_LAG, "{load}");
         }
     }
 
     #[test]
-    fn one_that_can_not_keep_up_does_not_wait_for_ever() {
+    fn overloaded_replica_does_not_wait_forever() {
         for load in [1_000, 1_500] {
             assert!(lag_at_the_end(load) >= 1_000_000, "{load}");
         }

@@ -1,5 +1,5 @@
-//! What nodes tell each other about once a second, and at once when it changes: that they live, how they are, and what they own. The times in it make leases without any
-//! agreement of clocks.
+//! Node heartbeats, which carry a node's state and the shards that it owns. They are sent about once a second and
+//! immediately after a change. Their echoed timestamps provide leases without synchronized clocks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,40 +18,41 @@ use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::members::NodeState;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
-/// Two pulses are at least that far apart, whatever changes.
-const APART: Duration = Duration::from_millis(5);
-/// After a link came up, they come that often for that long: what the first one echoes is old, or nothing, and a lease is counted from it.
-const HURRIED: Duration = Duration::from_millis(25);
-const HURRY: Duration = Duration::from_millis(250);
-/// They come that often at least.
+/// Minimum interval between heartbeats.
+const MIN_INTERVAL: Duration = Duration::from_millis(5);
+/// Heartbeat interval for a short period after a change such as a new link. Leases start at the echoed time, and the
+/// first echo on a link is stale or missing.
+const FAST_INTERVAL: Duration = Duration::from_millis(25);
+const FAST_PERIOD: Duration = Duration::from_millis(250);
+/// Maximum interval between heartbeats.
 const LONGEST_INTERVAL_MS: u64 = 1_000;
 
-/// What a node says of itself.
+/// The message that a node sends to each peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// The sender's own monotonic time when it made this.
+    /// The sender's monotonic time.
     pub sent_at_ms: u64,
-    /// The last such time that it had from the receiver before it looked at what it owns.
+    /// The latest timestamp from the receiver, read before the sender checked which shards it owns.
     pub echo: Option<Echo>,
-    /// What is the same for all receivers.
+    /// The part that is the same for all receivers.
     pub about: NodeReport,
 }
 
-/// A time of the receiver, as it comes back to it.
+/// A timestamp returned to the node that sent it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Echo {
-    /// The run of the receiver whose clock it was.
+    /// The run whose clock produced the timestamp.
     pub run: EdgeId,
     pub sent_at_ms: u64,
 }
 
-/// How a node is, and what it owns.
+/// A node's state and the shards that it owns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeReport {
     pub run: EdgeId,
     pub http: String,
     pub cluster: String,
-    /// By its own word.
+    /// The state as the node itself sees it.
     pub state: NodeState,
     /// Client connections.
     pub connection_count: u64,
@@ -65,87 +66,87 @@ impl Default for NodeReport {
     }
 }
 
-/// What an owner says of a shard.
+/// An owner's report on one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owned {
-    /// The term in which it took over.
+    /// The term in which the owner took over.
     pub term: u64,
-    /// How old the last answer of a majority is.
+    /// Time since a quorum last acknowledged the owner.
     pub quorum_age_ms: u64,
     pub members: GroupMembers,
     pub applied_index: u64,
     pub user_count: u64,
 }
 
-/// What a node knows of itself, gathered from its rooms.
+/// Supplies the local data for heartbeats.
 pub trait LocalReport: Send + Sync {
-    /// The shards that this node owns, as they are now.
+    /// Returns the shards that this node currently owns.
     fn owned(&self) -> BTreeMap<ShardId, Owned>;
-    /// Changes when this node takes a shard over, or loses one.
+    /// Changes when this node gains or loses a shard.
     fn owned_changed(&self) -> watch::Receiver<u64>;
-    /// How many client connections it holds.
+    /// Returns the number of client connections.
     fn connection_count(&self) -> u64;
 }
 
-/// How often a pulse is sent when nothing changes.
+/// Returns the heartbeat interval when nothing changes.
 #[must_use]
 pub fn interval(lease_ms: u64) -> Duration {
     Duration::from_millis((lease_ms / 10).clamp(10, LONGEST_INTERVAL_MS))
 }
 
-/// Sends this node's pulse, and takes those of the others.
+/// Sends and receives heartbeats.
 pub struct Heartbeats {
     directory: Arc<Directory>,
-    oneself: Arc<dyn LocalReport>,
+    local: Arc<dyn LocalReport>,
     peers: Arc<dyn Peers>,
 }
 
 impl Heartbeats {
-    /// Nothing is sent before [`Heartbeats::run`].
+    /// Creates the service. Start it with [`Heartbeats::run`].
     #[must_use]
-    pub fn new(directory: Arc<Directory>, oneself: Arc<dyn LocalReport>, peers: Arc<dyn Peers>) -> Heartbeats {
-        Heartbeats { directory, oneself, peers }
+    pub fn new(directory: Arc<Directory>, local: Arc<dyn LocalReport>, peers: Arc<dyn Peers>) -> Heartbeats {
+        Heartbeats { directory, local, peers }
     }
 
-    /// Sends pulses for as long as it is polled.
+    /// Sends heartbeats until dropped.
     pub async fn run(self: Arc<Self>) {
-        let mut owned = self.oneself.owned_changed();
+        let mut owned = self.local.owned_changed();
         let mut state = self.directory.meta().watch();
         let mut news = self.directory.news();
         let interval = interval(self.directory.lease_ms());
-        let mut hurry_until = clock::monotonic() + HURRY;
+        let mut fast_until = clock::monotonic() + FAST_PERIOD;
         let mut has_news = false;
         loop {
-            // Who has just taken over learns within moments how far the others are, and they wait for it.
+            // Send faster after a change: followers wait for a new owner to report their lag.
             if has_news || news.has_changed().unwrap_or(false) || owned.has_changed().unwrap_or(false) {
-                hurry_until = clock::monotonic() + HURRY;
+                fast_until = clock::monotonic() + FAST_PERIOD;
             }
             news.mark_unchanged();
             owned.mark_unchanged();
             state.mark_unchanged();
             self.send();
-            tokio::time::sleep(APART).await;
+            tokio::time::sleep(MIN_INTERVAL).await;
             has_news = tokio::select! {
                 Ok(()) = owned.changed() => true,
                 Ok(()) = state.changed() => false,
                 Ok(()) = news.changed() => true,
-                () = tokio::time::sleep(if clock::monotonic() < hurry_until { HURRIED } else { interval }) => false,
+                () = tokio::time::sleep(if clock::monotonic() < fast_until { FAST_INTERVAL } else { interval }) => false,
             };
         }
     }
 
-    /// Looks at what this node owns, and tells everybody.
+    /// Sends the current report to every linked node.
     fn send(&self) {
         let directory = &self.directory;
-        // First the times, then how old the majorities' answers are: see the lease.
+        // Read the timestamps before the quorum ages. Lease safety depends on this order; see `lease`.
         let now_ms = clock::monotonic_ms();
         let echoes = directory.echoes();
-        let owned = self.oneself.owned();
-        let about = directory.take_own(owned, self.oneself.connection_count(), now_ms);
+        let owned = self.local.owned();
+        let about = directory.take_own(owned, self.local.connection_count(), now_ms);
         for (node, echo) in echoes {
-            let pulse = Heartbeat { sent_at_ms: clock::monotonic_ms(), echo, about: about.clone() };
-            // Who can't be told now is told as soon as there is a link again.
-            let _ = self.peers.tell(node, Lane::Raft, Service::Pulse, format::encode(&pulse));
+            let heartbeat = Heartbeat { sent_at_ms: clock::monotonic_ms(), echo, about: about.clone() };
+            // If sending fails, a later heartbeat or the next link catches the peer up.
+            let _ = self.peers.tell(node, Lane::Raft, Service::Pulse, format::encode(&heartbeat));
         }
     }
 }
@@ -153,13 +154,13 @@ impl Heartbeats {
 impl Serve for Heartbeats {
     fn told(&self, from: NodeId, body: Bytes) {
         match format::decode::<Heartbeat>(&body) {
-            Ok(pulse) => self.directory.take(from, pulse, clock::monotonic_ms()),
-            Err(error) => debug!(node = from.0, %error, "a pulse is not understood"),
+            Ok(heartbeat) => self.directory.take(from, heartbeat, clock::monotonic_ms()),
+            Err(error) => debug!(node = from.0, %error, "failed to decode heartbeat"),
         }
     }
 
     fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
-        debug!(node = from.0, "a pulse wants no answer");
+        debug!(node = from.0, "dropped request to the heartbeat service");
     }
 }
 

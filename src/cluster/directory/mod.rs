@@ -1,5 +1,7 @@
-//! What this node knows of all nodes and shards: who owns what and until when that may be believed, who can be reached, who is called what. It is told by pulses, by the meta
-//! state and by this node's own shards; it asks nobody.
+//! This node's view of the cluster: shard owners and their leases, reachable nodes, and node names.
+//!
+//! Start at [`Directory`]. [`heartbeat`] exchanges reports between nodes, [`lease`] turns them into leases, and `view`
+//! derives readiness.
 
 pub mod lease;
 pub(super) mod names;
@@ -29,10 +31,10 @@ use crate::ledger::model::time::Millis;
 use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::NodeId;
 
-/// What a directory is made of.
+/// The inputs of [`Directory::new`].
 pub struct DirectoryParts {
     pub me: NodeId,
-    /// This run of this node.
+    /// Identifies this run of the node.
     pub run: EdgeId,
     pub http: String,
     pub cluster: String,
@@ -42,57 +44,57 @@ pub struct DirectoryParts {
     pub meta: Arc<Meta>,
 }
 
-/// See the file's head.
+/// Combines heartbeats, cluster metadata and local shard state. It sends no requests of its own.
 pub struct Directory {
     pub(super) parts: DirectoryParts,
-    /// Read at every sending; changed at every pulse, under the lock of `heard`.
+    /// Read on every send. Replaced on every heartbeat, under the `heard` lock.
     known: ArcSwap<OwnerTable>,
     heard: Mutex<PeerReports>,
-    /// Counts changes of owners.
+    /// Counts owner changes.
     changed: watch::Sender<u64>,
-    /// Counts what all others should hear of at once, apart from what this node owns.
+    /// Counts events, other than ownership changes, that need an immediate heartbeat.
     news: watch::Sender<u64>,
     is_stopping: AtomicBool,
-    /// When each shard was last seen to have an owner, ms of monotonic time; 0: never.
+    /// When each shard was last seen with an owner, in monotonic time. 0 means never.
     pub(super) owned_at_ms: Box<[AtomicU64]>,
     pub(super) has_joined: AtomicBool,
-    /// How the replicas of this node catch up, while it has not joined.
-    pub(super) pursuits: Mutex<BTreeMap<ShardId, CatchUp>>,
+    /// Catch-up progress of the local replicas, until the node has joined.
+    pub(super) catch_ups: Mutex<BTreeMap<ShardId, CatchUp>>,
     pub(super) own_vote: OnceLock<OwnVote>,
 }
 
-/// Whether this node votes in the group that keeps the state of the cluster.
+/// Returns whether this node votes in the metadata group.
 type OwnVote = Box<dyn Fn() -> bool + Send + Sync>;
 
-/// What is asked for at every sending.
+/// The data needed on every send.
 #[derive(Clone)]
 pub(super) struct OwnerTable {
-    reigns: OwnerTerms,
-    /// The links that stand.
+    terms: OwnerTerms,
+    /// The link number of each linked node.
     pub links: BTreeMap<NodeId, u64>,
 }
 
-/// What was heard of other nodes, and what this one said last.
+/// The latest reports of all nodes, including this one.
 pub(super) struct PeerReports {
     pub nodes: BTreeMap<NodeId, Neighbour>,
-    /// With the state that the others were told of last.
+    /// Holds the state that was last sent to peers.
     pub own: NodeReport,
-    /// The owners that were told of last.
+    /// The owners at the last change notification.
     owners: Vec<Option<Owner>>,
     names: EdgeNames,
 }
 
-/// The last word of a node.
+/// The latest heartbeat from a peer.
 #[derive(Clone, Debug)]
 pub struct Neighbour {
-    /// The sender's time in it.
+    /// The sender's timestamp.
     sent_at_ms: u64,
     pub about: NodeReport,
-    way: TransitEstimate,
+    transit: TransitEstimate,
 }
 
 impl Directory {
-    /// One that knows nothing yet.
+    /// Creates an empty directory.
     #[must_use]
     pub fn new(parts: DirectoryParts) -> Directory {
         let DirectoryParts { run, shard_count, lease_ms, .. } = parts;
@@ -101,60 +103,62 @@ impl Directory {
         let owned_at_ms = (0..shard_count).map(|_| AtomicU64::new(0)).collect();
         let heard = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default() };
         Directory {
-            known: ArcSwap::from_pointee(OwnerTable { reigns: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
+            known: ArcSwap::from_pointee(OwnerTable { terms: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
             heard: Mutex::new(heard),
             changed: watch::Sender::new(0),
             news: watch::Sender::new(0),
             is_stopping: AtomicBool::new(false),
             owned_at_ms,
             has_joined: AtomicBool::new(false),
-            pursuits: Mutex::default(),
+            catch_ups: Mutex::default(),
             own_vote: OnceLock::new(),
             parts,
         }
     }
 
-    /// This node.
+    /// Returns this node's ID.
     #[must_use]
     pub fn node(&self) -> NodeId {
         self.parts.me
     }
 
-    /// The state of the cluster.
+    /// Returns the cluster metadata.
     #[must_use]
     pub fn meta(&self) -> &Arc<Meta> {
         &self.parts.meta
     }
 
-    /// `cluster.lease`.
+    /// Returns `cluster.lease`.
     #[must_use]
     pub fn lease_ms(&self) -> u64 {
         self.parts.lease_ms
     }
 
-    /// How many shards there are.
     #[must_use]
     pub fn shard_count(&self) -> u16 {
         self.parts.shard_count
     }
 
-    /// Whom to ask whether this node votes in the group that keeps the state of the cluster. Until it is told, the node counts as one that does.
+    /// Sets the callback that returns whether this node votes in the metadata group. Until it is set, the node counts
+    /// as a voter.
     pub fn ask_for_own_vote(&self, has_vote: impl Fn() -> bool + Send + Sync + 'static) {
         let _ = self.own_vote.set(Box::new(has_vote));
     }
 
-    /// Changes whenever all others should hear of this node at once: a link came up, it is in another state, or others vote in a shard that it owns.
+    /// Changes when peers need an immediate heartbeat: a link came up, this node's state changed, or the voters of one
+    /// of its shards changed.
     #[must_use]
     pub fn news(&self) -> watch::Receiver<u64> {
         self.news.subscribe()
     }
 
-    /// All others are to hear of this node at once.
+    /// Triggers an immediate heartbeat.
     pub fn spread_news(&self) {
         self.news.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    /// A link came up. For one node: up, then what arrives over the link, then down, and only then the next up.
+    /// Records a new link. For each node, the caller must report up, messages and down in that order before the next
+    /// up.
     pub fn link_up(&self, node: NodeId, link: u64) {
         self.change_links(|links| {
             links.insert(node, link);
@@ -162,7 +166,7 @@ impl Directory {
         self.spread_news();
     }
 
-    /// A link went down.
+    /// Records that a link went down.
     pub fn link_down(&self, node: NodeId, link: u64) {
         self.change_links(|links| {
             if links.get(&node) == Some(&link) {
@@ -183,19 +187,19 @@ impl Directory {
         self.known.load_full()
     }
 
-    /// This node is going away: from now on it says so.
+    /// Marks this node as shutting down and notifies its peers.
     pub fn stop(&self) {
         self.is_stopping.store(true, Ordering::Release);
         self.spread_news();
     }
 
-    /// Whether this node is going away.
+    /// Whether this node is shutting down.
     #[must_use]
     pub fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::Acquire)
     }
 
-    /// Notices what time changes, and who is called what, for as long as it is polled.
+    /// Tracks lease expiry, readiness and node names until dropped.
     pub async fn watch_over(self: Arc<Self>) {
         let mut meta = self.parts.meta.watch();
         let tick = Duration::from_millis((self.parts.lease_ms / 40).clamp(10, 250));
@@ -213,18 +217,18 @@ impl Directory {
         }
     }
 
-    /// The nodes that can be told something, and what to send back to each of what it has sent.
+    /// Returns each linked node with the timestamp to echo to it.
     pub(super) fn echoes(&self) -> Vec<(NodeId, Option<Echo>)> {
         let heard = self.heard();
         let echo = |neighbour: &Neighbour| Echo { run: neighbour.about.run, sent_at_ms: neighbour.sent_at_ms };
         self.known.load().links.keys().map(|node| (*node, heard.nodes.get(node).map(echo))).collect()
     }
 
-    /// Takes what this node owns, and gives what it says of itself.
+    /// Records the shards that this node owns and returns its report.
     pub(super) fn take_own(&self, owned: BTreeMap<ShardId, Owned>, connection_count: u64, now_ms: u64) -> NodeReport {
         let me = self.parts.me;
         let mut heard = self.heard();
-        self.change_reigns(me, &heard.own.owned, &owned, |owned| {
+        self.update_terms(me, &heard.own.owned, &owned, |owned| {
             Some(Claim { node: me, term: owned.term, link: 0, proven: ProvenAt::new(now_ms, owned.quorum_age_ms) })
         });
         heard.own.owned = owned;
@@ -236,23 +240,23 @@ impl Directory {
         about
     }
 
-    /// Takes what another node says.
-    pub(super) fn take(&self, from: NodeId, pulse: Heartbeat, now_ms: u64) {
+    /// Records a heartbeat from a peer.
+    pub(super) fn take(&self, from: NodeId, heartbeat: Heartbeat, now_ms: u64) {
         let Some(link) = self.known.load().links.get(&from).copied() else { return };
-        let Heartbeat { sent_at_ms, echo, about } = pulse;
+        let Heartbeat { sent_at_ms, echo, about } = heartbeat;
         let mut heard = self.heard();
         let before = heard.nodes.get(&from);
         if before.is_some_and(|before| before.about.run == about.run && sent_at_ms < before.sent_at_ms) {
             return;
         }
-        // What an earlier run of this node had sent was said by another clock.
+        // An echo for an earlier run of this node refers to a different clock.
         let echo = echo.filter(|echo| echo.run == self.parts.run && echo.sent_at_ms <= now_ms);
-        let way = before
+        let transit = before
             .filter(|before| before.about.run == about.run)
-            .map_or_else(|| TransitEstimate::new(link, sent_at_ms, now_ms), |before| before.way.heard(link, sent_at_ms, now_ms));
+            .map_or_else(|| TransitEstimate::new(link, sent_at_ms, now_ms), |before| before.transit.heard(link, sent_at_ms, now_ms));
         let owned_before = before.map(|before| before.about.owned.clone()).unwrap_or_default();
-        self.change_reigns(from, &owned_before, &about.owned, |owned| {
-            // Rounded up: it was counted in whole ms.
+        self.update_terms(from, &owned_before, &about.owned, |owned| {
+            // Round the age up, because it was truncated to whole milliseconds.
             let heard_ms = if mutant!(LeaseFromReceipt) { now_ms } else { echo?.sent_at_ms };
             let proven = ProvenAt::new(heard_ms, owned.quorum_age_ms.saturating_add(1));
             Some(Claim { node: from, term: owned.term, link, proven })
@@ -260,11 +264,11 @@ impl Directory {
         if let Some(name) = self.name_of(from) {
             heard.names.note(about.run, &name);
         }
-        heard.nodes.insert(from, Neighbour { sent_at_ms, about, way });
+        heard.nodes.insert(from, Neighbour { sent_at_ms, about, transit });
         self.refresh(&mut heard, now_ms);
     }
 
-    fn change_reigns(
+    fn update_terms(
         &self,
         node: NodeId,
         before: &BTreeMap<ShardId, Owned>,
@@ -273,18 +277,18 @@ impl Directory {
     ) {
         let mut known = OwnerTable::clone(&self.known.load());
         for shard in before.keys().filter(|shard| !after.contains_key(shard)) {
-            known.reigns.disown(*shard, node);
+            known.terms.disown(*shard, node);
         }
         for (shard, owned) in after {
             match claim(owned) {
-                Some(claim) => known.reigns.claim(*shard, claim),
-                None => known.reigns.saw_term(*shard, owned.term),
+                Some(claim) => known.terms.claim(*shard, claim),
+                None => known.terms.saw_term(*shard, owned.term),
             }
         }
         self.known.store(Arc::new(known));
     }
 
-    /// Tells of owners that are others than those told of last.
+    /// Notifies watchers if any owner has changed.
     fn refresh(&self, heard: &mut PeerReports, now_ms: u64) {
         let owners: Vec<Option<Owner>> = (0..self.parts.shard_count).map(|shard| self.owner_at(ShardId(shard), now_ms)).collect();
         if owners != heard.owners {
@@ -295,10 +299,10 @@ impl Directory {
 
     pub(super) fn owner_at(&self, shard: ShardId, now_ms: u64) -> Option<Owner> {
         let known = self.known.load();
-        let reign = known.reigns.owner(shard, now_ms)?;
-        // What was said over a link that broke must be said again.
-        let is_linked = reign.node == self.parts.me || known.links.get(&reign.node) == Some(&reign.link);
-        is_linked.then_some(Owner { node: reign.node, term: reign.term, link: reign.link })
+        let tenure = known.terms.owner(shard, now_ms)?;
+        // A claim is valid only on the link that carried it.
+        let is_linked = tenure.node == self.parts.me || known.links.get(&tenure.node) == Some(&tenure.link);
+        is_linked.then_some(Owner { node: tenure.node, term: tenure.term, link: tenure.link })
     }
 
     fn note_names(&self, state: &MetaState) {
@@ -309,7 +313,7 @@ impl Directory {
     }
 
     pub(super) fn heard(&self) -> MutexGuard<'_, PeerReports> {
-        self.heard.lock().expect("no holder panics")
+        self.heard.lock().expect("lock is not poisoned")
     }
 }
 
@@ -327,17 +331,17 @@ impl Owners for Directory {
     }
 
     fn is_valid(&self, shard: ShardId, term: u64) -> bool {
-        self.known.load().reigns.is_valid(shard, term, clock::monotonic_ms())
+        self.known.load().terms.is_valid(shard, term, clock::monotonic_ms())
     }
 
     fn lease_left(&self, shard: ShardId, term: u64) -> Duration {
-        Duration::from_millis(self.known.load().reigns.lease_left_ms(shard, term, clock::monotonic_ms()))
+        Duration::from_millis(self.known.load().terms.lease_left_ms(shard, term, clock::monotonic_ms()))
     }
 
     fn delay_of(&self, node: NodeId, run: EdgeId, sent_at_ms: u64) -> Millis {
         let heard = self.heard();
         let neighbour = heard.nodes.get(&node).filter(|neighbour| neighbour.about.run == run);
-        Millis(neighbour.map_or(0, |neighbour| neighbour.way.delay_ms(sent_at_ms, clock::monotonic_ms())))
+        Millis(neighbour.map_or(0, |neighbour| neighbour.transit.delay_ms(sent_at_ms, clock::monotonic_ms())))
     }
 
     fn changed(&self) -> watch::Receiver<u64> {

@@ -1,13 +1,13 @@
-//! Which node ran as which edge, for as long as somebody may ask: a device on a lease still bears the name of a run that has ended.
+//! Maps edge IDs to node names. Ended runs are kept, because a leased device can still refer to one.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::ledger::model::ids::EdgeId;
 
-/// Runs that are remembered; the oldest is forgotten first.
+/// Number of runs kept. The oldest is evicted first.
 const RUNS_MAX: usize = 1_024;
 
-/// The names of runs.
+/// The node name of each run.
 #[derive(Debug, Default)]
 pub(crate) struct EdgeNames {
     names: BTreeMap<EdgeId, String>,
@@ -16,7 +16,7 @@ pub(crate) struct EdgeNames {
 }
 
 impl EdgeNames {
-    /// Remembers the name of a run.
+    /// Records the name of a run.
     pub fn note(&mut self, run: EdgeId, name: &str) {
         match self.names.get_mut(&run) {
             Some(known) if known == name => {}
@@ -33,7 +33,7 @@ impl EdgeNames {
         }
     }
 
-    /// The name of the node that ran, or runs, as this edge.
+    /// Returns the name of the node that runs or ran as this edge.
     pub fn of(&self, run: EdgeId) -> Option<String> {
         self.names.get(&run).cloned()
     }
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_runs_are_remembered_and_no_more() {
+    fn oldest_runs_are_evicted() {
         let mut names = EdgeNames::default();
         for run in 0..=RUNS_MAX as u64 {
             names.note(EdgeId(run), "n1");

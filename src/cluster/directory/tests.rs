@@ -1,4 +1,4 @@
-//! What the directory promises of owners, links and names, with the time of the tests' own.
+//! Tests of owners, links and names in the directory, using explicit timestamps.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use crate::cluster::balancer::ops::GroupMembers;
 use crate::cluster::directory::heartbeat::Heartbeats;
 use crate::cluster::meta::Placed;
 use crate::cluster::meta::command::Command;
-use crate::cluster::testing::{FakeOneself, LEASE_MS, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
+use crate::cluster::testing::{FakeLocalReport, LEASE_MS, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
 use crate::ports::members::NodeState;
 use crate::ports::peers::Service;
 
 const S: ShardId = ShardId(0);
 const N2: NodeId = NodeId(2);
 
-/// A pulse of node 2 that owns shard 0 in a term.
-fn pulse(sent_at_ms: u64, echo: Option<u64>, term: u64) -> Heartbeat {
+/// Builds a heartbeat in which node 2 owns shard 0 in `term`.
+fn heartbeat(sent_at_ms: u64, echo: Option<u64>, term: u64) -> Heartbeat {
     let owned = BTreeMap::from([(S, Owned { term, ..Owned::default() })]);
     let echo = echo.map(|sent_at_ms| Echo { run: EdgeId(1), sent_at_ms });
     Heartbeat { sent_at_ms, echo, about: NodeReport { run: EdgeId(2), owned, ..NodeReport::default() } }
@@ -26,35 +26,35 @@ fn owner(term: u64, link: u64) -> Option<Owner> {
 }
 
 #[test]
-fn an_owner_is_believed_from_the_time_that_it_echoes() {
+fn lease_starts_at_the_echoed_time() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
-    directory.take(N2, pulse(1, None, 3), 20_000);
-    assert_eq!(directory.owner_at(S, 20_000), None, "it has not heard of this node yet");
-    directory.take(N2, pulse(2, Some(19_000), 3), 20_000);
+    directory.take(N2, heartbeat(1, None, 3), 20_000);
+    assert_eq!(directory.owner_at(S, 20_000), None, "no echo yet");
+    directory.take(N2, heartbeat(2, Some(19_000), 3), 20_000);
     assert_eq!(directory.owner_at(S, 20_000), owner(3, 5));
     assert_eq!(directory.owner_at(S, 19_000 + LEASE_MS), None);
 }
 
 #[test]
-fn an_echo_of_an_earlier_run_or_of_the_future_makes_no_lease() {
+fn stale_or_future_echo_grants_no_lease() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
-    let mut old = pulse(1, Some(19_000), 3);
+    let mut old = heartbeat(1, Some(19_000), 3);
     old.echo = Some(Echo { run: EdgeId(99), sent_at_ms: 19_000 });
     directory.take(N2, old, 20_000);
     assert_eq!(directory.owner_at(S, 20_000), None);
-    directory.take(N2, pulse(2, Some(20_001), 3), 20_000);
+    directory.take(N2, heartbeat(2, Some(20_001), 3), 20_000);
     assert_eq!(directory.owner_at(S, 20_000), None);
 }
 
 #[test]
-fn what_was_owned_over_a_link_that_broke_must_be_said_again() {
+fn claim_must_be_repeated_on_a_new_link() {
     let directory = directory(1, &meta_of(2));
     let mut changed = directory.changed();
     directory.link_up(N2, 5);
     let now = clock::monotonic_ms();
-    directory.take(N2, pulse(1, Some(now), 3), now);
+    directory.take(N2, heartbeat(1, Some(now), 3), now);
     assert_eq!(directory.owner_of(S), owner(3, 5));
     assert!(directory.is_valid(S, 3) && !directory.is_valid(S, 2));
     changed.mark_unchanged();
@@ -63,59 +63,59 @@ fn what_was_owned_over_a_link_that_broke_must_be_said_again() {
     assert!(changed.has_changed().unwrap());
     directory.link_up(N2, 6);
     assert_eq!(directory.owner_of(S), None);
-    directory.take(N2, pulse(2, Some(now), 3), now);
+    directory.take(N2, heartbeat(2, Some(now), 3), now);
     assert_eq!(directory.owner_of(S), owner(3, 6));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_a_run_sent_long_ago_is_known_to_be_late_whatever_its_clock_shows() {
+async fn delay_is_measured_despite_clock_offset() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
-    directory.take(N2, pulse(7_000_000, None, 3), clock::monotonic_ms());
+    directory.take(N2, heartbeat(7_000_000, None, 3), clock::monotonic_ms());
     let delay = |run, sent_at_ms| directory.delay_of(N2, EdgeId(run), sent_at_ms).0;
     assert!((5_000..6_000).contains(&delay(2, 6_995_000)));
     assert_eq!(delay(3, 6_995_000), 0, "the clock of another run");
 }
 
 #[test]
-fn a_newer_term_voids_the_older_one_even_before_it_makes_a_lease() {
+fn newer_term_without_a_lease_supersedes_older() {
     let meta = meta_of(3);
     let directory = directory(1, &meta);
     directory.link_up(N2, 5);
     directory.link_up(NodeId(3), 1);
     let now = clock::monotonic_ms();
-    directory.take(N2, pulse(1, Some(now), 3), now);
+    directory.take(N2, heartbeat(1, Some(now), 3), now);
     assert!(directory.is_valid(S, 3));
-    directory.take(NodeId(3), pulse(1, None, 4), now);
+    directory.take(NodeId(3), heartbeat(1, None, 4), now);
     assert!(!directory.is_valid(S, 3));
     assert_eq!(directory.owner_of(S), None);
 }
 
 #[test]
-fn an_owner_that_lists_a_shard_no_more_owns_it_no_more() {
+fn unlisted_shard_is_disowned() {
     let directory = directory(1, &meta_of(2));
     directory.link_up(N2, 5);
     let now = clock::monotonic_ms();
-    directory.take(N2, pulse(1, Some(now), 3), now);
-    let mut without = pulse(2, Some(now), 3);
+    directory.take(N2, heartbeat(1, Some(now), 3), now);
+    let mut without = heartbeat(2, Some(now), 3);
     without.about.owned.clear();
     directory.take(N2, without.clone(), now);
     assert!(!directory.is_valid(S, 3));
-    // One that was sent before comes late.
-    directory.take(N2, pulse(1, Some(now), 3), now);
+    // An older heartbeat arrives late.
+    directory.take(N2, heartbeat(1, Some(now), 3), now);
     assert!(!directory.is_valid(S, 3));
 }
 
 #[test]
-fn a_pulse_without_a_link_is_not_heard() {
+fn heartbeat_without_a_link_is_ignored() {
     let directory = directory(1, &meta_of(2));
     let now = clock::monotonic_ms();
-    directory.take(N2, pulse(1, Some(now), 3), now);
+    directory.take(N2, heartbeat(1, Some(now), 3), now);
     assert!(!directory.is_valid(S, 3) && directory.neighbour(N2).is_none());
 }
 
 #[test]
-fn what_this_node_owns_counts_as_long_as_a_majority_answers() {
+fn local_ownership_needs_a_recent_quorum() {
     let directory = directory(1, &meta_of(1));
     let owned = |quorum_age_ms| BTreeMap::from([(S, Owned { term: 2, quorum_age_ms, ..Owned::default() })]);
     let about = directory.take_own(owned(100), 3, 50_000);
@@ -128,13 +128,13 @@ fn what_this_node_owns_counts_as_long_as_a_majority_answers() {
 }
 
 #[test]
-fn a_shard_that_is_on_its_way_to_another_owner_makes_no_node_unready() {
+fn handover_does_not_affect_readiness() {
     let meta = meta_of(2);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
     let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     let directory = directory(1, &meta);
     let owned = |from: u16| (from..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, ..Owned::default() })).collect::<BTreeMap<_, _>>();
-    assert_eq!(directory.take_own(owned(1), 0, clock::monotonic_ms()).state, NodeState::NotReady, "one has no owner yet");
+    assert_eq!(directory.take_own(owned(1), 0, clock::monotonic_ms()).state, NodeState::NotReady, "one shard has no owner yet");
     for from in [0, 1] {
         assert_eq!(directory.take_own(owned(from), 0, clock::monotonic_ms()).state, NodeState::Ready);
     }
@@ -142,7 +142,7 @@ fn a_shard_that_is_on_its_way_to_another_owner_makes_no_node_unready() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_owner_that_has_lost_its_majority_is_not_ready_long_before_its_lease_is_over() {
+async fn owner_without_quorum_is_unready_before_lease_ends() {
     clock::simulate(Some(clock::Clocks { start: clock::monotonic(), wall_at_start_ms: 0, agreement: Box::leak(Box::default()) }));
     let meta = meta_of(2);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
@@ -150,24 +150,24 @@ async fn an_owner_that_has_lost_its_majority_is_not_ready_long_before_its_lease_
     let directory = directory(1, &meta);
     directory.link_up(N2, 1);
     let members = GroupMembers { voters: vec![NodeId(1), N2], ..GroupMembers::default() };
-    // However old the last answer is: heartbeats may be seldom.
+    // The quorum age does not matter, because Raft heartbeats may be infrequent.
     let owned = Owned { term: 1, quorum_age_ms: 3_000, members, ..Owned::default() };
     let all = (0..SHARDS).map(|shard| (ShardId(shard), owned.clone())).collect();
     assert_eq!(directory.take_own(all, 0, clock::monotonic_ms()).state, NodeState::Ready);
     directory.link_down(N2, 1);
     tokio::time::sleep(Duration::from_millis(1_900)).await;
-    assert_eq!(directory.not_ready_reasons(), Vec::<String>::new(), "a short pause sends no clients away");
+    assert_eq!(directory.not_ready_reasons(), Vec::<String>::new(), "a short outage does not affect readiness");
     tokio::time::sleep(Duration::from_millis(200)).await;
-    assert!(directory.owner_of(S).is_some(), "its lease is over: the test shows nothing");
+    assert!(directory.owner_of(S).is_some(), "the lease must still be valid for this test");
     assert_eq!(directory.own().state, NodeState::NotReady);
-    assert_eq!(directory.cut_off_reasons().len(), usize::from(SHARDS), "a load balancer is told so, too");
+    assert_eq!(directory.cut_off_reasons().len(), usize::from(SHARDS), "the load balancer check fails too");
     directory.link_up(N2, 2);
     assert_eq!(directory.own().state, NodeState::Ready);
     clock::simulate(None);
 }
 
 #[tokio::test(start_paused = true)]
-async fn others_hear_at_once_that_a_node_is_ready() {
+async fn becoming_ready_triggers_a_heartbeat() {
     let meta = meta_of(1);
     let directory = directory(1, &meta);
     let (mut news, watching) = (directory.news(), tokio::spawn(directory.clone().watch_over()));
@@ -176,19 +176,19 @@ async fn others_hear_at_once_that_a_node_is_ready() {
     news.mark_unchanged();
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
     let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
-    until("there is news", || news.has_changed().unwrap()).await;
+    until("a heartbeat is triggered", || news.has_changed().unwrap()).await;
     assert_eq!(directory.own().state, NodeState::Ready);
     watching.abort();
 }
 
 #[test]
-fn who_comes_back_after_a_long_absence_is_ready_when_its_replicas_have_caught_up() {
+fn returning_node_is_ready_after_catching_up() {
     let meta = meta_of(2);
     let voters = vec![NodeId(1), N2];
     let placed = |shard| (ShardId(shard), Placed { voters: voters.clone(), leader: None });
     let (nodes_revision, placement) = (meta.state().nodes_revision, (0..SHARDS).map(placed).collect());
     let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
-    // Node 2 owns all shards, and says how much node 1 lacks of shard 0.
+    // Node 2 owns all shards and reports node 1's lag on shard 0.
     let hear = |directory: &Directory, sent_at_ms, lags: BTreeMap<NodeId, u64>| {
         let members = |shard| GroupMembers {
             voters: voters.clone(),
@@ -196,7 +196,7 @@ fn who_comes_back_after_a_long_absence_is_ready_when_its_replicas_have_caught_up
             ..GroupMembers::default()
         };
         let owned = |shard| (ShardId(shard), Owned { term: 3, applied_index: 1_000_000, members: members(shard), ..Owned::default() });
-        let mut said = pulse(sent_at_ms, Some(clock::monotonic_ms()), 3);
+        let mut said = heartbeat(sent_at_ms, Some(clock::monotonic_ms()), 3);
         said.about.owned = (0..SHARDS).map(owned).collect();
         directory.take(N2, said, clock::monotonic_ms());
     };
@@ -208,8 +208,8 @@ fn who_comes_back_after_a_long_absence_is_ready_when_its_replicas_have_caught_up
     hear(&back, 2, BTreeMap::from([(NodeId(1), 100)]));
     assert_eq!((back.own().state, back.not_ready_reasons()), (NodeState::Ready, Vec::new()));
     hear(&back, 3, BTreeMap::from([(NodeId(1), 70_000)]));
-    assert_eq!(back.own().state, NodeState::Ready, "a burst of load sends no clients away");
-    // A node of an earlier version may say nothing of it.
+    assert_eq!(back.own().state, NodeState::Ready, "later lag does not affect readiness");
+    // An earlier version may not report lag.
     let other = directory(1, &meta);
     other.link_up(N2, 1);
     hear(&other, 1, BTreeMap::new());
@@ -217,7 +217,7 @@ fn who_comes_back_after_a_long_absence_is_ready_when_its_replicas_have_caught_up
 }
 
 #[test]
-fn who_is_to_vote_on_the_state_of_the_cluster_is_ready_once_it_does() {
+fn meta_voter_is_ready_once_it_votes() {
     let meta = meta_of(1);
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
     let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: vec![NodeId(1)] });
@@ -226,13 +226,13 @@ fn who_is_to_vote_on_the_state_of_the_cluster_is_ready_once_it_does() {
     directory.ask_for_own_vote(move || asked.load(Ordering::Relaxed));
     let all = (0..SHARDS).map(|shard| (ShardId(shard), Owned { term: 1, ..Owned::default() })).collect();
     assert_eq!(directory.take_own(all, 0, clock::monotonic_ms()).state, NodeState::Joining);
-    assert_eq!(directory.not_ready_reasons(), ["the node has no vote on the state of the cluster yet"]);
+    assert_eq!(directory.not_ready_reasons(), ["the node is not a voter in the metadata group yet"]);
     has_vote.store(true, Ordering::Relaxed);
     assert_eq!((directory.own().state, directory.not_ready_reasons()), (NodeState::Ready, Vec::new()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn names_of_nodes_and_of_their_runs_are_known_also_of_runs_that_ended() {
+async fn names_of_ended_runs_are_kept() {
     let meta = meta_of(2);
     let directory = directory(1, &meta);
     let watching = tokio::spawn(directory.clone().watch_over());
@@ -246,18 +246,18 @@ async fn names_of_nodes_and_of_their_runs_are_known_also_of_runs_that_ended() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nodes_learn_within_moments_who_owns_what_and_that_it_changed() {
+async fn ownership_changes_propagate_immediately() {
     let (net, meta) = (Arc::new(Net::default()), meta_of(2));
     let (nodes_revision, placement) = (meta.state().nodes_revision, BTreeMap::new());
     let _ = do_to(&meta, Command::SetPlacement { nodes_revision, placement, meta_voters: Vec::new() });
     let directories = [directory(1, &meta), directory(2, &meta)];
-    let owning = [FakeOneself::owning([(0, 1), (1, 1), (2, 1), (3, 1)]), FakeOneself::owning([])];
+    let owning = [FakeLocalReport::owning([(0, 1), (1, 1), (2, 1), (3, 1)]), FakeLocalReport::owning([])];
     let mut tasks = Vec::new();
-    for (directory, oneself) in directories.iter().zip(&owning) {
+    for (directory, local) in directories.iter().zip(&owning) {
         let node = directory.node().0;
-        let pulses = Arc::new(Heartbeats::new(directory.clone(), oneself.clone(), net.peers_of(node)));
-        net.serve(node, Service::Pulse, pulses.clone());
-        tasks.push(tokio::spawn(pulses.run()));
+        let heartbeats = Arc::new(Heartbeats::new(directory.clone(), local.clone(), net.peers_of(node)));
+        net.serve(node, Service::Pulse, heartbeats.clone());
+        tasks.push(tokio::spawn(heartbeats.run()));
     }
     directories[0].link_up(N2, 1);
     directories[1].link_up(NodeId(1), 1);
@@ -267,12 +267,12 @@ async fn nodes_learn_within_moments_who_owns_what_and_that_it_changed() {
     owning[0].now_owns([(0, 1), (2, 1), (3, 1)]);
     owning[1].now_owns([(1, 2)]);
     until("both know the new owner", || (0..2).all(|node| owner(node, 1) == Some((2, 2)))).await;
-    assert!(clock::monotonic().saturating_duration_since(started) < std::time::Duration::from_millis(900), "it waited for the next pulse");
-    until("node 1 says that it is ready", || directories[1].neighbour(NodeId(1)).is_some_and(|node| node.about.state == NodeState::Ready))
+    assert!(clock::monotonic().saturating_duration_since(started) < std::time::Duration::from_millis(900), "the change waited for a periodic heartbeat");
+    until("node 1 reports that it is ready", || directories[1].neighbour(NodeId(1)).is_some_and(|node| node.about.state == NodeState::Ready))
         .await;
     assert_eq!(directories[1].reachable().len(), 2);
     directories[0].stop();
-    until("node 1 says that it is going away", || {
+    until("node 1 reports that it is shutting down", || {
         directories[1].neighbour(NodeId(1)).is_some_and(|node| node.about.state == NodeState::Draining)
     })
     .await;

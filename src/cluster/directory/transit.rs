@@ -1,15 +1,18 @@
-//! How long messages of another node are under way, by the monotonic clocks of both. Those count from moments of their own, so that what a pulse seems to take says nothing by itself:
-//! the quickest of late is what others are compared with. Wall clocks would not do; they may be seconds apart.
+//! Estimates how much a peer's message was delayed in transit.
+//!
+//! The two monotonic clocks have unrelated origins, so a message is compared with the fastest recent heartbeat. Wall
+//! clocks are unsuitable because they can be seconds apart.
 
-/// For how long the quickest counts, at least. Two clocks that ntp bends apart as far as it can differ by 60 ms after two such spans.
+/// Minimum time for which the fastest heartbeat is kept. At NTP's maximum slew rate, two clocks drift 60 ms apart in
+/// two such spans.
 const SPAN_MS: u64 = 30_000;
 
-/// What the pulses over one link have shown, those of the last one or two spans.
+/// The fastest heartbeats on one link during the last one or two spans.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TransitEstimate {
     link: u64,
     since_ms: u64,
-    /// By how much this node's clock was ahead of the time in the quickest pulse of this span, and of the one before.
+    /// The smallest difference between receive and send time in this span and in the previous one.
     quickest: [i64; 2],
 }
 
@@ -18,12 +21,12 @@ fn ahead(sent_at_ms: u64, now_ms: u64) -> i64 {
 }
 
 impl TransitEstimate {
-    /// The first pulse over a link, or the first of a run.
+    /// Starts from the first heartbeat of a link or run.
     pub fn new(link: u64, sent_at_ms: u64, now_ms: u64) -> TransitEstimate {
         TransitEstimate { link, since_ms: now_ms, quickest: [ahead(sent_at_ms, now_ms); 2] }
     }
 
-    /// The next pulse. After a link broke, clocks may have stood still with their machine.
+    /// Adds a heartbeat. A new link resets the estimate, because a suspended machine's clock may have stopped.
     pub fn heard(self, link: u64, sent_at_ms: u64, now_ms: u64) -> TransitEstimate {
         if link != self.link {
             return TransitEstimate::new(link, sent_at_ms, now_ms);
@@ -35,7 +38,7 @@ impl TransitEstimate {
         TransitEstimate { quickest: [ahead.min(quickest), before], ..self }
     }
 
-    /// By how many ms a message was slower than the quickest.
+    /// Returns how much slower a message was than the fastest heartbeat.
     pub fn delay_ms(&self, sent_at_ms: u64, now_ms: u64) -> u64 {
         let [quickest, before] = self.quickest;
         u64::try_from(ahead(sent_at_ms, now_ms).saturating_sub(quickest.min(before))).unwrap_or(0)
@@ -47,23 +50,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_as_late_as_it_is_slower_than_the_quickest_pulse_of_late() {
-        let way = TransitEstimate::new(1, 5_000_000, 1_000).heard(1, 5_001_000, 1_990);
-        assert_eq!(way.delay_ms(5_002_000, 2_990), 0);
-        assert_eq!(way.delay_ms(5_002_000, 6_000), 3_010);
-        assert_eq!(way.delay_ms(5_009_000, 2_990), 0, "quicker than any before");
+    fn delay_is_relative_to_the_fastest_heartbeat() {
+        let transit = TransitEstimate::new(1, 5_000_000, 1_000).heard(1, 5_001_000, 1_990);
+        assert_eq!(transit.delay_ms(5_002_000, 2_990), 0);
+        assert_eq!(transit.delay_ms(5_002_000, 6_000), 3_010);
+        assert_eq!(transit.delay_ms(5_009_000, 2_990), 0, "faster than any heartbeat");
     }
 
     #[test]
-    fn clocks_that_drift_apart_make_nothing_late() {
+    fn clock_drift_is_not_counted_as_delay() {
         let ran = |ms: u64| ms + ms / 2_000;
-        let way = (1..86_400).fold(TransitEstimate::new(1, 0, 0), |way, second| way.heard(1, 1_000 * second, ran(1_000 * second)));
-        assert!(way.delay_ms(86_400_000, ran(86_400_000)) <= 60);
+        let transit = (1..86_400).fold(TransitEstimate::new(1, 0, 0), |transit, second| transit.heard(1, 1_000 * second, ran(1_000 * second)));
+        assert!(transit.delay_ms(86_400_000, ran(86_400_000)) <= 60);
     }
 
     #[test]
-    fn another_link_is_judged_by_its_own_pulses() {
-        let way = TransitEstimate::new(1, 0, 0).heard(2, 1_000, 61_000);
-        assert_eq!(way.delay_ms(1_010, 61_010), 0);
+    fn new_link_resets_the_estimate() {
+        let transit = TransitEstimate::new(1, 0, 0).heard(2, 1_000, 61_000);
+        assert_eq!(transit.delay_ms(1_010, 61_010), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! How this node sees itself and the others: who answers, what is ready, who is in which group. Reads the directory, changes nothing.
+//! Queries on the directory: reachability, group membership and readiness.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -14,30 +14,30 @@ use crate::ports::members::NodeState;
 use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::NodeId;
 
-/// A shard that has no owner for longer has not merely been handed over, or lost its leader.
+/// A handover or election should finish within this time. A shard without an owner for longer affects readiness.
 const HANDED_OVER_WITHIN_MS: u64 = 2_000;
 
 impl Directory {
-    /// What this node says of itself.
+    /// Returns this node's current report.
     #[must_use]
     pub fn own(&self) -> NodeReport {
         let state = self.own_state();
         NodeReport { state, ..self.heard().own.clone() }
     }
 
-    /// The last word of another node that can be reached; none if it has not said any.
+    /// Returns the latest heartbeat of a reachable peer, if any.
     #[must_use]
     pub fn neighbour(&self, node: NodeId) -> Option<Neighbour> {
         self.heard().nodes.get(&node).filter(|_| self.is_reachable(node)).cloned()
     }
 
-    /// The nodes that this one has links to.
+    /// Returns the nodes that this node has links to.
     #[must_use]
     pub fn linked(&self) -> Vec<NodeId> {
         self.known().links.keys().copied().collect()
     }
 
-    /// Where each node that this one has a link to is reached, by its own word.
+    /// Returns the address that each linked node reports for itself.
     #[must_use]
     pub fn addresses(&self) -> BTreeMap<NodeId, String> {
         let (heard, known) = (self.heard(), self.known());
@@ -45,26 +45,26 @@ impl Directory {
         known.links.keys().filter_map(address).collect()
     }
 
-    /// Whether a node answers: there is a link to it. Links are watched over by themselves.
+    /// Whether `node` is this node or has a link to it. Links detect their own failures.
     #[must_use]
     pub fn is_reachable(&self, node: NodeId) -> bool {
         node == self.parts.me || self.known().links.contains_key(&node)
     }
 
-    /// Whether too many of these voters don't answer for the others to be a majority.
+    /// Whether too few of `voters` are reachable to form a quorum.
     pub(crate) fn lacks_majority(&self, voters: &[NodeId]) -> bool {
         let silent_count = voters.iter().filter(|voter| !self.is_reachable(**voter)).count();
         silent_count > 0 && 2 * silent_count >= voters.len()
     }
 
-    /// The members that answer, this node among them.
+    /// Returns the reachable members, including this node.
     #[must_use]
     pub fn reachable(&self) -> BTreeSet<NodeId> {
         let state = self.parts.meta.state();
         state.members().map(|(node, _)| node).filter(|node| self.is_reachable(*node)).collect()
     }
 
-    /// What the owner of a shard says of it, and who that is; none while there is none.
+    /// Returns the owner of a shard and its report, if there is an owner.
     #[must_use]
     pub fn shard(&self, shard: ShardId) -> Option<(NodeId, Owned)> {
         let Owner { node, term, .. } = self.owner_of(shard)?;
@@ -73,13 +73,13 @@ impl Directory {
         about.owned.get(&shard).filter(|owned| owned.term == term).map(|owned| (node, owned.clone()))
     }
 
-    /// Who is in a shard's group, by the word of its owner.
+    /// Returns the owner of a shard and the group membership that it reports.
     #[must_use]
     pub fn members_of(&self, shard: ShardId) -> Option<(NodeId, GroupMembers)> {
         self.shard(shard).map(|(node, owned)| (node, owned.members))
     }
 
-    /// What this run of the node is in the cluster. A drain is over with the run that was drained, also while the cluster has not heard of the next one.
+    /// Returns the member status of this run. A restart ends a drain, even before the new run has been announced.
     #[must_use]
     pub fn own_standing(&self) -> Option<MemberStatus> {
         let state = self.parts.meta.state();
@@ -88,7 +88,8 @@ impl Directory {
         Some(if is_over { MemberStatus::Ready } else { member.standing })
     }
 
-    /// Whether the cluster knows of the run that a node is in. One that has just started may not have said so yet.
+    /// Whether the cluster metadata has the named node's current run. A node that has just started may not have
+    /// announced it yet.
     pub(crate) fn is_announced(&self, name: &str) -> bool {
         let state = self.parts.meta.state();
         let Some((node, member)) = state.named(name) else { return true };
@@ -96,13 +97,15 @@ impl Directory {
         run.is_none_or(|run| run == member.run)
     }
 
-    /// Why this node can't serve now; nothing when it can.
+    /// Returns the reasons why this node cannot serve. Empty if it is ready.
     #[must_use]
     pub fn not_ready_reasons(&self) -> Vec<String> {
         self.reasons_with(&self.ownerless())
     }
 
-    /// The same for a load balancer. Shards without an owner count where they are most of them: this node is cut off then. Where they are few, no other node has their owner either.
+    /// Like [`Directory::not_ready_reasons`], but for a load balancer. Ownerless shards count only if they are the
+    /// majority, which suggests that this node is cut off. If only a few lack an owner, other nodes cannot serve them
+    /// either.
     #[must_use]
     pub fn cut_off_reasons(&self) -> Vec<String> {
         let ownerless = self.ownerless();
@@ -128,8 +131,8 @@ impl Directory {
         reasons.chain(ownerless.iter().map(|shard| format!("shard {shard} has no leader"))).collect()
     }
 
-    /// Why nobody may rely on this node yet: if another one stopped now, too few replicas might be left. What it has held once is no reason any more, and neither is a shard that
-    /// nobody speaks for.
+    /// Returns why this node does not provide redundancy yet, so that stopping another node could lose a quorum. Shards
+    /// without an owner are ignored, and a node that has caught up once stays caught up.
     fn replicas_to_come(&self) -> Option<String> {
         if self.has_caught_up() {
             return None;
@@ -141,29 +144,29 @@ impl Directory {
             return Some(format!("{missing} of the node's replicas have not caught up yet"));
         }
         if !self.has_own_vote() {
-            return Some("the node has no vote on the state of the cluster yet".to_owned());
+            return Some("the node is not a voter in the metadata group yet".to_owned());
         }
         let votes_in = |shard: ShardId| self.members_of(shard).map(|(_, members)| members.voters.contains(&me));
         let votes = || (0..self.parts.shard_count).filter_map(|shard| votes_in(ShardId(shard)));
         let is_new = !self.catching_up().is_planned && votes().next().is_some() && !votes().any(|votes| votes);
-        is_new.then(|| "the cluster has not decided yet what the node holds".to_owned())
+        is_new.then(|| "the cluster has not assigned replicas to the node yet".to_owned())
     }
 
-    /// Whether this node votes in a shard and has caught up with it; none where nobody speaks for it.
+    /// Whether this node is a caught-up voter of a shard. `None` if the shard has no owner.
     fn holds(&self, shard: ShardId) -> Option<bool> {
         let (owner, Owned { members, applied_index, .. }) = self.shard(shard)?;
         if !members.voters.contains(&self.parts.me) {
             return Some(false);
         }
-        // An owner lacks nothing itself; of others, one of an earlier version may say nothing.
+        // An owner has no lag itself, and an earlier version may not report the lag of others.
         let lag = if owner == self.parts.me { None } else { members.lags.get(&self.parts.me).copied() };
-        let mut pursuits = self.pursuits.lock().expect("no holder panics");
-        let pursuit = pursuits.entry(shard).or_default();
-        *pursuit = pursuit.goes_on(applied_index, lag.unwrap_or(0));
-        Some(*pursuit == CatchUp::Over)
+        let mut catch_ups = self.catch_ups.lock().expect("lock is not poisoned");
+        let catch_up = catch_ups.entry(shard).or_default();
+        *catch_up = catch_up.goes_on(applied_index, lag.unwrap_or(0));
+        Some(*catch_up == CatchUp::Over)
     }
 
-    /// Whether it holds, or has held, all that it is to hold.
+    /// Whether this node has held all its assigned replicas at some point since it started.
     fn has_caught_up(&self) -> bool {
         if !self.has_joined.load(Ordering::Relaxed) && self.catching_up().is_complete() {
             self.has_joined.store(true, Ordering::Relaxed);
@@ -185,12 +188,13 @@ impl Directory {
         if self.ownerless().is_empty() { NodeState::Ready } else { NodeState::NotReady }
     }
 
-    /// Whether a shard has no owner, and that is more than one giving way to the next: a moment in which calls wait, and no reason to send clients elsewhere.
+    /// Whether a shard has lacked an owner for longer than a handover takes. During a handover calls just wait, so
+    /// clients need not move.
     fn is_ownerless(&self, shard: ShardId) -> bool {
         let now_ms = clock::monotonic_ms();
         let seen = &self.owned_at_ms[usize::from(shard.0)];
         if self.has_able_owner(shard) {
-            // 0 is never.
+            // 0 is reserved for "never".
             seen.store(now_ms.max(1), Ordering::Relaxed);
             return false;
         }
@@ -200,10 +204,10 @@ impl Directory {
         }
     }
 
-    /// Whether a shard has an owner, and that is not this node without a majority: it would lead in its own eyes alone until its lease is over. The links tell so, and not the age
-    /// of the majority's last answer, which may be long where `cluster.heartbeat` is.
+    /// Whether a shard has an owner, not counting this node if it has lost its quorum and is only running out its
+    /// lease. This checks links because the quorum age can be high when `cluster.heartbeat` is long.
     fn has_able_owner(&self, shard: ShardId) -> bool {
-        // What this node owns changes under this lock.
+        // This lock guards changes to the shards that this node owns.
         let heard = self.heard();
         self.owner_of(shard).is_some_and(|owner| {
             let own = heard.own.owned.get(&shard).filter(|_| owner.node == self.parts.me);
@@ -211,19 +215,20 @@ impl Directory {
         })
     }
 
-    /// Notes which shards have owners.
+    /// Updates `owned_at_ms` for the shards that have an owner.
     pub(crate) fn note_owned(&self) {
         for shard in 0..self.parts.shard_count {
             self.is_ownerless(ShardId(shard));
         }
     }
 
-    /// Whether it votes on the state of the cluster, or is not to: without its vote, one death more could leave that group without a majority.
+    /// Whether this node votes in the metadata group or is not meant to. While its vote is missing, one failure could
+    /// cost that group its quorum.
     fn has_own_vote(&self) -> bool {
         !self.parts.meta.state().meta_voters.contains(&self.parts.me) || self.own_vote.get().is_none_or(|has_vote| has_vote())
     }
 
-    /// How far this node holds the replicas that it is to hold.
+    /// Returns this node's progress in catching up its assigned replicas.
     #[must_use]
     pub fn catching_up(&self) -> CatchingUp {
         let (state, me) = (self.parts.meta.state(), self.parts.me);
@@ -237,21 +242,21 @@ impl Directory {
     }
 }
 
-/// How far a node holds the replicas that it is to hold.
+/// A node's progress in catching up its assigned replicas.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CatchingUp {
-    /// The cluster has decided what this node is to hold.
+    /// Whether the current placement takes this node into account.
     pub is_planned: bool,
-    /// Replicas that have caught up, and vote.
+    /// Replicas that have caught up and vote.
     pub done: u32,
-    /// Replicas that it is to hold.
+    /// Replicas assigned to the node.
     pub all: u32,
-    /// It votes on the state of the cluster, if it is to.
+    /// Whether the node votes in the metadata group or is not meant to.
     pub has_vote: bool,
 }
 
 impl CatchingUp {
-    /// It holds all of them.
+    /// Whether the node has fully caught up.
     #[must_use]
     pub fn is_complete(self) -> bool {
         self.is_planned && self.done == self.all && self.has_vote

@@ -1,5 +1,7 @@
-//! The users and ledgers of the whole cluster, for callers on any node: what this node owns is done here, all else by the owner, one hop away. While a shard has no owner,
-//! a call waits for one as long as it may take.
+//! Routes calls and reads from any node to the owner of a shard, at most one hop away. While a shard has no owner, a
+//! call waits for one until its timeout.
+//!
+//! Start at [`Router`]. [`serve`] handles forwarded calls on the owner, and `wire` defines the messages.
 
 pub mod serve;
 pub(super) mod wire;
@@ -29,15 +31,15 @@ use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::{Lane, PeerError, Peers, Service};
 use crate::ports::{Read, ReadError, ShardStatus};
 
-/// Before an owner that was not able to is asked again.
+/// The initial backoff before retrying an owner.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_millis(250);
-/// Most ids that a person has gone by one after the other.
+/// Maximum length of a chain of merged user IDs that a call follows.
 const IDS_MAX: usize = 16;
-/// How often outcomes of shards that have no replica here may be new.
+/// Poll interval for outcomes of shards without a local replica.
 const OUTCOMES_TICK: Duration = Duration::from_millis(250);
 
-/// What a router is made of.
+/// The inputs of [`Router::new`].
 pub struct RouterParts {
     pub owners: Arc<dyn Owners>,
     pub peers: Arc<dyn Peers>,
@@ -45,9 +47,9 @@ pub struct RouterParts {
     pub users: Arc<dyn Users>,
     /// The ledgers that this node owns.
     pub read: Arc<dyn Read>,
-    /// How long one call may take, the wait for an owner included.
+    /// Timeout of one call, including the wait for an owner.
     pub timeout: Duration,
-    /// Whether this node has a replica of every shard, so that it sees all outcomes by itself.
+    /// Whether this node has a replica of every shard, and so sees all outcomes locally.
     pub holds_all: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
@@ -57,29 +59,29 @@ pub struct Router {
     outcomes_changed: watch::Sender<u64>,
 }
 
-/// After which errors a call is made again, while it has time left.
+/// The errors after which a call is retried until its timeout.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum RetryPolicy {
-    /// All: a second time changes nothing, since commands are idempotent by their key while that is known.
+    /// All transient errors. Commands are idempotent for as long as their key is remembered.
     Always,
-    /// All but a full queue, which is answered at once: whoever asks keeps what it asked for.
+    /// All but a full queue, which is reported immediately because the caller keeps the request.
     UnlessFull,
-    /// All but those after which it may have been done.
+    /// All but those after which the call may have been applied.
     UnlessUnknown,
-    /// Only where there was nobody to do it.
+    /// Only when no owner was available.
     IfNotDone,
 }
 
 impl RetryPolicy {
-    /// For a command whose call may take that long.
+    /// Chooses the policy for a command whose call can take up to `longest`.
     fn of(command: &Command, longest: Duration) -> RetryPolicy {
         match command {
-            // Its key is known for as long as it lives. Later, the second one would be another delivery.
+            // The key is only remembered during the window. A retry after that would create a second delivery.
             Command::Publish { engagement, .. } if engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) => {
                 RetryPolicy::UnlessUnknown
             }
             Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => RetryPolicy::UnlessFull,
-            // Told twice, the second one finds its own change, and takes it for another's.
+            // A retry would find its own change and mistake it for a concurrent one.
             Command::Note { .. } => RetryPolicy::IfNotDone,
             _ => RetryPolicy::Always,
         }
@@ -96,13 +98,13 @@ impl RetryPolicy {
 }
 
 impl Router {
-    /// Puts the parts together. [`Router::watch_outcomes`] must run for the outcomes of other nodes' shards to be noticed.
+    /// Creates a router. Run [`Router::watch_outcomes`] to detect outcomes on other nodes' shards.
     #[must_use]
     pub fn new(parts: RouterParts) -> Router {
         Router { parts, outcomes_changed: watch::Sender::new(0) }
     }
 
-    /// Notices new outcomes, for as long as it is polled.
+    /// Signals possible new outcomes until dropped.
     pub async fn watch_outcomes(self: Arc<Self>) {
         let mut local = self.parts.read.outcomes_changed();
         loop {
@@ -117,28 +119,28 @@ impl Router {
         }
     }
 
-    /// Hands a command to the user that it names, who may go by another id now.
+    /// Routes a command to the user that it names, without following merges.
     async fn call_one(&self, command: &Command) -> Result<Applied, CallError> {
-        // The shards' own commands are theirs to propose.
+        // Shards propose their internal commands themselves.
         let Some(user) = command.user() else { return Err(CallError::Unavailable) };
-        let errand = ForwardedRequest {
+        let request = ForwardedRequest {
             shard: self.shard_of(user),
             question: &|| Question::Command(command.clone()),
-            again: RetryPolicy::of(command, self.parts.timeout),
+            retry: RetryPolicy::of(command, self.parts.timeout),
             open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
         };
-        self.route(errand, || self.parts.users.call(command.clone())).await
+        self.route(request, || self.parts.users.call(command.clone())).await
     }
 
-    /// Has the owner of a shard answer: this node by `here`, another one by what it sends back.
-    async fn route<T, Here>(&self, errand: ForwardedRequest<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
+    /// Runs a request on the shard's owner, with retries. Calls `here` if that is this node.
+    async fn route<T, Here>(&self, request: ForwardedRequest<'_, T>, here: impl Fn() -> Here) -> Result<T, CallError>
     where
         Here: Future<Output = Result<T, CallError>>,
     {
-        let ForwardedRequest { shard, question, again, open } = errand;
+        let ForwardedRequest { shard, question, retry, open } = request;
         let owners = self.parts.owners.as_ref();
         let deadline = clock::monotonic() + self.parts.timeout;
-        // Made when it is needed: most calls are answered here.
+        // Encoded lazily, because most calls are local.
         let mut body = None;
         let mut changed = owners.changed();
         let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
@@ -155,24 +157,25 @@ impl Router {
                     self.ask(shard, owner, body, deadline).await.and_then(|found| open(found).ok_or(CallError::Unknown))
                 }
             };
-            let may_go_on = result.as_ref().err().is_some_and(|error| again.is_due_after(*error));
+            let may_go_on = result.as_ref().err().is_some_and(|error| retry.is_due_after(*error));
             if !may_go_on || left(deadline).is_zero() {
                 return result;
             }
-            // Without an owner there is nothing to try before one is known.
+            // Without an owner, wait for one instead of backing off.
             let wait = if owner.is_some() { backoff.next_wait() } else { left(deadline) };
             let _ = tokio::time::timeout(wait.min(left(deadline)), changed.changed()).await;
         }
     }
 
-    /// Whether a shard is owned by another node of an earlier version than this: to a question that it doesn't know it would give no answer.
+    /// Whether a shard is owned by another node that is older than `version`. Such a node would not respond to a newer
+    /// request.
     fn is_owner_before(&self, shard: ShardId, version: Version) -> bool {
         let owners = self.parts.owners.as_ref();
         let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
         other.is_some_and(|node| self.parts.peers.version_of(node) < version)
     }
 
-    /// Asks another node; gives up when that owns the shard no more.
+    /// Sends a request to a remote owner. Fails early if another owner takes over.
     async fn ask(&self, shard: ShardId, owner: Owner, body: Bytes, deadline: Instant) -> Result<Found, CallError> {
         let answer = self.parts.peers.ask(owner.node, Lane::Session, Service::Call, body, left(deadline));
         let answer = tokio::select! {
@@ -205,8 +208,8 @@ impl Router {
     where
         Here: Future<Output = Result<T, ReadError>>,
     {
-        let errand = ForwardedRequest { shard, question, again: RetryPolicy::UnlessFull, open };
-        let read = self.route(errand, || async { here().await.map_err(|ReadError| CallError::Unavailable) });
+        let request = ForwardedRequest { shard, question, retry: RetryPolicy::UnlessFull, open };
+        let read = self.route(request, || async { here().await.map_err(|ReadError| CallError::Unavailable) });
         read.await.map_err(|_| ReadError)
     }
 
@@ -223,12 +226,12 @@ impl Router {
     }
 }
 
-/// A question on its way.
+/// A request to route to a shard's owner.
 struct ForwardedRequest<'a, T> {
     shard: ShardId,
     question: &'a (dyn Fn() -> Question + Sync),
-    again: RetryPolicy,
-    /// What the answer holds; none if it is one to another question.
+    retry: RetryPolicy,
+    /// Extracts the result. Returns `None` if the response has the wrong type.
     open: fn(Found) -> Option<T>,
 }
 
@@ -249,23 +252,23 @@ impl Users for Router {
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
-        let errand = ForwardedRequest {
+        let request = ForwardedRequest {
             shard,
             question: &|| Question::OfShard(shard, command.clone()),
-            again: RetryPolicy::of(&command, self.parts.timeout),
+            retry: RetryPolicy::of(&command, self.parts.timeout),
             open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
         };
-        self.route(errand, || self.parts.users.call_shard(shard, command.clone())).await
+        self.route(request, || self.parts.users.call_shard(shard, command.clone())).await
     }
 
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
-        let errand = ForwardedRequest {
+        let request = ForwardedRequest {
             shard: self.shard_of(&user),
             question: &|| Question::Notice { user: user.clone(), id: id.clone(), payload: payload.clone(), targets },
-            again: RetryPolicy::IfNotDone,
+            retry: RetryPolicy::IfNotDone,
             open: |found| if let Found::Sent(count) = found { Some(count) } else { None },
         };
-        self.route(errand, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
+        self.route(request, || self.parts.users.notice(user.clone(), id.clone(), payload.clone(), targets)).await
     }
 }
 
@@ -286,7 +289,7 @@ impl Read for Router {
 
     async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
         let mut page: Vec<DeliveryView> = Vec::new();
-        // An answer has a bounded length, so a long page comes in parts.
+        // Responses are limited in size, so fetch a long page in parts.
         while page.len() < limit {
             let part = DELIVERIES_MAX.min(limit - page.len());
             let after = page.last().map_or(after, |last| last.sequence);
@@ -308,8 +311,8 @@ impl Read for Router {
 
     async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
         let shard = self.shard_of(user);
-        // Until the upgrade is over, what is remembered there is all.
-        if self.is_owner_before(shard, Version::FOURTH) {
+        // An older owner cannot serve this request, so the history is empty until it is upgraded.
+        if self.is_owner_before(shard, Version::PAST_QUERY) {
             return Ok(PastView::default());
         }
         let question = || Question::Past { user: user.clone(), id: id.clone() };
@@ -318,7 +321,7 @@ impl Read for Router {
     }
 
     async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        if self.is_owner_before(self.shard_of(user), Version::SECOND) {
+        if self.is_owner_before(self.shard_of(user), Version::DRY_RUN_QUERY) {
             return Err(ReadError);
         }
         let question = || Question::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };
@@ -339,7 +342,7 @@ impl Read for Router {
                         break;
                     }
                 }
-                // What was read before is still whole; the next call tells.
+                // The outcomes read so far have no gap. The next call reports the expired cursor.
                 Err(_) if !page.is_empty() => break,
                 Err(oldest) => return Ok(Err(CursorExpired { oldest })),
             }
@@ -368,8 +371,8 @@ impl Read for Router {
     }
 
     async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError> {
-        // It knows no merges.
-        if self.is_owner_before(self.shard_of(user), Version::SECOND) {
+        // An older owner does not support merges.
+        if self.is_owner_before(self.shard_of(user), Version::MERGES) {
             return Ok(None);
         }
         let open = |found| if let Found::MergedInto(into) = found { Some(into) } else { None };

@@ -1,4 +1,5 @@
-//! Answers calls and reads for users that this node owns. It never hands a call on: who asks a node that is not the owner is told so.
+//! Serves forwarded calls and reads for the users that this node owns. A call is never forwarded again: if this node is
+//! not the owner, it returns an error.
 
 use std::sync::Arc;
 
@@ -14,41 +15,41 @@ use crate::ports::calls::{CallError, Users};
 use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 use crate::ports::{Read, ReadError};
 
-/// Calls of other nodes that are in progress here; more are refused as overload.
+/// Maximum concurrent calls from other nodes. More are rejected as overloaded.
 const CALLS_MAX: usize = 16_384;
 
-/// Answers [`crate::ports::peers::Service::Call`] with the users and the ledgers of this node.
+/// Serves [`crate::ports::peers::Service::Call`] from this node's users and ledgers.
 pub struct ServeCalls {
     local: Arc<Local>,
     runtime: Handle,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
-/// What this node owns.
+/// The users and ledgers that this node owns.
 struct Local {
     users: Arc<dyn Users>,
     read: Arc<dyn Read>,
 }
 
 impl ServeCalls {
-    /// Calls run on `runtime`. Neither `users` nor `read` may lead back to other nodes.
+    /// Calls run on `runtime`. Neither `users` nor `read` may forward to other nodes.
     #[must_use]
     pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>, runtime: Handle) -> ServeCalls {
-        ServeCalls { local: Arc::new(Local { users, read }), runtime, places: Arc::new(Semaphore::new(CALLS_MAX)) }
+        ServeCalls { local: Arc::new(Local { users, read }), runtime, permits: Arc::new(Semaphore::new(CALLS_MAX)) }
     }
 }
 
 impl Serve for ServeCalls {
     fn told(&self, from: NodeId, _body: Bytes) {
-        debug!(node = from.0, "a call that wants no answer is dropped");
+        debug!(node = from.0, "dropped one-way message to the call service");
     }
 
     fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
         let Ok(call) = format::decode::<Call>(&body) else {
-            debug!(node = from.0, "a call is not understood");
+            debug!(node = from.0, "failed to decode forwarded call");
             return;
         };
-        let Ok(place) = self.places.clone().try_acquire_owned() else {
+        let Ok(place) = self.permits.clone().try_acquire_owned() else {
             return answer.send(encode_answer(Err(CallError::Overloaded)));
         };
         let local = self.local.clone();

@@ -1,4 +1,4 @@
-//! What the router promises: every node answers for every user, through one hop, and waits for an owner as long as it may.
+//! Tests that the router serves any user from any node in one hop, and waits for an owner until the timeout.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,12 +20,12 @@ use crate::ports::peers::NodeId;
 
 const SHARDS: u16 = 4;
 
-/// The users of one shard of the cluster, kept on one node: calls elsewhere are not done.
+/// The users of one node, backed by a single ledger.
 struct FakeOwner {
     ledger: Mutex<Ledger>,
     is_able: AtomicBool,
     is_silent: AtomicBool,
-    /// How many calls find the user's queue full.
+    /// Number of upcoming calls that fail with a full queue.
     full_count: AtomicU64,
     calls: AtomicU64,
     outcomes: watch::Sender<u64>,
@@ -156,7 +156,7 @@ impl Read for FakeOwner {
     }
 }
 
-/// Owners as a test names them; all shards have the same.
+/// Reports one configurable owner for all shards.
 struct FakeOwners {
     me: NodeId,
     owner: Mutex<Option<Owner>>,
@@ -210,7 +210,7 @@ struct Node {
     router: Arc<Router>,
 }
 
-/// Nodes 1 and 2 and 3; all believe in the owner given.
+/// Creates nodes 1 to 3, which all see `owner` as the owner.
 fn nodes(owner: Option<u64>, timeout_ms: u64) -> (Arc<Net>, Vec<Node>) {
     let net = Arc::new(Net::default());
     let node = |me: u64| {
@@ -246,7 +246,7 @@ fn is_queued(applied: Result<Applied, CallError>) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_call_at_any_node_is_done_by_the_owner_and_nobody_else() {
+async fn calls_run_only_on_the_owner() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     for (index, node) in nodes.iter().enumerate() {
         assert!(is_queued(node.router.call(publish(&format!("e{index}"))).await), "node {}", index + 1);
@@ -257,9 +257,9 @@ async fn a_call_at_any_node_is_done_by_the_owner_and_nobody_else() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_reads_at_any_node_show_what_the_owner_holds() {
+async fn reads_on_any_node_return_the_owners_data() {
     let (_net, nodes) = nodes(Some(2), 1_000);
-    // More than go into one answer.
+    // More than fit in one response.
     let count = 260_usize;
     for index in 0..count {
         let _ = nodes[1].local.ledger.lock().unwrap().apply(publish(&format!("e{index}")), LedgerTime(1_000));
@@ -286,7 +286,7 @@ async fn all_reads_at_any_node_show_what_the_owner_holds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_an_owner_a_call_waits_for_one() {
+async fn call_waits_for_an_owner() {
     let (_net, nodes) = nodes(None, 5_000);
     let router = nodes[0].router.clone();
     let call = tokio::spawn(async move { router.call(publish("e")).await });
@@ -299,51 +299,51 @@ async fn without_an_owner_a_call_waits_for_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_not_the_owner_says_so_and_hands_nothing_on() {
+async fn non_owner_does_not_forward_again() {
     let (_net, nodes) = nodes(Some(2), 5_000);
     nodes[1].local.is_able.store(false, Ordering::Relaxed);
     nodes[1].owners.now(Some(3));
     let router = nodes[0].router.clone();
     let call = tokio::spawn(async move { router.call(publish("e")).await });
-    until("it was asked", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
     assert_eq!(nodes[2].local.calls.load(Ordering::Relaxed), 0);
-    // The asker learns who owns it now, and asks there.
+    // The caller learns the new owner and retries there.
     nodes[0].owners.now(Some(3));
     assert!(is_queued(call.await.unwrap()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_command_to_an_owner_that_is_silent_is_done_by_the_next_one() {
+async fn command_is_retried_on_the_next_owner() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
     let router = nodes[0].router.clone();
     let call = tokio::spawn(async move { router.call(publish("e")).await });
-    until("it was asked", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
-    // That it has none is no reason to give up: the answer may be on its way.
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
+    // Having no owner does not abort the call, because the response may be in flight.
     nodes[0].owners.now(None);
     nodes[0].owners.now(Some(3));
     assert!(is_queued(call.await.unwrap()));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_publish_that_may_be_over_before_the_next_owner_has_it_is_not_made_twice() {
+async fn short_window_publish_is_not_retried() {
     let (_net, nodes) = nodes(Some(2), 60_000);
-    let Command::Publish { user, engagement } = publish("e") else { unreachable!("it is one") };
+    let Command::Publish { user, engagement } = publish("e") else { unreachable!("the command is a publish") };
     let short = Engagement { window: Some(Millis(4_000)), ..Engagement::clone(&engagement) };
     let short = Command::Publish { user, engagement: Arc::new(short) };
     nodes[1].local.full_count.store(1, Ordering::Relaxed);
-    assert!(is_queued(nodes[0].router.call(short.clone()).await), "a full queue has not done it");
+    assert!(is_queued(nodes[0].router.call(short.clone()).await), "a full queue is safe to retry");
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
     let (router, calls_before) = (nodes[0].router.clone(), nodes[1].local.calls.load(Ordering::Relaxed));
     let call = tokio::spawn(async move { router.call(short).await });
-    until("it was asked", || nodes[1].local.calls.load(Ordering::Relaxed) > calls_before).await;
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > calls_before).await;
     nodes[0].owners.now(Some(3));
     assert_eq!(call.await.unwrap().err(), Some(CallError::Unknown));
     assert_eq!(nodes[2].local.calls.load(Ordering::Relaxed), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_publish_waits_for_room_in_a_full_queue_and_an_ack_is_kept_by_its_client() {
+async fn full_queue_retries_publish_but_not_ack() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.full_count.store(3, Ordering::Relaxed);
     let ack = Ack { id: EngagementId::parse("e").unwrap(), window: "w1".parse().unwrap(), step: 0, data: None };
@@ -353,20 +353,20 @@ async fn a_publish_waits_for_room_in_a_full_queue_and_an_ack_is_kept_by_its_clie
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_notice_that_may_have_been_sent_is_not_sent_again() {
+async fn possibly_sent_notice_is_not_retried() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.is_silent.store(true, Ordering::Relaxed);
     let router = nodes[0].router.clone();
     let notice =
         tokio::spawn(async move { router.notice(user(), EngagementId::parse("x").unwrap(), Payload(Bytes::new()), Targets::All).await });
-    until("it was asked", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
+    until("the call arrives", || nodes[1].local.calls.load(Ordering::Relaxed) > 0).await;
     nodes[0].owners.now(Some(3));
     assert_eq!(notice.await.unwrap(), Err(CallError::Unknown));
     assert_eq!(nodes[2].local.calls.load(Ordering::Relaxed), 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_goes_on_at_the_next_owner() {
+async fn read_is_retried_on_the_next_owner() {
     let (net, nodes) = nodes(Some(2), 5_000);
     net.cut(1, 2);
     let router = nodes[0].router.clone();
@@ -377,7 +377,7 @@ async fn a_read_goes_on_at_the_next_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn outcomes_elsewhere_are_looked_for_while_somebody_waits() {
+async fn remote_outcomes_are_polled_while_watched() {
     let (_net, nodes) = nodes(Some(2), 1_000);
     let watching = tokio::spawn(nodes[0].router.clone().watch_outcomes());
     let mut changed = nodes[0].router.outcomes_changed();

@@ -1,4 +1,4 @@
-//! What a node asks the owner of a user or a shard, and what that answers. Nothing is decided here.
+//! The requests that are forwarded to a shard's owner, and their responses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,16 +17,16 @@ use crate::ledger::outcomes::past::PastView;
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::CallError;
 
-/// Longest answer, in bytes.
+/// Maximum size of a response.
 const ANSWER_MAX_BYTES: usize = 4 * 1024 * 1024;
-/// Most deliveries that are asked for at once: each has up to 4 KiB of data.
+/// Maximum deliveries per request. Each has up to 4 KiB of data.
 pub(crate) const DELIVERIES_MAX: usize = 256;
-/// Most ids that one search finds.
+/// Maximum user IDs per search.
 pub(crate) const FOUND_MAX: usize = 1_024;
-/// Most outcomes that are asked for at once.
+/// Maximum outcomes per request.
 pub(crate) const OUTCOMES_MAX: usize = 1_024;
 
-/// A call, with the time that its caller gives it.
+/// A request with its caller's timeout.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Call {
     timeout_ms: u64,
@@ -38,13 +38,14 @@ impl Call {
         Call { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), question }
     }
 
-    /// The time that it may take, up to a minute.
+    /// Returns the timeout, capped at one minute.
     pub fn timeout(&self) -> Duration {
         Duration::from_millis(self.timeout_ms.min(60_000))
     }
 }
 
-/// What is asked. New questions stand last: a node that doesn't know them answers nothing, and understands all others.
+/// A request. Add new variants at the end, so that older nodes still decode the others. They do not respond to unknown
+/// variants.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Question {
     Command(Command),
@@ -64,13 +65,13 @@ pub(crate) enum Question {
     Past { user: UserId, id: EngagementId },
 }
 
-/// Outcomes, or the oldest cursor that can be read after.
+/// Outcomes, or the oldest valid cursor if the requested one has expired.
 pub(crate) type OutcomesOrOldest = Result<Vec<(u64, Outcome)>, u64>;
 
-/// What is answered; the variants fit those of [`Question`].
+/// The response to a [`Question`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Found {
-    /// Without its effects: those are on their way.
+    /// Effects are omitted because the owner has already dispatched them.
     Applied(Applied),
     Sent(u32),
     User(Option<UserView>),
@@ -87,7 +88,7 @@ pub(crate) enum Found {
     Past(PastView),
 }
 
-/// What of an answer may be long.
+/// Returns the part of a response that can be too long.
 fn timeline_of(answer: &mut Result<Found, CallError>) -> Option<&mut Vec<Outcome>> {
     match answer {
         Ok(Found::Engagement(Some(view))) => Some(&mut view.timeline),
@@ -96,7 +97,7 @@ fn timeline_of(answer: &mut Result<Found, CallError>) -> Option<&mut Vec<Outcome
     }
 }
 
-/// An answer as bytes, of bounded length: of a long timeline, the newest stays.
+/// Encodes a response within the size limit, dropping the oldest timeline entries if necessary.
 pub(crate) fn encode_answer(mut answer: Result<Found, CallError>) -> Bytes {
     loop {
         let bytes = format::encode(&answer);
@@ -120,7 +121,7 @@ mod tests {
     use crate::ledger::outcomes::outcome::OutcomeKind;
 
     #[test]
-    fn a_long_timeline_loses_its_old_end() {
+    fn long_timeline_keeps_newest_entries() {
         let id = EngagementId::parse(&"e".repeat(128)).unwrap();
         let user = UserId::parse(&"u".repeat(128)).unwrap();
         let outcome = |at| Outcome {

@@ -1,4 +1,5 @@
-//! Takes connections in: bounds how many are under way and how long each may take, and lets in whom the members know. A stranger costs a task and a buffer of fixed size.
+//! Accepts connections on the cluster port and admits known members. Handshakes are limited in number and duration, so
+//! an unauthenticated peer costs one task and one fixed-size buffer.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -19,39 +20,39 @@ use super::socket::{Duplex, secure_accepted, tune};
 
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
-/// Accepts for ever; to be aborted, which ends the handshakes under way as well.
+/// Accepts connections until aborted. Aborting also cancels the handshakes in flight.
 pub async fn accept_all(shared: Arc<LinkState>, listener: TcpListener) {
     let mut tasks = JoinSet::new();
-    let mut under_way: VecDeque<(SocketAddr, AbortHandle)> = VecDeque::new();
+    let mut in_flight: VecDeque<(SocketAddr, AbortHandle)> = VecDeque::new();
     loop {
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
-                // Most likely there are too many open files; the one who waits stays in the kernel's queue.
-                warn!(%error, "a connection to the cluster port could not be accepted");
+                // Usually too many open files. The pending connection stays in the kernel's backlog.
+                warn!(%error, "failed to accept a connection on the cluster port");
                 tokio::time::sleep(PAUSE_AFTER_ERROR).await;
                 continue;
             }
         };
         while tasks.try_join_next().is_some() {}
-        under_way.retain(|(_, handle)| !handle.is_finished());
-        if under_way.len() >= shared.config.tuning.handshakes_max {
-            // The oldest gives way, not the newest: a member is done in milliseconds, and who keeps a place for long is up to no good.
-            if let Some((oldest, handle)) = under_way.pop_front() {
+        in_flight.retain(|(_, handle)| !handle.is_finished());
+        if in_flight.len() >= shared.config.tuning.handshakes_max {
+            // Evict the oldest handshake: a member finishes within milliseconds, so a slow one is suspect.
+            if let Some((oldest, handle)) = in_flight.pop_front() {
                 handle.abort();
                 shared.refusals.refused(oldest, LinkRefusal::Busy);
             }
         }
-        under_way.push_back((peer, tasks.spawn(admit(Arc::clone(&shared), stream, peer))));
+        in_flight.push_back((peer, tasks.spawn(admit(Arc::clone(&shared), stream, peer))));
     }
 }
 
-/// What a proven dialer gets.
+/// A connection whose dialer passed the handshake.
 struct Admitted {
     stream: Box<dyn Duplex>,
     role: Role,
     peer: Peer,
-    guest_place: Option<OwnedSemaphorePermit>,
+    guest_permit: Option<OwnedSemaphorePermit>,
 }
 
 async fn admit(shared: Arc<LinkState>, stream: TcpStream, address: SocketAddr) {
@@ -67,21 +68,21 @@ async fn admit(shared: Arc<LinkState>, stream: TcpStream, address: SocketAddr) {
     }
 }
 
-/// Errs with nothing where the other side has changed its mind.
+/// Runs the handshake. Returns `Err(None)` if the peer aborted it, which does not count as a rejection.
 async fn shake_hands(shared: &LinkState, stream: TcpStream) -> Result<Admitted, Option<LinkRefusal>> {
-    // Whoever goes without a word has looked whether somebody listens here, or was this node itself.
+    // A connection that closes without sending anything is a port probe, or came from this node.
     if matches!(stream.peek(&mut [0]).await, Ok(0)) {
         return Err(None);
     }
     let mut stream = secure_accepted(stream, shared.config.tls.as_ref()).await.map_err(|_| Some(LinkRefusal::Tls))?;
-    let mut guest_place = None;
-    let shaken = handshake::accept(&mut stream, &shared.me(), |hello| judge(shared, hello, &mut guest_place)).await;
+    let mut guest_permit = None;
+    let shaken = handshake::accept(&mut stream, &shared.me(), |hello| judge(shared, hello, &mut guest_permit)).await;
     match shaken {
-        Ok((role, peer)) => Ok(Admitted { stream, role, peer, guest_place }),
+        Ok((role, peer)) => Ok(Admitted { stream, role, peer, guest_permit }),
         Err(HandshakeError::Refused(refusal)) => Err(Some(refusal)),
         Err(HandshakeError::RefusedBy { refusal, proof, by }) => {
             if !refusal.is_about_the_node() || shared.refusals.is_news(shared.config.me, refusal) {
-                warn!(reason = refusal.word(), "a node that dialed does not want this one");
+                warn!(reason = refusal.word(), "dialing peer rejected this node");
             }
             if matches!(proof, Proven::Yes) {
                 shared.was_refused(refusal, by);
@@ -93,16 +94,16 @@ async fn shake_hands(shared: &LinkState, stream: TcpStream) -> Result<Admitted, 
     }
 }
 
-fn judge(shared: &LinkState, hello: &Hello<'_>, guest_place: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
+fn judge(shared: &LinkState, hello: &Hello<'_>, guest_permit: &mut Option<OwnedSemaphorePermit>) -> Result<(), RejectedDialer> {
     if hello.role == Role::Guest {
-        *guest_place = Some(Arc::clone(&shared.guests).try_acquire_owned().map_err(|_| LinkRefusal::Busy)?);
+        *guest_permit = Some(Arc::clone(&shared.guests).try_acquire_owned().map_err(|_| LinkRefusal::Busy)?);
         return Ok(());
     }
     let judged = shared.members().judge(hello);
     let (node, name) = (hello.from.node, hello.from.name);
     match judged {
-        Err(why @ LinkRefusal::WrongUuid) if shared.refusals.is_news(node, why) => error!(%node, name, "two nodes claim one id"),
-        Err(why @ LinkRefusal::Removed) if shared.refusals.is_news(node, why) => warn!(%node, name, %why, "a member of before is refused"),
+        Err(why @ LinkRefusal::WrongUuid) if shared.refusals.is_news(node, why) => error!(%node, name, "two nodes use the same id"),
+        Err(why @ LinkRefusal::Removed) if shared.refusals.is_news(node, why) => warn!(%node, name, %why, "rejected a removed member"),
         _ => {}
     }
     judged?;
@@ -110,8 +111,8 @@ fn judge(shared: &LinkState, hello: &Hello<'_>, guest_place: &mut Option<OwnedSe
 }
 
 async fn welcome(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAddr) {
-    let Admitted { stream, role, peer, guest_place } = admitted;
-    // It may have moved since the cluster heard of it; then this is how to find it again.
+    let Admitted { stream, role, peer, guest_permit } = admitted;
+    // The peer may have moved since the cluster recorded its address.
     shared.members().saw(peer.node, &peer.address);
     match role {
         Role::Member => {
@@ -119,14 +120,14 @@ async fn welcome(shared: &Arc<LinkState>, admitted: Admitted, address: SocketAdd
         }
         Role::Knock => knocked(shared, &peer),
         Role::Guest => {
-            // In a task of its own, since its place among the handshakes is free now.
-            let call = GuestCall { shared: Arc::clone(shared), stream, address, _place: guest_place };
+            // Use a separate task, so that the handshake slot is freed.
+            let call = GuestCall { shared: Arc::clone(shared), stream, address, _place: guest_permit };
             shared.runtime.spawn(call.run());
         }
     }
 }
 
-/// A node with a lower id has no link, and wants to be dialed.
+/// Wakes the dialer for a node with a lower ID that asked to be dialed.
 fn knocked(shared: &LinkState, peer: &Peer) {
     if let Some(member) = shared.members().member(peer.node) {
         member.wake.notify_one();

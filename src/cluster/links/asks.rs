@@ -1,4 +1,4 @@
-//! The questions of one link that wait for an answer. Bounded; when the link ends, all learn at once that there will be none.
+//! Tracks the pending requests of one link. Their number is limited, and all fail immediately when the link ends.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-/// Questions by their id.
+/// Pending requests by ID.
 #[derive(Debug)]
 pub struct Asks {
     state: Mutex<AskState>,
@@ -18,19 +18,19 @@ pub struct Asks {
 
 #[derive(Debug)]
 struct AskState {
-    /// None when the link has ended.
+    /// `None` after the link has ended.
     waiting: Option<HashMap<u64, oneshot::Sender<Bytes>>>,
     last_id: u64,
 }
 
 impl Asks {
-    /// At most `count_max` questions wait at a time.
+    /// Allows at most `count_max` pending requests.
     #[must_use]
     pub fn new(count_max: usize) -> Arc<Asks> {
         Arc::new(Asks { state: Mutex::new(AskState { waiting: Some(HashMap::new()), last_id: 0 }), count_max })
     }
 
-    /// A new question; none where too many wait, or the link has ended.
+    /// Registers a request. Returns `None` if the limit is reached or the link has ended.
     pub fn begin(self: &Arc<Asks>) -> Option<Ask> {
         let mut state = self.lock();
         let id = state.last_id + 1;
@@ -41,20 +41,20 @@ impl Asks {
         Some(Ask { id, asks: Arc::clone(self), receiver })
     }
 
-    /// The answer to a question arrived. One that nobody waits for any more is dropped.
+    /// Completes a request. A response to an unknown request is dropped.
     pub fn answer(&self, id: u64, body: Bytes) {
         if let Some(sender) = self.remove(id) {
-            // Whoever asked may just have given up.
+            // The caller may just have given up.
             let _ = sender.send(body);
         }
     }
 
-    /// There will be no answer to a question.
+    /// Fails a request.
     pub fn void(&self, id: u64) {
         drop(self.remove(id));
     }
 
-    /// The link has ended: no question will be answered, and none can be put.
+    /// Fails all pending requests and rejects new ones.
     pub fn end(&self) {
         let waiting = self.lock().waiting.take();
         drop(waiting);
@@ -69,7 +69,7 @@ impl Asks {
     }
 }
 
-/// One question that waits. Resolves to its answer, or to none when there will be none; dropped, it is forgotten.
+/// A pending request. Resolves to the response, or to `None` if the request failed. Dropping it frees its slot.
 #[derive(Debug)]
 pub struct Ask {
     pub id: u64,
@@ -96,18 +96,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn questions_are_bounded_and_forgotten_with_their_asker() {
+    fn requests_are_limited_and_freed_on_drop() {
         let asks = Asks::new(2);
         let first = asks.begin().unwrap();
         let second = asks.begin().unwrap();
-        assert!(asks.begin().is_none(), "a third question");
+        assert!(asks.begin().is_none(), "third request exceeds the limit");
         assert_ne!(first.id, second.id);
         drop(first);
-        assert!(asks.begin().is_some(), "room again");
+        assert!(asks.begin().is_some(), "slot was freed");
     }
 
     #[tokio::test]
-    async fn the_end_of_the_link_is_told_at_once() {
+    async fn link_end_fails_pending_requests() {
         let asks = Asks::new(8);
         let answered = asks.begin().unwrap();
         let left = asks.begin().unwrap();
@@ -115,6 +115,6 @@ mod tests {
         asks.end();
         assert_eq!(answered.await, Some(Bytes::from_static(b"yes")));
         assert_eq!(left.await, None);
-        assert!(asks.begin().is_none(), "a question on a link that ended");
+        assert!(asks.begin().is_none(), "link has ended");
     }
 }

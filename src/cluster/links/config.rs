@@ -1,4 +1,4 @@
-//! What a node's links are made with: who the node is, the secret, certificates, times and bounds. Reads no file.
+//! Link configuration: node identity, cluster secret, certificates, timeouts and limits.
 
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -11,22 +11,23 @@ use super::tls::LinkTls;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
-/// The cluster's secret, or several while one gives way to another: whoever proves one of them is let in. Overwritten when the last copy goes; no log, error or `Debug` shows it.
+/// The cluster secret, or several during a rotation. A peer that proves any of them is accepted.
+///
+/// Secrets are zeroed when the last copy is dropped, and never appear in logs, errors or `Debug` output.
 #[derive(Clone)]
 pub struct LinkSecret(Arc<Secrets>);
 
-/// One of them.
+/// A single secret.
 pub(super) type Key = Arc<Zeroizing<Vec<u8>>>;
 
 struct Secrets {
-    /// Invariant: there is one.
+    /// Invariant: not empty.
     keys: RwLock<Vec<Key>>,
-    /// Counts the nodes that didn't know the one that was proven: the next dial proves another one.
+    /// Selects the key for the next dial. Incremented whenever a peer rejects the current key.
     turn: AtomicUsize,
 }
 
 impl LinkSecret {
-    /// Takes the secret in.
     #[must_use]
     pub fn new(secret: impl Into<Vec<u8>>) -> LinkSecret {
         LinkSecret::of(vec![Arc::new(Zeroizing::new(secret.into()))])
@@ -36,7 +37,7 @@ impl LinkSecret {
         LinkSecret(Arc::new(Secrets { keys: RwLock::new(keys), turn: AtomicUsize::new(0) }))
     }
 
-    /// Puts others in their place, for all who have a copy. Links that stand stay. Without any, nothing changes.
+    /// Replaces the secrets for all clones. Established links stay up. An empty list is ignored.
     pub fn replace(&self, secrets: impl IntoIterator<Item = Vec<u8>>) {
         let keys: Vec<Key> = secrets.into_iter().map(|secret| Arc::new(Zeroizing::new(secret))).collect();
         if !keys.is_empty() {
@@ -45,18 +46,18 @@ impl LinkSecret {
         }
     }
 
-    /// The secrets themselves: to prove with, never to print.
+    /// Returns the raw secrets. Never print them.
     pub(super) fn all(&self) -> Vec<Key> {
         self.0.keys.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The one to prove with now.
+    /// Returns the key to use for the next proof.
     pub(super) fn current(&self) -> Key {
         let keys = self.all();
         Arc::clone(&keys[self.0.turn.load(Ordering::Relaxed) % keys.len()])
     }
 
-    /// Another node doesn't know the one that it was proven.
+    /// Switches to the next key after a peer rejected the current one.
     pub(super) fn was_not_known(&self) {
         self.0.turn.fetch_add(1, Ordering::Relaxed);
     }
@@ -68,65 +69,65 @@ impl fmt::Debug for LinkSecret {
     }
 }
 
-/// Who a node is, and how it links.
+/// The identity and link settings of a node.
 #[derive(Clone, Debug)]
 pub struct LinkConfig {
     /// At most 64 bytes.
     pub cluster_id: String,
     pub me: NodeId,
-    /// Made with the data directory, at most 64 bytes: two nodes that claim one id are told apart by it.
+    /// Generated with the data directory, at most 64 bytes. Distinguishes two nodes that use the same ID.
     pub node_uuid: String,
-    /// This run of the node.
+    /// Identifies this run of the node.
     pub run: EdgeId,
     /// At most 128 bytes.
     pub name: String,
-    /// Where other nodes reach this one, `host:port`.
+    /// The advertised address, as `host:port`.
     pub address: String,
-    /// How far the disks are, this node's and those of the others.
+    /// Disk sync counts of this node and its peers.
     pub disks: Arc<KnownDisks>,
     pub secret: LinkSecret,
-    /// None: the handshake still proves the secret, but what follows can be read and changed by whoever sits on the wire.
+    /// Without TLS the handshake still authenticates peers, but later traffic can be read and modified in transit.
     pub tls: Option<LinkTls>,
     pub tuning: LinkTuning,
 }
 
-/// How much one lane of one link may hold.
+/// Queue limits for one lane of one link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneBound {
-    /// Headers count too. A lane that is empty takes any frame.
+    /// Includes headers. An empty lane accepts a frame of any size.
     pub bytes: usize,
     pub frames: usize,
 }
 
-/// Times and bounds of links.
+/// Link timeouts and limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkTuning {
     pub connect_timeout_ms: u64,
-    /// For all of it: TLS, hello, proof, verdict.
+    /// Covers the whole handshake: TLS, hello, proof and verdict.
     pub handshake_timeout_ms: u64,
-    /// The first wait before another dial is anything up to this; the bound doubles each time.
+    /// Upper limit of the first random delay before redialing. The limit doubles with each attempt.
     pub backoff_first_ms: u64,
     pub backoff_max_ms: u64,
-    /// Both sides ping this often.
+    /// Ping interval on both sides.
     pub ping_ms: u64,
-    /// A link on which nothing arrived for so long is broken.
+    /// A link that receives nothing for this long is closed.
     pub silent_ms: u64,
-    /// So long may what was sent stay unacknowledged by the other machine, before its kernel connection is broken.
+    /// `TCP_USER_TIMEOUT`: how long sent data may stay unacknowledged before the kernel drops the connection.
     pub user_timeout_ms: u32,
-    /// So long may a link that is closed on purpose take to send what it holds.
+    /// How long a link may flush its queues during a graceful close.
     pub flush_ms: u64,
-    /// How long the answer to a guest may take.
+    /// Timeout for responding to a guest.
     pub guest_answer_ms: u64,
-    /// Longest message, in either direction.
+    /// Maximum message size in either direction.
     pub frame_max_bytes: usize,
     pub raft_lane: LaneBound,
     pub session_lane: LaneBound,
     pub snapshot_lane: LaneBound,
-    /// Questions of one link without an answer.
+    /// Maximum pending requests per link.
     pub asks_max: usize,
-    /// Connections whose handshake is under way; one more makes the oldest of them give way.
+    /// Maximum concurrent handshakes. A further connection evicts the oldest.
     pub handshakes_max: usize,
-    /// Guests that wait for their answer.
+    /// Maximum guests waiting for a response.
     pub guests_max: usize,
 }
 
@@ -156,7 +157,7 @@ impl Default for LinkTuning {
 }
 
 impl LinkTuning {
-    /// The bounds, in the order of [`super::frame::LANES`].
+    /// Returns the lane limits in the order of [`super::frame::LANES`].
     pub(super) const fn lane_bounds(&self) -> [LaneBound; 3] {
         [self.raft_lane, self.session_lane, self.snapshot_lane]
     }

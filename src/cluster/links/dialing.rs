@@ -1,4 +1,4 @@
-//! Keeps one member linked: dials it if this node has the higher id, and knocks at it otherwise, again and again with a back-off.
+//! Keeps a link to one member, retrying with backoff. The node with the higher ID dials; the other one knocks.
 
 use std::io;
 use std::sync::Arc;
@@ -18,31 +18,31 @@ use crate::backoff::Backoff;
 use crate::clock;
 use crate::ports::peers::NodeId;
 
-/// Why a dial came to nothing.
+/// Why a dial failed.
 #[derive(Debug, thiserror::Error)]
 enum DialError {
-    #[error("no connection: {0}")]
+    #[error("connection failed: {0}")]
     Connect(io::Error),
-    #[error("no TLS: {0}")]
+    #[error("TLS failed: {0}")]
     Tls(io::Error),
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
-    #[error("the handshake took too long")]
+    #[error("handshake timed out")]
     Timeout,
-    #[error("no link is wanted any more")]
+    #[error("link is no longer needed")]
     NotWanted,
-    /// It has lived where this node lives now, and nobody has seen it since.
-    #[error("its address is this node's own")]
+    /// This node now has the member's last known address, and no newer one is known.
+    #[error("the member's address now belongs to this node")]
     Nowhere,
 }
 
 impl DialError {
-    /// Where the member was, its machine says that nobody listens.
+    /// Whether the member's host refused the connection because nothing is listening.
     fn is_nobody(&self) -> bool {
         matches!(self, DialError::Connect(error) if error.kind() == io::ErrorKind::ConnectionRefused)
     }
 
-    /// How much it tells of where the member is: somebody answered, a machine did, or nobody.
+    /// Ranks errors by how informative they are: a process responded, only the host did, or nothing did.
     fn weight(&self) -> u8 {
         match self {
             DialError::Nowhere => 0,
@@ -52,16 +52,16 @@ impl DialError {
     }
 }
 
-/// One member to be kept linked.
+/// The task that keeps one member linked.
 pub struct Dialer {
     pub shared: Arc<LinkState>,
     pub node: NodeId,
-    /// Cuts a wait short.
+    /// Interrupts the backoff.
     pub wake: Arc<Notify>,
 }
 
 impl Dialer {
-    /// Never ends; to be aborted. A link that it made goes on without it.
+    /// Runs until aborted. An established link outlives its dialer.
     pub async fn run(self) {
         let tuning = &self.shared.config.tuning;
         let mut backoff = Backoff::new(Duration::from_millis(tuning.backoff_first_ms), Duration::from_millis(tuning.backoff_max_ms));
@@ -86,7 +86,7 @@ impl Dialer {
                 Ok(Some(link)) => {
                     let since = clock::monotonic();
                     link.finished().await;
-                    // A link that breaks as soon as it stands is no better than none.
+                    // Keep backing off if the link broke right after it came up.
                     if clock::monotonic().saturating_duration_since(since) >= Duration::from_millis(tuning.backoff_max_ms) {
                         backoff.reset();
                     }
@@ -101,12 +101,12 @@ impl Dialer {
         }
     }
 
-    /// Of a pair, the node with the higher id dials.
     fn is_dialing(&self) -> bool {
         self.shared.config.me > self.node
     }
 
-    /// The new link; none where this node may only knock. Looks everywhere where the member may be, and tells of the place that says most.
+    /// Tries every known address of the member. Returns the new link, or `None` after a knock. If all addresses fail,
+    /// returns the most informative error.
     async fn attempt(&self) -> Result<Option<Arc<Link>>, (String, DialError)> {
         let own = &self.shared.config.address;
         let mut failed = (own.clone(), DialError::Nowhere);
@@ -170,7 +170,7 @@ impl Dialer {
         );
         let is_due = match error {
             DialError::Nowhere => false,
-            // All members say the same of this node.
+            // Every member gives the same reason, so log it only once.
             DialError::Handshake(HandshakeError::RefusedBy { refusal, .. }) if refusal.is_about_the_node() => {
                 self.shared.refusals.is_news(self.shared.config.me, *refusal)
             }
@@ -184,9 +184,9 @@ impl Dialer {
         }
         let name = self.shared.members().member(node).and_then(|member| member.name.clone());
         if is_same_id {
-            error!(%node, name, address, "two nodes claim one id");
+            error!(%node, name, address, "two nodes use the same id");
         } else {
-            warn!(%node, name, address, %error, "no link to the node");
+            warn!(%node, name, address, %error, "failed to connect to node");
         }
     }
 }

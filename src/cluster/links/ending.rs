@@ -1,4 +1,4 @@
-//! Why a link ended, and what is said and counted of it.
+//! Logs and counts the reason a link ended.
 
 use tokio::task::JoinError;
 use tracing::{error, info, warn};
@@ -14,17 +14,17 @@ use crate::ports::network::LinkUp;
 pub enum Ending {
     /// This node closed it.
     Requested,
-    /// The other node closed it, and said why, if there is more to say than that it stops.
+    /// The peer closed it. The reason is `None` for a normal shutdown.
     Goodbye(Option<LinkRefusal>),
-    /// Nothing was heard for too long.
+    /// Nothing was received within the timeout.
     Silent,
     Broken(InboxError),
-    /// What a service did with a message has panicked.
+    /// A service panicked while handling a message.
     Panicked,
 }
 
 impl Ending {
-    /// What the first task to end came back with.
+    /// Converts the result of the first link task to finish.
     pub fn of(ended: Option<Result<Ending, JoinError>>) -> Ending {
         match ended {
             Some(Ok(ending)) => ending,
@@ -32,21 +32,21 @@ impl Ending {
         }
     }
 
-    /// Says and counts it.
+    /// Logs the reason and updates metrics.
     pub fn report(&self, up: &LinkUp, shared: &LinkState) {
         let (node, name, link) = (up.node, &up.name, up.link);
         match self {
             Ending::Requested => info!(%node, name, link, "link closed"),
-            Ending::Goodbye(None) => info!(%node, name, link, "link closed by the other node"),
-            Ending::Goodbye(Some(refusal)) => warn!(%node, name, link, reason = refusal.word(), "link ended by the other node"),
-            Ending::Silent => warn!(%node, name, link, "link down: the other node is silent"),
+            Ending::Goodbye(None) => info!(%node, name, link, "link closed by peer"),
+            Ending::Goodbye(Some(refusal)) => warn!(%node, name, link, reason = refusal.word(), "link terminated by peer"),
+            Ending::Silent => warn!(%node, name, link, "link down: peer timed out"),
             Ending::Broken(InboxError::Frame(error)) => {
                 let refusal = if *error == FrameError::TooLong { LinkRefusal::TooLong } else { LinkRefusal::Broken };
                 shared.refusals.count(refusal);
-                error!(%node, name, link, %error, "link down: the other node sent what can't be taken");
+                error!(%node, name, link, %error, "link down: peer sent an invalid frame");
             }
             Ending::Broken(error) => warn!(%node, name, link, %error, "link down"),
-            Ending::Panicked => error!(%node, name, link, "link down: a message could not be handled"),
+            Ending::Panicked => error!(%node, name, link, "link down: message handler panicked"),
         }
         if matches!(self, Ending::Goodbye(Some(LinkRefusal::Removed))) {
             shared.was_removed();

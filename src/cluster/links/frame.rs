@@ -1,22 +1,21 @@
-//! What stands on the wire of a link: fragments, each a header of fixed size and a piece of a message. Codes and decodes headers; reads and writes nothing itself.
+//! The wire format of a link. Each fragment is a fixed-size header followed by part of a message.
 //!
-//! A message is cut into fragments of at most 64 KiB, so that a long one of a lane that can wait lets an urgent one of another lane by. No header can therefore claim more than
-//! 64 KiB, and nobody sets more memory aside than has arrived.
+//! Messages are split into fragments of at most 64 KiB, so that an urgent message can overtake a long one on another
+//! lane. This also caps the length that a header can claim, so memory is only allocated for data that has arrived.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::ports::peers::{Lane, Service};
 
-/// Length of a header.
 pub const HEADER_BYTES: usize = 24;
-/// Longest piece of a message in one fragment.
+/// Maximum payload of one fragment.
 pub const FRAGMENT_MAX_BYTES: usize = 64 * 1024;
-/// All lanes, most urgent first; a lane's number on the wire is its place here.
+/// All lanes, highest priority first. A lane's index is its number on the wire.
 pub const LANES: [Lane; 3] = [Lane::Raft, Lane::Session, Lane::Snapshot];
 
 const FLAG_MORE: u8 = 1;
 
-/// A lane's place in [`LANES`].
+/// Returns a lane's index in [`LANES`].
 #[must_use]
 pub const fn index_of(lane: Lane) -> usize {
     match lane {
@@ -26,7 +25,7 @@ pub const fn index_of(lane: Lane) -> usize {
     }
 }
 
-/// The word for a lane in metrics.
+/// Returns a lane's metric label.
 #[must_use]
 pub const fn word_of(lane: Lane) -> &'static str {
     match lane {
@@ -36,29 +35,29 @@ pub const fn word_of(lane: Lane) -> &'static str {
     }
 }
 
-/// The service with a number; none for one that only a later version knows.
+/// Looks up a service by its wire number. Returns `None` for a service added in a later version.
 #[must_use]
 pub fn service_of(number: u8) -> Option<Service> {
     Service::ALL.into_iter().find(|service| *service as u8 == number)
 }
 
-/// What a message is for.
+/// The message type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Wants no answer.
+    /// A one-way message.
     Tell = 1,
-    /// Wants an answer with its id.
+    /// A request. The response carries the same ID.
     Ask = 2,
-    /// The answer to the question with its id.
+    /// The response to the request with this ID.
     Answer = 3,
-    /// There will be no answer to the question with its id.
+    /// The request with this ID will get no response.
     Void = 4,
-    /// Asks for a pong with its id.
+    /// Requests a pong with the same ID.
     Ping = 5,
     Pong = 6,
-    /// The link ends; the id is a [`super::refusal::Refusal`]'s number, or 0 for a node that stops.
+    /// Ends the link. The ID is a [`super::refusal::LinkRefusal`] number, or 0 for a normal shutdown.
     Goodbye = 7,
-    /// Asks for a `Passed` with its id, as soon as all before it in the stream was handled.
+    /// Requests a `Passed` with the same ID once everything earlier in the stream has been handled.
     Mark = 8,
     Passed = 9,
 }
@@ -72,21 +71,21 @@ impl Kind {
     }
 }
 
-/// Why a frame can't be taken. The link ends, since nothing behind it can be trusted.
+/// An invalid frame. It ends the link, because the rest of the stream cannot be trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("the frame is too long")]
     TooLong,
-    #[error("the frame is damaged")]
+    #[error("the frame is corrupt")]
     Broken,
 }
 
-/// The head of one fragment.
+/// The header of one fragment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
     pub kind: Kind,
     pub lane: Lane,
-    /// Whom it is for; 0 where that says nothing.
+    /// The destination service, or 0 if not applicable.
     pub service: u8,
     pub id: u64,
     /// Invariant: no more than [`FRAGMENT_MAX_BYTES`].
@@ -102,30 +101,30 @@ pub enum Rest {
 }
 
 impl Header {
-    /// The head of a message that has no body.
+    /// Creates the header of a message without a body.
     #[must_use]
     pub const fn bare(kind: Kind, id: u64) -> Header {
         Header { kind, lane: Lane::Raft, service: 0, id, len_bytes: 0, rest: Rest::None }
     }
 
-    /// Appends the header for this piece, and the piece.
-    pub fn write(&self, piece: &[u8], out: &mut Vec<u8>) {
-        debug_assert_eq!(self.len_bytes, piece.len());
-        debug_assert!(piece.len() <= FRAGMENT_MAX_BYTES);
+    /// Appends the header and its payload to `out`.
+    pub fn write(&self, chunk: &[u8], out: &mut Vec<u8>) {
+        debug_assert_eq!(self.len_bytes, chunk.len());
+        debug_assert!(chunk.len() <= FRAGMENT_MAX_BYTES);
         let mut head = [0; HEADER_BYTES];
-        head[..4].copy_from_slice(&u32::try_from(piece.len()).unwrap_or(u32::MAX).to_le_bytes());
+        head[..4].copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_le_bytes());
         head[4] = self.kind as u8;
         head[5] = u8::try_from(index_of(self.lane)).unwrap_or(u8::MAX);
         head[6] = self.service;
         head[7] = if self.rest == Rest::Follows { FLAG_MORE } else { 0 };
         head[8..16].copy_from_slice(&self.id.to_le_bytes());
-        let sum = checksum(&head, piece);
+        let sum = checksum(&head, chunk);
         head[16..].copy_from_slice(&sum.to_le_bytes());
         out.extend_from_slice(&head);
-        out.extend_from_slice(piece);
+        out.extend_from_slice(chunk);
     }
 
-    /// Reads a header. Its checksum is told by [`Header::check`], when the piece is there.
+    /// Parses a header. Call [`Header::check`] to verify the checksum once the payload has arrived.
     ///
     /// # Errors
     /// [`FrameError`].
@@ -145,18 +144,18 @@ impl Header {
         Ok(Header { kind, lane, service: head[6], id: eight(&head[8..16]), len_bytes, rest })
     }
 
-    /// Whether a piece is what its head says.
+    /// Verifies the checksum of a header and its payload.
     ///
     /// # Errors
     /// [`FrameError::Broken`].
-    pub fn check(head: &[u8; HEADER_BYTES], piece: &[u8]) -> Result<(), FrameError> {
-        if checksum(head, piece) == eight(&head[16..]) { Ok(()) } else { Err(FrameError::Broken) }
+    pub fn check(head: &[u8; HEADER_BYTES], chunk: &[u8]) -> Result<(), FrameError> {
+        if checksum(head, chunk) == eight(&head[16..]) { Ok(()) } else { Err(FrameError::Broken) }
     }
 }
 
-/// Over the head, without the checksum itself, and the piece. TCP's own checksum lets one damaged segment in 65,536 through.
-fn checksum(head: &[u8; HEADER_BYTES], piece: &[u8]) -> u64 {
-    xxh3_64_with_seed(piece, eight(&head[..8]) ^ eight(&head[8..16]).rotate_left(32))
+/// Hashes the payload and the header without its checksum field. TCP's checksum misses one corrupt segment in 65,536.
+fn checksum(head: &[u8; HEADER_BYTES], chunk: &[u8]) -> u64 {
+    xxh3_64_with_seed(chunk, eight(&head[..8]) ^ eight(&head[8..16]).rotate_left(32))
 }
 
 fn eight(bytes: &[u8]) -> u64 {
@@ -167,9 +166,9 @@ fn eight(bytes: &[u8]) -> u64 {
 mod tests {
     use super::*;
 
-    fn written(header: Header, piece: &[u8]) -> Vec<u8> {
+    fn written(header: Header, chunk: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        header.write(piece, &mut out);
+        header.write(chunk, &mut out);
         out
     }
 
@@ -178,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_header_is_read_as_it_was_written() {
+    fn header_round_trips() {
         let header = Header { kind: Kind::Ask, lane: Lane::Snapshot, service: 7, id: u64::MAX - 3, len_bytes: 5, rest: Rest::Follows };
         let bytes = written(header, b"hello");
         assert_eq!(Header::read(&head_of(&bytes)), Ok(header));
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn one_flipped_bit_anywhere_is_noticed() {
+    fn checksum_detects_any_flipped_bit() {
         let header = Header { kind: Kind::Tell, lane: Lane::Session, service: 3, id: 77, len_bytes: 5, rest: Rest::None };
         let good = written(header, b"hello");
         for bit in 0..good.len() * 8 {
@@ -200,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn no_header_can_claim_more_than_a_fragment() {
+    fn oversized_length_is_rejected() {
         let mut head = head_of(&written(Header::bare(Kind::Ping, 1), b""));
         head[..4].copy_from_slice(&(16 * 1024 * 1024_u32).to_le_bytes());
         assert_eq!(Header::read(&head), Err(FrameError::TooLong));

@@ -1,4 +1,5 @@
-//! What a node can do at an address where it does not know who lives: prove the secret, learn who that is, and ask one question.
+//! The client side of a guest connection: authenticates at an address, learns which node is there, and sends one
+//! request.
 
 use std::io;
 use std::net::SocketAddr;
@@ -15,20 +16,20 @@ use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
 use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
 use super::refusal::LinkRefusal;
-use super::socket::{Duplex, comes_home, connect, is_here, secure_dialed, tune};
+use super::socket::{Duplex, is_self_connection, connect, is_here, secure_dialed, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_QUESTION;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::{NodeId, Service};
 
-/// Who asks.
+/// The identity and timeouts of a guest.
 #[derive(Clone, Debug)]
 pub struct GuestConfig {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
     pub node_uuid: String,
     pub name: String,
-    /// Where this node listens itself: there it asks nobody.
+    /// This node's own listen address, which is never queried.
     pub listening: Option<SocketAddr>,
     pub connect_timeout_ms: u64,
     pub handshake_timeout_ms: u64,
@@ -36,64 +37,62 @@ pub struct GuestConfig {
 }
 
 impl GuestConfig {
-    /// With the default timeouts.
+    /// Creates a configuration with the default timeouts.
     #[must_use]
     pub fn new(secret: LinkSecret, node_uuid: String, name: String) -> GuestConfig {
         let LinkTuning { connect_timeout_ms, handshake_timeout_ms, guest_answer_ms, .. } = LinkTuning::default();
-        // A little longer than the other side waits, so that it can say that there is no answer.
+        // Wait a little longer than the host does, so that it can report its own timeout.
         let answer_timeout_ms = guest_answer_ms + connect_timeout_ms;
         GuestConfig { secret, tls: None, node_uuid, name, listening: None, connect_timeout_ms, handshake_timeout_ms, answer_timeout_ms }
     }
 }
 
-/// A node that a guest has reached, by its own proven word.
+/// The authenticated identity of a node that a guest reached.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Host {
-    /// Empty: it belongs to none.
+    /// Empty if the node belongs to no cluster.
     pub cluster_id: String,
     pub uuid: String,
     pub node: NodeId,
     pub name: String,
-    /// Where it is reached. A node of an earlier version does not say so; then it is where it was asked.
+    /// The advertised address. Earlier versions do not report one; the dialed address is used instead.
     pub address: String,
 }
 
-/// Why a guest got no answer.
+/// Why a guest got no response. The request was not sent, except with [`GuestError::NoAnswer`].
 #[derive(Debug, thiserror::Error)]
 pub enum GuestError {
-    /// Not asked. It may be another node's some day, where it is a name that stands for many.
-    #[error("{address} is the address of this node itself; hint: name another member")]
+    /// A DNS name with several records may resolve to another node later.
+    #[error("{address} is this node's own address; hint: use the address of another member")]
     Itself { address: String },
-    /// Not asked. Safe to try again.
-    #[error("{address} can't be reached: {error}; hint: it is the cluster.advertise address of a member")]
+    /// Safe to retry.
+    #[error("{address} is unreachable: {error}; hint: use the cluster.advertise address of a member")]
     Unreachable { address: String, error: io::Error },
-    /// Not asked.
-    #[error("no TLS with {address}: {error}; hint: cluster.tls_cert, tls_key and tls_ca must be set on all nodes, and fit")]
+    #[error("TLS handshake with {address} failed: {error}; hint: set matching cluster.tls_cert, tls_key and tls_ca on all nodes")]
     Tls { address: String, error: io::Error },
-    /// Not asked: the other node does not let this one in.
-    #[error("{address} refused this node: {refusal}")]
+    /// The peer rejected this node.
+    #[error("{address} rejected this node: {refusal}")]
     Refused { address: String, refusal: LinkRefusal },
-    /// Not asked: this node does not trust the other one.
-    #[error("{address} was refused: {refusal}")]
+    /// This node rejected the peer.
+    #[error("{address} was rejected: {refusal}")]
     Distrusted { address: String, refusal: LinkRefusal },
-    /// Not asked: who answers there is no node.
+    /// The peer is not an Engage node.
     #[error(
-        "{address} does not answer as a node does; hint: is it the port of cluster.listen (7401 by default), and not that of http.listen?"
+        "{address} does not speak the cluster protocol; hint: use the port of cluster.listen (7401 by default), not that of http.listen"
     )]
     NoNode { address: String },
-    /// Not asked: what is at that address does not speak the protocol of links, or not now. Safe to try again.
-    #[error("{address} did not finish the handshake; hint: it is the cluster.advertise address of a member")]
+    /// The peer does not speak the link protocol, or is not ready. Safe to retry.
+    #[error("{address} did not finish the handshake; hint: use the cluster.advertise address of a member")]
     NoHandshake { address: String },
-    /// Not asked.
-    #[error("the question is too long")]
+    #[error("the request is too long")]
     TooLong,
-    /// It may have been done. Whether to ask again is the service's to say.
-    #[error("{address} gave no answer")]
+    /// The request may have been processed. Whether a retry is safe depends on the service.
+    #[error("{address} did not respond")]
     NoAnswer { address: String },
 }
 
 impl GuestError {
-    /// Whether the same question will get no other answer before something is changed.
+    /// Whether retrying is pointless without a configuration change.
     #[must_use]
     pub fn is_final(&self) -> bool {
         match self {
@@ -104,11 +103,11 @@ impl GuestError {
     }
 }
 
-/// Most nodes that one name is taken to stand for.
+/// Maximum number of resolved addresses used per name.
 const HOSTS_MAX: usize = 128;
 
-/// Dials a member, proves the secret, asks [`Service::Join`], and reads the answer. Question and answer have up to 64 KiB. Where a name stands for several nodes, the first
-/// that answers counts.
+/// Dials a member, authenticates, and sends one request to [`Service::Join`]. Request and response are limited to 64
+/// KiB each. If the name resolves to several nodes, the first response is returned.
 ///
 /// # Errors
 /// [`GuestError`].
@@ -124,39 +123,39 @@ pub async fn ask_as_guest(address: &str, config: &GuestConfig, body: Bytes) -> R
     Err(failed.unwrap_or_else(|| nobody(address)))
 }
 
-/// Who is at one of the places that a name stands for.
+/// The result of probing one resolved address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Seen {
     /// This node.
     Itself,
     /// A member of a cluster.
     Member(Host),
-    /// A member that says who it is, and answers nothing: its links don't listen yet.
+    /// A member that identifies itself but serves no requests yet.
     Starting(Host),
-    /// A node that belongs to none, what it says of the others, and the settings that it wants. Both are empty where it does not say.
+    /// A node without a cluster, with its report on other nodes and its settings. Both are empty if not provided.
     Unformed { host: Host, says: Bytes, settings: Bytes },
-    /// Nobody who answers and has the secret; and why not, where only a change of the settings helps.
+    /// No authenticated node responded. `why` is set if only a configuration change can fix that.
     Nobody { why: Option<String> },
 }
 
-/// One of the places that a name stands for.
+/// One resolved address of a name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
     pub address: SocketAddr,
-    /// It is on this machine.
+    /// Whether the address belongs to this machine.
     pub is_here: bool,
     pub seen: Seen,
 }
 
-/// Tells who is at each place that a name stands for.
+/// Resolves a name and probes each of its addresses.
 ///
 /// # Errors
-/// Why it stands for none.
+/// The name could not be resolved.
 pub async fn look_at(address: &str, config: &GuestConfig) -> io::Result<Vec<Place>> {
     let places = places(address, config).await?;
     let is_one = places.len() == 1;
     let located = |host: Host, place: SocketAddr| {
-        // A name for many would lead to any of them.
+        // A name with several addresses does not identify one node.
         let asked = || if is_one { address.to_owned() } else { place.to_string() };
         Host { address: if host.address.is_empty() { asked() } else { host.address }, ..host }
     };
@@ -171,7 +170,7 @@ pub async fn look_at(address: &str, config: &GuestConfig) -> io::Result<Vec<Plac
     Ok(join_all(places.into_iter().map(look)).await)
 }
 
-/// The members that live at an address now, this node apart: several where it is a name that stands for many.
+/// Returns the members, other than this node, that are running at the addresses a name resolves to.
 pub async fn hosts_at(address: &str, config: &GuestConfig) -> Vec<Host> {
     let member = |place: Place| if let Seen::Member(host) = place.seen { Some(host) } else { None };
     look_at(address, config).await.unwrap_or_default().into_iter().filter_map(member).collect()
@@ -179,18 +178,18 @@ pub async fn hosts_at(address: &str, config: &GuestConfig) -> Vec<Host> {
 
 async fn see(place: SocketAddr, address: &str, config: &GuestConfig) -> Result<Seen, GuestError> {
     let (mut stream, host) = meet(place, address, config).await?;
-    // The handshake tells it all, and an empty question is answered at once.
+    // The handshake identifies the node. An empty request gets an immediate response if the node is serving.
     let says = question(&mut stream, address, config, b"").await;
     if !host.cluster_id.is_empty() {
         return Ok(if says.is_ok() { Seen::Member(host) } else { Seen::Starting(host) });
     }
     let says = says?;
-    // A node of an earlier version answers once.
+    // Earlier versions respond to only one request per connection.
     let settings = if says.is_empty() { Ok(Bytes::new()) } else { question(&mut stream, address, config, SETTINGS_QUESTION).await };
     Ok(Seen::Unformed { host, says, settings: settings.unwrap_or_default() })
 }
 
-/// The places that a name stands for.
+/// Resolves a name.
 async fn places(address: &str, config: &GuestConfig) -> io::Result<Vec<SocketAddr>> {
     let looked_up = tokio::time::timeout(Duration::from_millis(config.connect_timeout_ms), lookup_host(address)).await;
     Ok(looked_up.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?.take(HOSTS_MAX).collect())
@@ -205,13 +204,13 @@ async fn ask(place: SocketAddr, address: &str, config: &GuestConfig, body: Bytes
     question(&mut stream, address, config, &body).await
 }
 
-/// Connects, and learns who is there.
+/// Connects and identifies the peer.
 async fn meet(place: SocketAddr, address: &str, config: &GuestConfig) -> Result<(Box<dyn Duplex>, Host), GuestError> {
     let to_owned = || address.to_owned();
     let stream = connect(&place.to_string(), config.connect_timeout_ms)
         .await
         .map_err(|error| GuestError::Unreachable { address: to_owned(), error })?;
-    if config.listening.is_some_and(|listening| comes_home(&stream, listening)) {
+    if config.listening.is_some_and(|listening| is_self_connection(&stream, listening)) {
         return Err(GuestError::Itself { address: to_owned() });
     }
     tune(&stream, &LinkTuning::default());
@@ -244,9 +243,9 @@ async fn shake_hands(stream: TcpStream, address: &str, config: &GuestConfig) -> 
         postscript: HelloExtension::default(),
     };
     let me = Me { identity, secret: &config.secret };
-    let wish = DialRequest { role: Role::Guest, to: NodeId(0) };
+    let request = DialRequest { role: Role::Guest, to: NodeId(0) };
     let mut cluster_id = String::new();
-    let shaken = handshake::dial(&mut stream, &me, wish, |host| {
+    let shaken = handshake::dial(&mut stream, &me, request, |host| {
         host.cluster_id.clone_into(&mut cluster_id);
         Ok(())
     });

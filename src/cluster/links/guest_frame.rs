@@ -1,4 +1,4 @@
-//! The one frame that goes each way between a guest and a node: a single fragment, read at its own length.
+//! Framing for guest connections. Each message is a single fragment, read without buffering ahead.
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -8,7 +8,7 @@ use super::handshake::Wire;
 use super::inbox::InboxError;
 use crate::ports::peers::Lane;
 
-/// Longest question of a guest, and longest answer.
+/// Maximum size of a guest request or response.
 pub const GUEST_MAX_BYTES: usize = FRAGMENT_MAX_BYTES;
 const STEP_BYTES: usize = 4 * 1024;
 
@@ -28,7 +28,7 @@ pub async fn write<S: Wire>(stream: &mut S, (kind, service): (Kind, u8), body: &
     Ok(())
 }
 
-/// Reads the frame; memory is set aside as it arrives.
+/// Reads the frame, allocating memory only as data arrives.
 ///
 /// # Errors
 /// [`InboxError`].

@@ -1,4 +1,4 @@
-//! Serves a guest: a node that knows the secret and is no member yet. It may ask one question of `Service::Join`, and nothing else.
+//! The server side of a guest connection. A guest may send one request, and only to `Service::Join`.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,17 +17,17 @@ use super::shared::LinkState;
 use super::socket::Duplex;
 use crate::ports::peers::{NodeId, PeerAnswer, Service};
 
-/// One guest and its connection.
+/// One guest connection.
 pub struct GuestCall {
     pub shared: Arc<LinkState>,
     pub stream: Box<dyn Duplex>,
     pub address: SocketAddr,
-    /// Held to the end.
+    /// Held until the call ends.
     pub _place: Option<OwnedSemaphorePermit>,
 }
 
 impl GuestCall {
-    /// From the question to the answer.
+    /// Reads the request, responds and closes the connection.
     pub async fn run(mut self) {
         let question_ms = self.shared.config.tuning.handshake_timeout_ms;
         match tokio::time::timeout(Duration::from_millis(question_ms), self.question()).await {
@@ -49,7 +49,7 @@ impl GuestCall {
     async fn answer(&mut self, question: Bytes) {
         let (sender, receiver) = oneshot::channel();
         if let Some(serve) = self.shared.services.get(Service::Join) {
-            // A guest that is gone loses its answer.
+            // The response is dropped if the guest has disconnected.
             let answer = PeerAnswer::new(move |body| drop(sender.send(body)));
             serve.asked(NodeId(0), question, answer);
         } else {
@@ -58,7 +58,7 @@ impl GuestCall {
         let in_time = tokio::time::timeout(Duration::from_millis(self.shared.config.tuning.guest_answer_ms), receiver).await;
         let (kind, body) = in_time.ok().and_then(Result::ok).map_or((Kind::Void, Bytes::new()), |body| (Kind::Answer, body));
         if let Err(error) = write(&mut self.stream, (kind, 0), &body).await {
-            debug!(peer = %self.address, %error, "a guest did not get its answer");
+            debug!(peer = %self.address, %error, "failed to send response to joining node");
         }
     }
 }

@@ -1,8 +1,14 @@
-//! The handshake, over any stream: hello, challenge, the dialer's proof, verdict with the acceptor's proof and identity, ready. Bounded in bytes; whoever calls bounds it in
-//! time. Whom to let in is the caller's to judge.
+//! The link handshake, over any stream. Message sizes are limited here; the caller sets the timeout and decides which
+//! peers to admit.
 //!
-//! The dialer proves first: whoever can reach the port must not get something from us by which secrets can be guessed at home. A refusal that stops a node for good
-//! (`removed`) is believed only with a proof.
+//! 1. The dialer sends a hello.
+//! 2. The acceptor sends a challenge.
+//! 3. The dialer proves the secret.
+//! 4. The acceptor sends its verdict, proof and identity.
+//! 5. The dialer confirms that it is ready.
+//!
+//! The dialer proves first, so that an attacker who can reach the port gets no material for guessing the secret
+//! offline. A rejection that stops a node permanently (`removed`) is only trusted if it carries a proof.
 
 use rand::RngExt as _;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -21,48 +27,48 @@ use crate::rng::rng;
 const VERDICT_HEAD_BYTES: usize = 4;
 const READY: u8 = 0;
 
-/// Why there is no link.
+/// Why a handshake failed.
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
-    /// This node refuses.
-    #[error("refused: {0}")]
+    /// This node rejected the peer.
+    #[error("rejected: {0}")]
     Refused(LinkRefusal),
-    /// The other node refuses. Without its proof, anybody may have said so.
-    #[error("the peer refuses this node: {refusal}")]
+    /// The peer rejected this node. Without a proof, the rejection may be forged.
+    #[error("peer rejected this node: {refusal}")]
     RefusedBy { refusal: LinkRefusal, proof: Proven, by: RejectingPeer },
-    /// The dialer has said who it is, and went before this node had let it in.
-    #[error("the dialer has given up")]
+    /// The dialer sent its hello but disconnected before it was admitted.
+    #[error("the dialer aborted the handshake")]
     GivenUp,
-    #[error("the connection broke: {0}")]
+    #[error("connection failed: {0}")]
     Io(#[from] std::io::Error),
 }
 
-/// Whether what the other side says is proven.
+/// Whether a message from the peer is authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proven {
     Yes,
     No,
 }
 
-/// What is known of a node that refuses this one.
+/// Details of a peer that rejected this node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RejectingPeer {
-    /// Its run; none where it did not say.
+    /// The peer's run, if reported.
     pub run: Option<EdgeId>,
-    /// Where the process runs that it hears instead; else empty.
+    /// The address of the process that the peer accepts in place of this one, or empty.
     pub other: String,
 }
 
-/// The other side, proven.
+/// An authenticated peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Peer {
     pub node: NodeId,
     pub uuid: String,
     pub run: EdgeId,
     pub name: String,
-    /// Where it is reached now, by its own word; empty where it does not say.
+    /// The address that the peer advertises, or empty.
     pub address: String,
-    /// The newest version that both know.
+    /// The newest protocol version that both sides support.
     pub version: u16,
 }
 
@@ -73,11 +79,11 @@ impl Peer {
     }
 }
 
-/// A dialer that has proven the secret is not let in.
+/// The rejection of an authenticated dialer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RejectedDialer {
     pub refusal: LinkRefusal,
-    /// Where the process runs that is heard instead; else empty.
+    /// The address of the process that is accepted in place of the dialer, or empty.
     pub other: String,
 }
 
@@ -87,36 +93,36 @@ impl From<LinkRefusal> for RejectedDialer {
     }
 }
 
-/// A stream that a handshake can go over.
+/// A stream that can carry a handshake.
 pub trait Wire: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Wire for S {}
 
-/// Who this node is in a handshake.
+/// This node's identity and secret.
 pub struct Me<'a> {
     pub identity: Identity<'a>,
     pub secret: &'a LinkSecret,
 }
 
-/// What a dialer wants of whom.
+/// The role and target of a dial.
 #[derive(Clone, Copy, Debug)]
 pub struct DialRequest {
     pub role: Role,
-    /// 0 for whoever lives at the address.
+    /// The expected node, or 0 for any node.
     pub to: NodeId,
 }
 
-/// The dialer's side.
+/// Runs the dialer's side of the handshake.
 ///
 /// # Errors
 /// [`HandshakeError`].
 pub async fn dial<S: Wire>(
     stream: &mut S,
     me: &Me<'_>,
-    wish: DialRequest,
+    request: DialRequest,
     judge: impl FnOnce(&Identity<'_>) -> Result<(), LinkRefusal> + Send,
 ) -> Result<Peer, HandshakeError> {
     let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
-    let hello = Hello { role: wish.role, to: wish.to, from: me.identity, nonce: rng().random::<Nonce>() };
+    let hello = Hello { role: request.role, to: request.to, from: me.identity, nonce: rng().random::<Nonce>() };
     let len = hello.write(&mut buffer).map_err(HandshakeError::Refused)?;
     let hello = &buffer[..len];
     stream.write_all(hello).await?;
@@ -139,12 +145,12 @@ pub async fn dial<S: Wire>(
         }
     })?;
     if let Err(refusal) = judge(&identity) {
-        // Said, so that it stands in the log there as well; if that fails, the end of the connection says enough.
+        // Send the reason so that the peer can log it. If that fails, closing the connection is enough.
         let _ = stream.write_all(&[refusal as u8]).await;
         let _ = stream.flush().await;
         return Err(HandshakeError::Refused(refusal));
     }
-    if wish.role == Role::Member {
+    if request.role == Role::Member {
         stream.write_all(&[READY]).await?;
         stream.flush().await?;
     }
@@ -181,7 +187,8 @@ async fn read_verdict<'b, S: Wire>(
     read_identity(body).map_err(HandshakeError::Refused)
 }
 
-/// The acceptor's side. `judge` is asked about a dialer that has proven the secret, and belongs to this cluster or is a guest.
+/// Runs the acceptor's side of the handshake. `judge` is only called for an authenticated dialer that belongs to this
+/// cluster or is a guest.
 ///
 /// # Errors
 /// [`HandshakeError`].
@@ -208,10 +215,10 @@ pub async fn accept<S: Wire>(
         stream.flush().await?;
         stream.read_exact(&mut proof).await
     };
-    // It waited until this node listened, say.
+    // The dialer may have timed out, for example while this node was not yet accepting.
     answered.await.map_err(|_| HandshakeError::GivenUp)?;
     let Some(secret) = shared(me.secret, Side::Dialer, &[said, &challenge], &proof) else {
-        // Without a proof of ours: one made for a stranger could be used to guess the secret.
+        // Send no proof: an unauthenticated peer could use it to guess the secret.
         let mut verdict = [0; VERDICT_HEAD_BYTES + PROOF_BYTES];
         verdict[0] = LinkRefusal::WrongSecret as u8;
         stream.write_all(&verdict).await?;
@@ -225,7 +232,7 @@ pub async fn accept<S: Wire>(
         return Err(HandshakeError::Refused(refusal));
     }
     if hello.role == Role::Member {
-        // A link stands when both want it: a dialer that has given up meanwhile must not push out the link that it made instead.
+        // Wait for confirmation, so that an abandoned attempt cannot replace the dialer's newer link.
         match stream.read_u8().await.map_err(|_| HandshakeError::GivenUp)? {
             READY => {}
             number => {
@@ -248,7 +255,7 @@ async fn read_hello<S: Wire>(
         Ok(read) => read,
         Err(refusal) => return Ok(Err(refusal)),
     };
-    // Also where the version is refused: closing with bytes unread would take the answer along.
+    // Read the body even if the version is rejected: closing with unread data would discard the response.
     stream.read_exact(&mut body[..len]).await?;
     Ok(version.map(|version| (version, PREFIX_BYTES + len)))
 }
@@ -257,14 +264,14 @@ fn is_of_this_cluster(hello: &Hello<'_>, me: &Me<'_>) -> Result<(), LinkRefusal>
     match hello.role {
         Role::Guest if hello.from.node == NodeId(0) => Ok(()),
         Role::Guest => Err(LinkRefusal::Broken),
-        // A node that belongs to no cluster wants to know who has the secret and comes to the wrong one.
+        // A node without a cluster lets any member authenticate, to detect that a cluster is looking for it.
         Role::Member | Role::Knock if [hello.from.cluster_id, ""].contains(&me.identity.cluster_id) => Ok(()),
         Role::Member | Role::Knock => Err(LinkRefusal::WrongCluster),
     }
 }
 
 async fn refuse_hello<S: Wire, T>(stream: &mut S, refusal: LinkRefusal) -> Result<T, HandshakeError> {
-    // What does not speak this protocol would not understand the answer.
+    // A peer that does not speak this protocol could not parse the response.
     if refusal != LinkRefusal::Broken {
         stream.write_all(&write_challenge(0, Err(refusal))).await?;
         stream.flush().await?;

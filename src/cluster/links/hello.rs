@@ -1,4 +1,4 @@
-//! What two nodes say of themselves before a link stands, as bytes. A stranger's bytes are read where they lie, in a buffer of fixed size: nothing is set aside for them.
+//! Encodes and decodes handshake messages. Unauthenticated input is parsed in a fixed-size buffer, without allocating.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,17 +7,16 @@ use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
 
-/// The protocol that this build speaks. A new one goes up by one, and keeps the old ones going for a release.
+/// The protocol version of this build. Each new version adds one, and older ones stay supported for a release.
 ///
-/// It goes up with the version of the ledger's rules, so that a node knows by it what the others would understand.
+/// It equals the ledger's rule version, so it also shows which rules a peer supports.
 pub const VERSION: u16 = Version::NEWEST.0;
-/// The oldest that it still speaks.
+/// The oldest supported protocol version.
 pub const OLDEST_VERSION: u16 = 1;
-/// How the first message starts, for ever: whatever the version, this much can be read.
+/// Size of the hello prefix. Its layout is the same in every version and must never change.
 pub const PREFIX_BYTES: usize = 16;
-/// Longest body of a hello, or of a verdict.
+/// Maximum body size of a hello or verdict.
 pub const BODY_MAX_BYTES: usize = 512;
-/// Length of a challenge.
 pub const CHALLENGE_BYTES: usize = 48;
 pub const NONCE_BYTES: usize = 32;
 
@@ -25,21 +24,22 @@ const MAGIC: &[u8; 8] = b"engage\x00L";
 const ID_MAX_BYTES: usize = 64;
 const NAME_MAX_BYTES: usize = 128;
 
-/// A number that was never used before.
+/// A random value that is used once.
 pub type Nonce = [u8; NONCE_BYTES];
 
-/// What a dialer wants.
+/// The purpose of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Role {
-    /// A link.
+    /// Establish a link.
     Member,
-    /// To be dialed: of a pair, the node with the higher id dials. The one with the lower id knocks when it has no link, and learns in this way that it was removed.
+    /// Ask to be dialed. The node with the lower ID knocks while it has no link, which is also how it learns that it
+    /// was removed.
     Knock,
-    /// To ask one question of [`crate::ports::peers::Service::Join`].
+    /// Send one request to [`crate::ports::peers::Service::Join`].
     Guest,
 }
 
-/// Who a node is.
+/// The identity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity<'a> {
     /// Empty for a guest.
@@ -49,13 +49,13 @@ pub struct Identity<'a> {
     pub uuid: &'a str,
     pub run: EdgeId,
     pub name: &'a str,
-    /// Stands behind all else that a node says.
+    /// Encoded separately, after the rest of the message.
     #[serde(skip)]
     pub postscript: HelloExtension<'a>,
 }
 
 impl Identity<'_> {
-    /// Whether its texts are in bounds, and can stand in a log.
+    /// Whether the strings are within their limits and safe to log.
     fn is_sound(&self) -> bool {
         let is_plain = |text: &str| !text.contains(char::is_control);
         self.cluster_id.len() <= ID_MAX_BYTES
@@ -69,28 +69,28 @@ impl Identity<'_> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello<'a> {
     pub role: Role,
-    /// The node that is expected to answer; 0 for a guest, who knows an address only.
+    /// The expected node. A guest knows only an address and sends 0.
     pub to: NodeId,
     #[serde(borrow)]
     pub from: Identity<'a>,
     pub nonce: Nonce,
 }
 
-/// What a node says behind its hello, and behind its verdict. An earlier version passes over it and says nothing there; a later one may say more.
+/// Fields appended to a hello or verdict. Earlier versions ignore and omit them; later versions may add more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HelloExtension<'a> {
-    /// How far its disk was when this run began; 0 where it counts nothing.
+    /// The disk sync count at the start of this run, or 0 if syncs are not counted.
     pub began_at: u64,
-    /// How far it is now; 0 while the process takes part in no group.
+    /// The current sync count, or 0 while the process takes part in no group.
     pub sync_count: u64,
-    /// Where other nodes reach it now. Empty where it does not say, or that is too long.
+    /// The advertised address. Empty if unknown or too long.
     pub address: &'a str,
-    /// With a refusal: where the process runs that is heard instead. Else empty.
+    /// In a rejection, the address of the process that is accepted instead. Otherwise empty.
     pub other: &'a str,
 }
 
 impl HelloExtension<'_> {
-    /// Writes it behind what stands in the buffer already; without the addresses where there is no room for them.
+    /// Writes the extension at offset `len`, omitting the addresses if they do not fit. Returns the new length.
     fn write(&self, buffer: &mut [u8], len: usize) -> usize {
         let bare = HelloExtension { address: "", other: "", ..*self };
         let written = [self, &bare].into_iter().find_map(|postscript| {
@@ -101,7 +101,7 @@ impl HelloExtension<'_> {
     }
 }
 
-/// Reads a body, and what stands behind it.
+/// Parses a body and its optional extension.
 fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtension<'a>), LinkRefusal> {
     let (read, rest) = postcard::take_from_bytes(body).map_err(|_| LinkRefusal::Broken)?;
     if rest.is_empty() {
@@ -111,10 +111,10 @@ fn read_body<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<(T, HelloExtensio
 }
 
 impl<'a> Hello<'a> {
-    /// The bytes of a hello, prefix included.
+    /// Encodes the hello with its prefix and returns the length.
     ///
     /// # Errors
-    /// [`LinkRefusal::TooLong`]: a name or an id of this node is too long.
+    /// [`LinkRefusal::TooLong`] if this node's name or ID is too long.
     pub fn write(&self, buffer: &mut [u8; PREFIX_BYTES + BODY_MAX_BYTES]) -> Result<usize, LinkRefusal> {
         let (prefix, body) = buffer.split_at_mut(PREFIX_BYTES);
         let len = write_body(self, &self.from, body)?;
@@ -126,7 +126,7 @@ impl<'a> Hello<'a> {
         Ok(PREFIX_BYTES + len)
     }
 
-    /// Reads the body behind a prefix.
+    /// Parses the body that follows the prefix.
     ///
     /// # Errors
     /// [`LinkRefusal::Broken`].
@@ -137,7 +137,7 @@ impl<'a> Hello<'a> {
     }
 }
 
-/// Writes what a node says of itself, with its identity in it.
+/// Encodes a body, followed by the extension of `identity`.
 ///
 /// # Errors
 /// [`LinkRefusal::TooLong`], [`LinkRefusal::Broken`].
@@ -149,10 +149,11 @@ fn write_body(body: &impl Serialize, identity: &Identity<'_>, buffer: &mut [u8])
     Ok(identity.postscript.write(buffer, len))
 }
 
-/// Reads the start of a hello: the version to speak, if there is one, and how long the body is.
+/// Parses the hello prefix into the negotiated version and the body length.
 ///
 /// # Errors
-/// [`LinkRefusal::Broken`], [`LinkRefusal::TooLong`]; [`LinkRefusal::Version`] for the version alone.
+/// [`LinkRefusal::Broken`] or [`LinkRefusal::TooLong`]. The inner result is [`LinkRefusal::Version`] if there is no
+/// common version.
 pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRefusal>, usize), LinkRefusal> {
     if &prefix[..8] != MAGIC {
         return Err(LinkRefusal::Broken);
@@ -168,7 +169,7 @@ pub fn read_prefix(prefix: &[u8; PREFIX_BYTES]) -> Result<(Result<u16, LinkRefus
     Ok((if is_spoken { Ok(version) } else { Err(LinkRefusal::Version) }, len))
 }
 
-/// The second message: the acceptor goes on with this version and nonce, or refuses. It says nothing of itself yet.
+/// Encodes the second message: the acceptor's version and nonce, or a rejection. It does not identify the acceptor.
 pub fn write_challenge(version: u16, answer: Result<&Nonce, LinkRefusal>) -> [u8; CHALLENGE_BYTES] {
     let mut bytes = [0; CHALLENGE_BYTES];
     bytes[..8].copy_from_slice(MAGIC);
@@ -180,10 +181,10 @@ pub fn write_challenge(version: u16, answer: Result<&Nonce, LinkRefusal>) -> [u8
     bytes
 }
 
-/// Reads a challenge: whether the acceptor goes on.
+/// Parses a challenge into the negotiated version.
 ///
 /// # Errors
-/// What the acceptor refuses for, on the outside; what is wrong with its bytes, within.
+/// The outer error means that the challenge is invalid. The inner error is the acceptor's rejection.
 pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkRefusal>, LinkRefusal> {
     if &bytes[..8] != MAGIC {
         return Err(LinkRefusal::Broken);
@@ -195,7 +196,7 @@ pub fn read_challenge(bytes: &[u8; CHALLENGE_BYTES]) -> Result<Result<u16, LinkR
     if (OLDEST_VERSION..=VERSION).contains(&version) { Ok(Ok(version)) } else { Err(LinkRefusal::Version) }
 }
 
-/// Writes who the acceptor is, for a verdict.
+/// Encodes the acceptor's identity for a verdict.
 ///
 /// # Errors
 /// [`LinkRefusal::TooLong`], [`LinkRefusal::Broken`].
@@ -203,7 +204,7 @@ pub fn write_identity(identity: &Identity<'_>, buffer: &mut [u8; BODY_MAX_BYTES]
     write_body(identity, identity, buffer)
 }
 
-/// Reads who the acceptor is.
+/// Parses the acceptor's identity.
 ///
 /// # Errors
 /// [`LinkRefusal::Broken`].
@@ -223,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_earlier_version_says_is_read_without_a_postscript() {
+    fn hello_without_extension_is_accepted() {
         let hello = Hello { role: Role::Member, to: NodeId(1), from: identity("n1"), nonce: [7; 32] };
         let earlier = Hello { from: Identity { postscript: HelloExtension::default(), ..hello.from }, ..hello };
         let bytes = postcard::to_stdvec(&hello).unwrap();
@@ -231,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_is_too_long_is_left_out_and_the_rest_is_said() {
+    fn oversized_address_is_omitted() {
         let (name, address) = ("n".repeat(128), "a".repeat(400));
         let mut from = identity(&name);
         from.postscript.address = &address;
@@ -242,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hello_is_read_as_it_was_written() {
+    fn hello_round_trips() {
         let name = "n".repeat(128);
         let hello = Hello { role: Role::Member, to: NodeId(1), from: identity(&name), nonce: [255; 32] };
         let mut buffer = [0; PREFIX_BYTES + BODY_MAX_BYTES];
@@ -253,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_agree_on_the_newest_version_that_both_speak() {
+    fn negotiation_picks_newest_common_version() {
         let prefix = |newest: u16, oldest: u16| {
             let mut bytes = [0; PREFIX_BYTES];
             bytes[..8].copy_from_slice(MAGIC);
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_forge_a_log_line_are_refused() {
+    fn names_with_control_characters_are_rejected() {
         let forged = Hello { role: Role::Member, to: NodeId(1), from: identity("n1\nn2"), nonce: [0; 32] };
         let bytes = postcard::to_stdvec(&forged).unwrap();
         assert_eq!(Hello::read(&bytes), Err(LinkRefusal::Broken));

@@ -1,6 +1,7 @@
-//! What arrives on a link after the proof: reads fragments, checks them, and puts messages together. Knows nothing of what they mean.
+//! The receiving side of a link: reads fragments, verifies them and reassembles messages.
 //!
-//! Its buffer has one size, and a message grows as its fragments arrive: what the other side claims sets no memory aside.
+//! The read buffer has a fixed size and a message grows only as its fragments arrive, so a claimed length never causes
+//! an allocation.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -13,7 +14,7 @@ use crate::ports::peers::Lane;
 
 const BUFFER_BYTES: usize = 2 * (FRAGMENT_MAX_BYTES + HEADER_BYTES);
 
-/// A whole message.
+/// A complete message.
 pub struct Incoming {
     pub kind: Kind,
     pub lane: Lane,
@@ -22,18 +23,18 @@ pub struct Incoming {
     pub body: Bytes,
 }
 
-/// Why nothing more arrives.
+/// Why reading stopped.
 #[derive(Debug, thiserror::Error)]
 pub enum InboxError {
-    #[error("the other side closed the connection")]
+    #[error("peer closed the connection")]
     Closed,
-    #[error("the connection broke: {0}")]
+    #[error("connection failed: {0}")]
     Io(#[from] std::io::Error),
     #[error(transparent)]
     Frame(#[from] FrameError),
 }
 
-/// A message of which the last fragment is not there yet.
+/// A message whose last fragment has not arrived yet.
 struct Partial {
     kind: Kind,
     service: u8,
@@ -41,11 +42,11 @@ struct Partial {
     body: BytesMut,
 }
 
-/// Reads messages.
+/// Reads messages from a stream.
 pub struct Inbox<R> {
     reader: R,
     buffer: Box<[u8]>,
-    /// What is in the buffer and not taken yet.
+    /// `start..end` is the unconsumed part of the buffer.
     start: usize,
     end: usize,
     partials: [Option<Partial>; 3],
@@ -53,16 +54,15 @@ pub struct Inbox<R> {
 }
 
 impl<R: AsyncRead + Unpin> Inbox<R> {
-    /// Takes messages up to a length.
     pub fn new(reader: R, message_max_bytes: usize) -> Inbox<R> {
         let buffer = vec![0; BUFFER_BYTES].into_boxed_slice();
         Inbox { reader, buffer, start: 0, end: 0, partials: [None, None, None], message_max_bytes }
     }
 
-    /// The next message. `heard_ms` is set whenever bytes arrive, be they a whole message or not.
+    /// Returns the next message. Updates `heard_ms` whenever any bytes arrive.
     ///
     /// # Errors
-    /// [`InboxError`]: there will be no other message.
+    /// Every [`InboxError`] is final.
     pub async fn next(&mut self, heard_ms: &AtomicU64) -> Result<Incoming, InboxError> {
         loop {
             while let Some((header, body_at)) = self.fragment()? {
@@ -80,11 +80,12 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
         }
     }
 
-    /// The fragment at the start of the buffer, checked, and where its body starts; none when it is not all there. It is taken out.
+    /// Verifies and consumes the first buffered fragment. Returns its header and body offset, or `None` if it is
+    /// incomplete.
     fn fragment(&mut self) -> Result<Option<(Header, usize)>, FrameError> {
         let waiting = &self.buffer[self.start..self.end];
         let Some((head, rest)) = waiting.split_first_chunk::<HEADER_BYTES>() else { return Ok(None) };
-        // Judged before its body is waited for: what is wrong is refused at once.
+        // Validate the header before waiting for the body, to reject bad input early.
         let header = Header::read(head)?;
         let Some(body) = rest.get(..header.len_bytes) else { return Ok(None) };
         Header::check(head, body)?;
@@ -94,34 +95,35 @@ impl<R: AsyncRead + Unpin> Inbox<R> {
     }
 
     fn assemble(&mut self, header: Header, body_at: usize) -> Result<Option<Incoming>, FrameError> {
-        let piece = &self.buffer[body_at..body_at + header.len_bytes];
-        // Control frames name the Raft lane but bypass its queue, so they can arrive between two fragments of a message.
+        let chunk = &self.buffer[body_at..body_at + header.len_bytes];
+        // Control frames name the Raft lane but bypass its queue, so they can arrive between two fragments of a
+        // message.
         let is_control = matches!(header.kind, Kind::Ping | Kind::Pong | Kind::Goodbye | Kind::Mark | Kind::Passed);
         if is_control && header == Header::bare(header.kind, header.id) {
             return Ok(Some(incoming(header, Bytes::new())));
         }
         let slot = &mut self.partials[index_of(header.lane)];
         let arrived_bytes = slot.as_ref().map_or(0, |partial| partial.body.len());
-        if arrived_bytes + piece.len() > self.message_max_bytes {
+        if arrived_bytes + chunk.len() > self.message_max_bytes {
             return Err(FrameError::TooLong);
         }
         if let (None, Rest::None) = (&slot, header.rest) {
-            // A copy, so that a short message that is kept for long does not keep the buffer.
-            return Ok(Some(incoming(header, Bytes::copy_from_slice(piece))));
+            // Copy, so that a small, long-lived message does not pin the buffer.
+            return Ok(Some(incoming(header, Bytes::copy_from_slice(chunk))));
         }
         let partial =
             slot.get_or_insert_with(|| Partial { kind: header.kind, service: header.service, id: header.id, body: BytesMut::new() });
         if (partial.kind, partial.service, partial.id) != (header.kind, header.service, header.id) {
             return Err(FrameError::Broken);
         }
-        partial.body.extend_from_slice(piece);
+        partial.body.extend_from_slice(chunk);
         if header.rest == Rest::Follows {
             return Ok(None);
         }
         Ok(slot.take().map(|partial| incoming(header, partial.body.freeze())))
     }
 
-    /// Moves what is left to the front, when there is no room for a whole fragment behind it.
+    /// Moves unconsumed bytes to the front if a full fragment would not fit otherwise.
     fn make_room(&mut self) {
         if self.start == self.end {
             (self.start, self.end) = (0, 0);
@@ -141,10 +143,10 @@ mod tests {
     use super::*;
     use tokio::io::AsyncWriteExt as _;
 
-    fn fragment(id: u64, rest: Rest, piece: &[u8]) -> Vec<u8> {
+    fn fragment(id: u64, rest: Rest, chunk: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        let header = Header { kind: Kind::Tell, lane: Lane::Session, service: 3, id, len_bytes: piece.len(), rest };
-        header.write(piece, &mut out);
+        let header = Header { kind: Kind::Tell, lane: Lane::Session, service: 3, id, len_bytes: chunk.len(), rest };
+        header.write(chunk, &mut out);
         out
     }
 
@@ -164,7 +166,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn messages_arrive_whole_however_the_bytes_come() {
+    async fn messages_are_reassembled_from_partial_reads() {
         let (mut near, far) = tokio::io::duplex(7);
         let long = vec![5; FRAGMENT_MAX_BYTES];
         let mut wire = fragment(0, Rest::None, b"short");
@@ -182,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_message_that_is_too_long_ends_the_link_before_it_is_held() {
+    async fn oversized_message_is_rejected_early() {
         let mut wire = Vec::new();
         for _ in 0..10 {
             wire.extend(fragment(1, Rest::Follows, &[0; 1_000]));
@@ -194,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_claimed_length_sets_nothing_aside() {
+    async fn claimed_length_allocates_nothing() {
         let mut wire = fragment(1, Rest::None, b"x");
         wire[..4].copy_from_slice(&(16 * 1024 * 1024_u32).to_le_bytes());
         let (_, error, held_bytes) = all_of(&wire, 16 * 1024 * 1024).await;
@@ -217,7 +219,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn fragments_of_two_messages_in_one_lane_are_refused() {
+    async fn interleaved_messages_in_one_lane_are_rejected() {
         let wire = [fragment(1, Rest::Follows, b"a"), fragment(2, Rest::None, b"b")].concat();
         let (_, error, _) = all_of(&wire, 1_000).await;
         assert!(matches!(error, InboxError::Frame(FrameError::Broken)), "{error}");

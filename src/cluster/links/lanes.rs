@@ -1,10 +1,11 @@
-//! What one link has to send: a bounded queue for each lane, and which fragments make the next write. Sends nothing itself.
+//! The send queues of one link, one bounded queue per lane, and the scheduling of fragments into writes.
 //!
-//! A write holds up to 256 KiB: what the link itself has to say, then Raft, then sessions, then snapshots, each as far as there is room. So a lane that can wait moves when the
-//! earlier ones are empty; and one that got no room for eight writes puts one fragment first, so that none is starved.
+//! A write holds about 256 KiB and is filled in priority order: control frames, Raft, sessions, snapshots. To prevent
+//! starvation, a lane that was left out of eight writes sends one fragment first.
 //!
-//! What was written lies in the kernels' buffers, megabytes of it if the other side reads slowly, and what is urgent would stand behind it. So of snapshots no more than 1 MiB is on
-//! its way at a time: marks in the stream come back when the other side has handled what was before them.
+//! If the peer reads slowly, megabytes can pile up in the kernel buffers and delay urgent messages. Snapshot data in
+//! flight is therefore limited to 1 MiB: the sender inserts marks, and the peer acknowledges each mark after handling
+//! the data before it.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,17 +17,17 @@ use super::config::LaneBound;
 use super::frame::{FRAGMENT_MAX_BYTES, HEADER_BYTES, Header, Kind, LANES, Rest, index_of};
 use crate::ports::peers::Lane;
 
-/// About the most that one write holds; a last fragment may pass it.
+/// Target size of one write. The last fragment may exceed it.
 pub const WRITE_BYTES: usize = 256 * 1024;
-/// Writes that a lane may get no room in.
+/// Number of writes that a lane may be left out of before it goes first.
 const STARVED_WRITES: u32 = 8;
-/// Of snapshots, no more than this is on its way, and a fragment.
+/// Limit on snapshot data in flight. It can be exceeded by one fragment.
 const WINDOW_BYTES: u64 = 1024 * 1024;
 const MARK_EVERY_BYTES: u64 = WINDOW_BYTES / 4;
-/// Pings, pongs and the like that wait.
+/// Maximum queued control frames.
 const CONTROL_MAX: usize = 64;
 
-/// A message on its way out.
+/// A message to send.
 #[derive(Clone)]
 pub struct Outgoing {
     pub kind: Kind,
@@ -35,32 +36,32 @@ pub struct Outgoing {
     pub body: Bytes,
 }
 
-/// A fragment of a message on its way out.
+/// A fragment to send.
 pub struct Fragment {
     pub header: Header,
     pub bytes: Bytes,
 }
 
-/// The lane holds as much as it may, or the link ends.
+/// The lane is full or the link is closing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneFull;
 
 struct Queue {
     waiting: VecDeque<Outgoing>,
-    /// Invariant: what is left to send of all that waits, headers included.
+    /// Invariant: the unsent bytes of all queued messages, including headers.
     bytes: usize,
-    /// Bytes of the first message that are sent.
+    /// Bytes of the first message that have been sent.
     sent_bytes: usize,
     starved_writes: u32,
     bound: LaneBound,
 }
 
-/// How much of snapshots is on its way, counted from the start of the link.
+/// Flow control for snapshot data. Counts start when the link comes up.
 #[derive(Default)]
 struct Window {
     sent_bytes: u64,
     marked_bytes: u64,
-    /// The other side has handled so much.
+    /// Bytes that the peer has acknowledged.
     passed_bytes: u64,
 }
 
@@ -69,7 +70,7 @@ impl Window {
         self.sent_bytes - self.passed_bytes < WINDOW_BYTES
     }
 
-    /// Counts a fragment; now and then, a mark has to follow it.
+    /// Counts a sent fragment. Returns a mark if one is due.
     fn sent(&mut self, bytes: usize) -> Option<Fragment> {
         self.sent_bytes += u64::try_from(bytes).unwrap_or(u64::MAX);
         if self.sent_bytes - self.marked_bytes < MARK_EVERY_BYTES {
@@ -85,7 +86,7 @@ struct LaneState {
     control: VecDeque<Header>,
     queues: [Queue; 3],
     is_closed: bool,
-    /// What is said when all else has been.
+    /// The frame to send after all queues are empty.
     last: Option<Header>,
 }
 
@@ -96,7 +97,7 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    /// Bounds in the order of [`LANES`].
+    /// `bounds` is in the order of [`LANES`].
     #[must_use]
     pub fn new(bounds: [LaneBound; 3]) -> Lanes {
         let queues = bounds.map(|bound| Queue { waiting: VecDeque::new(), bytes: 0, sent_bytes: 0, starved_writes: 0, bound });
@@ -109,7 +110,7 @@ impl Lanes {
     /// Queues a message.
     ///
     /// # Errors
-    /// [`LaneFull`]: it was not queued.
+    /// [`LaneFull`] if the message was not queued.
     pub fn push(&self, lane: Lane, message: Outgoing) -> Result<(), LaneFull> {
         let mut state = self.lock();
         if state.is_closed {
@@ -121,15 +122,15 @@ impl Lanes {
         Ok(())
     }
 
-    /// Queues something that the link itself has to say, ahead of all lanes. Where too much of that waits, nobody reads on the other side, and it is dropped: the silence will
-    /// end the link.
+    /// Queues a control frame ahead of all lanes. If the control queue is full, the peer has stopped reading: the frame
+    /// is dropped and the link will time out.
     pub fn push_control(&self, header: Header) {
         let mut state = self.lock();
         if state.is_closed {
             return;
         }
         if header.kind == Kind::Passed {
-            // The later mark tells all that an earlier one would.
+            // The new acknowledgement supersedes earlier ones.
             state.control.retain(|waiting| waiting.kind != Kind::Passed);
         }
         if state.control.len() < CONTROL_MAX {
@@ -139,17 +140,17 @@ impl Lanes {
         self.changed.notify_one();
     }
 
-    /// A mark came back.
+    /// Records the acknowledgement of a mark.
     pub fn passed(&self, mark: u64) {
         let mut state = self.lock();
-        // Only what was marked can have passed, whatever the other side says.
+        // The peer cannot acknowledge more than was marked.
         let window = &mut state.window;
         window.passed_bytes = window.passed_bytes.max(mark.min(window.marked_bytes));
         drop(state);
         self.changed.notify_one();
     }
 
-    /// Takes nothing more; what is queued is still given out, and then this.
+    /// Rejects new messages. Queued messages are still sent, followed by `last`.
     pub fn close(&self, last: Header) {
         let mut state = self.lock();
         if !state.is_closed {
@@ -160,7 +161,7 @@ impl Lanes {
         self.changed.notify_one();
     }
 
-    /// Takes nothing more, and drops what is queued.
+    /// Rejects new messages and drops the queued ones.
     pub fn clear(&self) {
         let mut state = self.lock();
         state.is_closed = true;
@@ -171,15 +172,15 @@ impl Lanes {
         }
     }
 
-    /// Bytes that wait, for each lane.
+    /// Returns the queued bytes per lane.
     #[must_use]
     pub fn queued_bytes(&self) -> [usize; 3] {
         let state = self.lock();
         [state.queues[0].bytes, state.queues[1].bytes, state.queues[2].bytes]
     }
 
-    /// Waits for something to send, and puts the fragments of the next write into `write`, which must be empty. False when there will be nothing more.
-    /// For one caller at a time.
+    /// Waits for data and puts the fragments of the next write into `write`, which must be empty. Returns `false` once
+    /// the lanes are closed and drained. Must not be called concurrently.
     pub async fn next_write(&self, write: &mut Vec<Fragment>) -> bool {
         loop {
             let is_drained = {
@@ -194,7 +195,7 @@ impl Lanes {
                 return false;
             }
             self.changed.notified().await;
-            // What else is about to be queued goes with it: the heartbeats of all groups come together.
+            // Yield to batch messages that are queued together, such as the heartbeats of all groups.
             tokio::task::yield_now().await;
         }
     }
@@ -226,7 +227,7 @@ impl LaneState {
     }
 }
 
-/// A write that is being put together.
+/// A write being assembled.
 struct Filling<'a> {
     write: &'a mut Vec<Fragment>,
     room: usize,
@@ -234,10 +235,10 @@ struct Filling<'a> {
 }
 
 impl Filling<'_> {
-    fn add(&mut self, piece: Fragment) {
-        self.room = self.room.saturating_sub(piece.bytes.len() + HEADER_BYTES);
-        let mark = if piece.header.lane == Lane::Snapshot { self.window.sent(piece.bytes.len() + HEADER_BYTES) } else { None };
-        self.write.push(piece);
+    fn add(&mut self, fragment: Fragment) {
+        self.room = self.room.saturating_sub(fragment.bytes.len() + HEADER_BYTES);
+        let mark = if fragment.header.lane == Lane::Snapshot { self.window.sent(fragment.bytes.len() + HEADER_BYTES) } else { None };
+        self.write.push(fragment);
         self.write.extend(mark);
     }
 }
@@ -254,7 +255,7 @@ impl Queue {
         Ok(())
     }
 
-    /// Moves up to so many fragments into the write, while there is room.
+    /// Moves up to `count_max` fragments into the write while it has space.
     fn take(&mut self, lane: Lane, count_max: usize, filling: &mut Filling<'_>) {
         let is_waiting = !self.waiting.is_empty();
         self.starved_writes = if is_waiting && filling.room == 0 { self.starved_writes + 1 } else { 0 };
@@ -262,12 +263,12 @@ impl Queue {
             if filling.room == 0 || (lane == Lane::Snapshot && !filling.window.is_open()) {
                 return;
             }
-            let Some(piece) = self.next_piece(lane) else { return };
-            filling.add(piece);
+            let Some(fragment) = self.next_fragment(lane) else { return };
+            filling.add(fragment);
         }
     }
 
-    fn next_piece(&mut self, lane: Lane) -> Option<Fragment> {
+    fn next_fragment(&mut self, lane: Lane) -> Option<Fragment> {
         let first = self.waiting.front()?;
         let end = first.body.len().min(self.sent_bytes + FRAGMENT_MAX_BYTES);
         let bytes = first.body.slice(self.sent_bytes..end);
@@ -280,7 +281,7 @@ impl Queue {
             self.sent_bytes = 0;
             self.waiting.pop_front();
         }
-        debug_assert!(!self.waiting.is_empty() || self.bytes == 0, "the bytes of a lane don't add up");
+        debug_assert!(!self.waiting.is_empty() || self.bytes == 0, "empty lane has a nonzero byte count");
         Some(Fragment { header, bytes })
     }
 }

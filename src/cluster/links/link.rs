@@ -1,5 +1,8 @@
-//! One link that stands: three tasks over one proven connection. The supervisor pings, watches for silence and tells of up and down; the reader hands on what arrives; the writer
-//! sends what the lanes hold. Whichever ends first ends the link.
+//! An established link: three tasks on one authenticated connection. The link ends when any of them does.
+//!
+//! - The supervisor sends pings, detects timeouts and notifies watchers.
+//! - The reader dispatches incoming messages.
+//! - The writer drains the lanes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -25,16 +28,16 @@ use crate::clock;
 use crate::ports::network::LinkUp;
 use crate::ports::peers::{Lane, PeerError, Service};
 
-/// One link.
+/// A link to one peer.
 pub struct Link {
     pub up: LinkUp,
     pub lanes: Lanes,
     pub asks: Arc<Asks>,
     pub meters: Meters,
     message_max_bytes: usize,
-    /// When bytes arrived last, by [`clock::monotonic_ms`].
+    /// When bytes last arrived, by [`clock::monotonic_ms`].
     heard_ms: AtomicU64,
-    /// Pings bear the time since then.
+    /// The origin of ping timestamps.
     started: Instant,
     is_ended: AtomicBool,
     closing: watch::Sender<bool>,
@@ -42,7 +45,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// A link that is about to run.
+    /// Creates a link. Start it with [`Link::run`].
     #[must_use]
     pub fn new(up: LinkUp, shared: &LinkState) -> Arc<Link> {
         let tuning = &shared.config.tuning;
@@ -60,12 +63,12 @@ impl Link {
         })
     }
 
-    /// Whether it stands no more; it may not have told everybody yet.
+    /// Whether the link has ended. Watchers may not have been notified yet.
     pub fn is_ended(&self) -> bool {
         self.is_ended.load(Ordering::Acquire)
     }
 
-    /// Sends a message.
+    /// Sends a one-way message.
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
@@ -73,7 +76,7 @@ impl Link {
         self.send(lane, Outgoing { kind: Kind::Tell, service: service as u8, id: 0, body })
     }
 
-    /// Sends a question.
+    /// Sends a request.
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
@@ -90,7 +93,7 @@ impl Link {
     pub fn send(&self, lane: Lane, message: Outgoing) -> Result<(), PeerError> {
         let len_bytes = message.body.len();
         if len_bytes > self.message_max_bytes {
-            error!(node = %self.up.node, service = message.service, len_bytes, "a message is longer than a link takes");
+            error!(node = %self.up.node, service = message.service, len_bytes, "message exceeds the link's size limit");
             return Err(PeerError::NotSent);
         }
         self.lanes.push(lane, message).map_err(|_| {
@@ -99,23 +102,23 @@ impl Link {
         })
     }
 
-    /// Says goodbye, sends what waits as far as there is time, and ends. Does not wait for it.
+    /// Starts a graceful close: flushes the queues as far as time allows and sends a goodbye. Returns immediately.
     pub fn close(&self, why: Option<LinkRefusal>) {
         let goodbye = Header::bare(Kind::Goodbye, why.map_or(0, |why| why as u64));
         if why.is_some() {
-            // The other side has to learn it even if there is no time for all that waits.
+            // The peer must get the reason even if the queues cannot be flushed in time.
             self.lanes.push_control(goodbye);
         }
         self.lanes.close(goodbye);
         self.closing.send_replace(true);
     }
 
-    /// Waits until it has ended, and everybody was told.
+    /// Waits until the link has ended and all watchers have been notified.
     pub async fn finished(&self) {
         until_true(self.finished.subscribe()).await;
     }
 
-    /// Takes the time of a ping back.
+    /// Records the round-trip time of a ping.
     pub fn pong(&self, id: u64) {
         let took = self.age().saturating_sub(Duration::from_micros(id));
         self.meters.round_trip.record(took.as_secs_f64());
@@ -125,7 +128,7 @@ impl Link {
         clock::monotonic().saturating_duration_since(self.started)
     }
 
-    /// Runs the link to its end.
+    /// Runs the link until it ends.
     pub async fn run(self: Arc<Link>, shared: Arc<LinkState>, stream: Box<dyn Duplex>) {
         info!(node = %self.up.node, name = %self.up.name, link = self.up.link, "link up");
         self.meters.came_up();
@@ -143,7 +146,7 @@ impl Link {
                 Ending::Requested
             }
         };
-        // From here on nothing is taken or handed on, and who waits for an answer learns that there is none.
+        // Stop accepting and dispatching messages, and fail pending requests.
         self.is_ended.store(true, Ordering::Release);
         self.lanes.clear();
         self.asks.end();
@@ -154,7 +157,7 @@ impl Link {
         self.finished.send_replace(true);
     }
 
-    /// Pings, and returns when nothing was heard for too long.
+    /// Sends pings. Returns when nothing has been received for `silent_ms`.
     async fn beat(&self, shared: &LinkState) {
         let tuning = &shared.config.tuning;
         let mut last_beat_ms = clock::monotonic_ms();
@@ -164,7 +167,7 @@ impl Link {
             self.meters.show_queues(self.lanes.queued_bytes());
             tokio::time::sleep(Duration::from_millis(tuning.ping_ms)).await;
             let now_ms = clock::monotonic_ms();
-            // A process that was paused must not take its own sleep for the other's silence: what arrived meanwhile has not been read yet.
+            // If this process was paused, data may be waiting unread. Do not count the pause against the peer.
             let overslept = now_ms.saturating_sub(last_beat_ms) > tuning.ping_ms + tuning.silent_ms / 2;
             if overslept {
                 self.heard_ms.fetch_max(now_ms, Ordering::Relaxed);
@@ -177,7 +180,7 @@ impl Link {
     }
 }
 
-/// Its sender is a field of the link, and lives as long as whoever waits here.
+/// Waits for `true`. The sender is a field of the link, so it outlives the wait.
 async fn until_true(mut receiver: watch::Receiver<bool>) {
     let _ = receiver.wait_for(|is_so| *is_so).await;
 }
@@ -197,19 +200,19 @@ async fn read(link: Arc<Link>, shared: Arc<LinkState>, reading: Reading) -> Endi
 }
 
 async fn write(link: Arc<Link>, mut writing: Writing) -> Ending {
-    let mut pieces: Vec<Fragment> = Vec::new();
+    let mut fragments: Vec<Fragment> = Vec::new();
     let mut bytes = Vec::with_capacity(WRITE_BYTES);
-    while link.lanes.next_write(&mut pieces).await {
-        for piece in pieces.drain(..) {
-            piece.header.write(&piece.bytes, &mut bytes);
-            count(&link, &piece);
+    while link.lanes.next_write(&mut fragments).await {
+        for fragment in fragments.drain(..) {
+            fragment.header.write(&fragment.bytes, &mut bytes);
+            count(&link, &fragment);
         }
         if let Err(error) = send(&mut writing, &bytes).await {
             return Ending::Broken(error.into());
         }
         bytes.clear();
     }
-    // The other side may have gone first.
+    // The peer may have closed first.
     let _ = writing.shutdown().await;
     Ending::Requested
 }
@@ -219,10 +222,10 @@ async fn send(writing: &mut Writing, bytes: &[u8]) -> std::io::Result<()> {
     writing.flush().await
 }
 
-fn count(link: &Link, piece: &Fragment) {
-    let way = &link.meters.out[index_of(piece.header.lane)];
-    way.bytes.increment(u64::try_from(piece.bytes.len()).unwrap_or(u64::MAX));
-    if piece.header.rest == Rest::None {
+fn count(link: &Link, fragment: &Fragment) {
+    let way = &link.meters.out[index_of(fragment.header.lane)];
+    way.bytes.increment(u64::try_from(fragment.bytes.len()).unwrap_or(u64::MAX));
+    if fragment.header.rest == Rest::None {
         way.messages.increment(1);
     }
 }

@@ -1,6 +1,6 @@
-//! Whom this node may link with: the members, where they are reached, and which were removed. Pure state; dials nobody.
+//! The nodes that this node may link with: current members, their addresses, and removed nodes. Does no I/O.
 //!
-//! Node ids are never used again, so what is kept of a removed one is a few bytes, and its number is bounded by the ids ever given out.
+//! Node IDs are never reused. Each removed node keeps a small entry, so the map is limited by the number of IDs issued.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,75 +12,75 @@ use super::hello::{Hello, Identity, OLDEST_VERSION, Role, VERSION};
 use super::refusal::LinkRefusal;
 use crate::ports::peers::NodeId;
 
-/// More nodes than this never join while another one is away.
+/// Maximum number of nodes assumed to join while this node is offline.
 const JOINED_AWAY_MAX: u64 = 1_000;
 
-/// What is known of one node.
+/// The link state of one node.
 #[derive(Debug, Default)]
 pub struct PeerMember {
-    /// Where it is reached, as the cluster has it. None when it was removed.
+    /// The address recorded by the cluster. `None` if the node was removed.
     pub address: Option<String>,
-    /// Where it was seen last, by its own word or that of somebody who has a link to it. Newer than what the cluster has, or older.
+    /// The address last reported by the node or one of its peers. May be newer or older than `address`.
     seen_at: Option<String>,
-    /// The data directory behind the id, as it was proven first.
+    /// The data directory UUID from the first authenticated handshake with this ID.
     uuid: Option<String>,
-    /// Whether it has let this process in, or could not be asked. Not where it hears another one in its place.
+    /// Whether the node accepted this process or was unreachable. False if it accepts another process instead.
     pub has_answered: bool,
-    /// What it was called when it had a link last; none before the first.
+    /// The node's name on its most recent link.
     pub name: Option<String>,
-    /// The newest version that it knew when it had a link last; none before the first.
+    /// The protocol version of its most recent link.
     pub version: Option<u16>,
-    /// Links there were so far.
+    /// Number of links established so far.
     pub link_count: u64,
-    /// How many there had been when its process was last told to have ended.
+    /// The value of `link_count` when its process was last reported as ended.
     pub ended_count: u64,
-    /// The task that dials it, or knocks at it.
+    /// The task that dials or knocks.
     pub dialer: Option<AbortHandle>,
-    /// Makes the dialer try at once.
+    /// Makes the dialer retry immediately.
     pub wake: Arc<Notify>,
 }
 
-/// All nodes that this node was told of.
+/// All known nodes.
 #[derive(Debug)]
 pub struct Members {
     me: NodeId,
     by_id: BTreeMap<NodeId, PeerMember>,
-    /// The newest node that the cluster has told of. Ids are given out in order, and it tells of all of them: what it has not told of is newer, or was removed.
+    /// The highest ID learned from the cluster state. IDs are issued in order, so an unknown node with a lower ID was
+    /// removed.
     told: NodeId,
-    /// No link is wanted any more.
+    /// Set on shutdown to prevent new links.
     pub is_stopped: bool,
 }
 
 impl Members {
-    /// Nobody is known yet.
     #[must_use]
     pub const fn new(me: NodeId) -> Members {
         Members { me, by_id: BTreeMap::new(), told: me, is_stopped: false }
     }
 
-    /// A node's entry, made where there is none.
+    /// Returns a node's entry, creating it if needed.
     pub fn entry(&mut self, node: NodeId) -> &mut PeerMember {
         self.by_id.entry(node).or_default()
     }
 
-    /// The cluster has told of this node, and so of all before it.
+    /// Records that the cluster state covers all IDs up to `node`.
     pub fn was_told_of(&mut self, node: NodeId) {
         self.told = self.told.max(node);
     }
 
-    /// A member; not one that was removed.
+    /// Returns a member, or `None` if the node is unknown or removed.
     pub fn member(&mut self, node: NodeId) -> Option<&mut PeerMember> {
         self.by_id.get_mut(&node).filter(|member| member.address.is_some())
     }
 
-    /// All addresses at which a member may be, the likeliest first.
+    /// Returns the known addresses of a member, most likely first.
     pub fn addresses(&self, node: NodeId) -> Vec<String> {
         let Some(member) = self.by_id.get(&node) else { return Vec::new() };
         let recorded = member.address.as_ref().filter(|address| Some(*address) != member.seen_at.as_ref());
         member.seen_at.iter().chain(recorded).cloned().collect()
     }
 
-    /// A member was seen at this address. Its dialer looks there at once.
+    /// Records an address at which a member was seen, and wakes its dialer.
     pub fn saw(&mut self, node: NodeId, address: &str) {
         let Some(member) = self.member(node).filter(|_| !address.is_empty()) else { return };
         if member.seen_at.as_deref() != Some(address) {
@@ -89,7 +89,7 @@ impl Members {
         }
     }
 
-    /// Nobody has answered any more; all are asked at once.
+    /// Resets `has_answered` for all members and wakes their dialers.
     pub fn ask_anew(&mut self) {
         for member in self.by_id.values_mut() {
             member.has_answered = false;
@@ -97,33 +97,33 @@ impl Members {
         }
     }
 
-    /// Whether all members have let this process in, or could not be asked.
+    /// Whether every member has accepted this process or was unreachable.
     pub fn have_all_answered(&self) -> bool {
         self.by_id.values().all(|member| member.address.is_none() || member.has_answered)
     }
 
-    /// The newest version that all members are known to have.
+    /// Returns the newest version that all members are known to support.
     pub fn version(&self) -> u16 {
         let members = self.by_id.values().filter(|member| member.address.is_some());
         members.map(|member| member.version.unwrap_or(OLDEST_VERSION)).min().unwrap_or(VERSION)
     }
 
-    /// The newest version that a node had when it had a link last.
+    /// Returns the version of a node's most recent link.
     pub fn version_of(&self, node: NodeId) -> u16 {
         self.by_id.get(&node).and_then(|member| member.version).unwrap_or(OLDEST_VERSION)
     }
 
-    /// Whether there is anybody to link with.
+    /// Whether there is any other member.
     pub fn has_members(&self) -> bool {
         self.by_id.values().any(|member| member.address.is_some())
     }
 
-    /// Takes all dialers out.
+    /// Removes and returns all dialer handles.
     pub fn take_dialers(&mut self) -> Vec<AbortHandle> {
         self.by_id.values_mut().filter_map(|member| member.dialer.take()).collect()
     }
 
-    /// Whether a proven dialer may have what it wants.
+    /// Decides whether to admit an authenticated dialer.
     ///
     /// # Errors
     /// [`LinkRefusal`].
@@ -134,7 +134,7 @@ impl Members {
         if hello.to != self.me {
             return Err(LinkRefusal::WrongNode);
         }
-        // Of a pair, the node with the higher id makes the link; the other one may only knock.
+        // The node with the higher ID makes the link. The other may only knock.
         let from = hello.from.node;
         let is_for_it_to_do = if hello.role == Role::Member { from > self.me } else { from < self.me };
         if from != self.me && !is_for_it_to_do {
@@ -144,8 +144,8 @@ impl Members {
         self.recognise(from, hello.from.uuid)
     }
 
-    /// A node above all that the cluster has told of joined while this one was away. It may lead the meta group by now, and then nobody else tells this node of it. Others that
-    /// were let in so say nothing of it: several may have joined.
+    /// Admits a node that joined while this node was offline. It may now lead the metadata group, in which case nothing
+    /// else would announce it. `told` is not raised, because nodes with lower IDs may have joined too.
     fn admit_newer(&mut self, from: &Identity<'_>) {
         let is_newer = from.node > self.told && from.node.0 - self.told.0 <= JOINED_AWAY_MAX;
         if is_newer && !self.by_id.contains_key(&from.node) {
@@ -153,7 +153,7 @@ impl Members {
         }
     }
 
-    /// Whether a node that has proven the secret is the member that it claims to be: the first uuid that came with an id is the one that counts.
+    /// Checks that an authenticated node is the member it claims to be. The first UUID seen for an ID is binding.
     ///
     /// # Errors
     /// [`LinkRefusal`].
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn only_members_are_let_in_and_only_the_higher_id_dials() {
+    fn only_members_with_higher_ids_may_dial() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 7, "h:1");
         assert_eq!(judge(&mut members, Role::Member, 6, "a"), Err(LinkRefusal::Stranger));
@@ -205,28 +205,29 @@ mod tests {
         assert_eq!(judge(&mut members, Role::Member, 7, "a"), Err(LinkRefusal::Removed));
     }
 
-    /// A node that was down while another one joined, and came back when that one led the meta group, never heard of it: the simulation found it, seed 829589481295.
+    /// Otherwise a node that restarts while a newer node leads the metadata group never learns of that node (simulation
+    /// seed 829589481295).
     #[test]
-    fn a_member_that_joined_while_this_node_was_away_is_let_in() {
+    fn member_that_joined_during_downtime_is_admitted() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 3, "h:2");
-        assert_eq!(judge(&mut members, Role::Member, u64::MAX, "d"), Err(LinkRefusal::Stranger), "nobody joins so often");
+        assert_eq!(judge(&mut members, Role::Member, u64::MAX, "d"), Err(LinkRefusal::Stranger), "implausibly high ID");
         assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()));
         assert_eq!(judge(&mut members, Role::Member, 7, "b"), Err(LinkRefusal::WrongUuid));
-        assert_eq!(judge(&mut members, Role::Member, 6, "c"), Ok(()), "another one that joined meanwhile");
+        assert_eq!(judge(&mut members, Role::Member, 6, "c"), Ok(()), "another new member");
         know(&mut members, 9, "h:3");
-        assert_eq!(judge(&mut members, Role::Member, 8, "e"), Err(LinkRefusal::Stranger), "the cluster has told of all members up to 9");
+        assert_eq!(judge(&mut members, Role::Member, 8, "e"), Err(LinkRefusal::Stranger), "all members up to 9 are known");
         members.was_told_of(NodeId(12));
         members.entry(NodeId(12)).address = None;
         assert_eq!(judge(&mut members, Role::Member, 12, "f"), Err(LinkRefusal::Removed));
-        assert_eq!(judge(&mut members, Role::Member, 11, "g"), Err(LinkRefusal::Stranger), "and up to the last one that was removed");
+        assert_eq!(judge(&mut members, Role::Member, 11, "g"), Err(LinkRefusal::Stranger), "removed nodes also raise the highest known ID");
     }
 
     #[test]
-    fn a_member_is_looked_for_where_it_was_seen_and_where_the_cluster_has_it() {
+    fn addresses_include_seen_and_recorded() {
         let mut members = Members::new(NodeId(5));
         members.saw(NodeId(7), "new:1");
-        assert!(members.addresses(NodeId(7)).is_empty(), "nobody is a member by being seen");
+        assert!(members.addresses(NodeId(7)).is_empty(), "being seen does not make a member");
         know(&mut members, 7, "old:1");
         members.saw(NodeId(7), "new:1");
         members.saw(NodeId(7), "");
@@ -236,13 +237,13 @@ mod tests {
     }
 
     #[test]
-    fn one_id_has_one_data_directory() {
+    fn node_id_is_bound_to_one_uuid() {
         let mut members = Members::new(NodeId(5));
         know(&mut members, 7, "h:1");
         assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()));
         assert_eq!(judge(&mut members, Role::Member, 7, "other"), Err(LinkRefusal::WrongUuid));
         assert_eq!(members.recognise(NodeId(7), "other"), Err(LinkRefusal::WrongUuid));
-        assert_eq!(judge(&mut members, Role::Member, 5, "other"), Err(LinkRefusal::WrongUuid), "somebody claims this node's own id");
-        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()), "the first one still counts");
+        assert_eq!(judge(&mut members, Role::Member, 5, "other"), Err(LinkRefusal::WrongUuid), "peer claims this node's ID");
+        assert_eq!(judge(&mut members, Role::Member, 7, "a"), Ok(()), "the first UUID is still accepted");
     }
 }

@@ -1,4 +1,4 @@
-//! The metrics of one link, looked up once: a message costs an addition.
+//! Metric handles for one link. They are looked up once, so recording a message is a single addition.
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
@@ -23,7 +23,7 @@ pub struct DirectionMeters {
 }
 
 impl Meters {
-    /// By the name of the node.
+    /// Registers the metrics, labelled with the node's name.
     #[must_use]
     pub fn new(node: &str) -> Meters {
         let way = |direction: &'static str| {
@@ -43,19 +43,18 @@ impl Meters {
         }
     }
 
-    /// The link came up.
     pub fn came_up(&self) {
         self.up.set(1.0);
         self.opened.increment(1);
     }
 
-    /// The link went down: nothing waits any more.
+    /// Marks the link as down and its queues as empty.
     pub fn went_down(&self) {
         self.up.set(0.0);
         self.show_queues([0; 3]);
     }
 
-    /// What waits, for each lane.
+    /// Sets the queued bytes per lane.
     pub fn show_queues(&self, bytes: [usize; 3]) {
         for (gauge, bytes) in self.queue_bytes.iter().zip(bytes) {
             gauge.set(f64::from(u32::try_from(bytes).unwrap_or(u32::MAX)));

@@ -1,9 +1,15 @@
-//! The links of a node to all others: one proven TCP connection per pair, made by the node with the higher id, with a bounded lane each for Raft, sessions and snapshots. It
-//! knows nothing of what goes over it.
+//! The transport between nodes: one authenticated TCP connection per pair, dialed by the node with the higher ID. Each
+//! link has a bounded lane for Raft, sessions and snapshots. Payloads are opaque.
 //!
-//! What is promised to those who use it: messages of one lane arrive in order, each once or not at all, and none is missing in between unless a call said so
-//! ([`PeerError::NotSent`]: the lane was full) or the link went down, which is told. A link has a number; what arrives over a later one was sent after what arrived over an
-//! earlier one. The handshake proves who is there; that nobody reads or changes what follows, TLS must see to.
+//! Start at [`Links`]. `handshake` authenticates a connection, `link` runs it, and `lanes` schedules its writes. A
+//! *guest* is a node that knows the secret but connects without being a member, to discover nodes or to join.
+//!
+//! # Guarantees
+//!
+//! - Messages on one lane arrive in order and at most once.
+//! - A gap is always reported: the call returns [`PeerError::NotSent`], or watchers see the link go down.
+//! - Links to a node are numbered. Messages on a later link were sent after those on an earlier one.
+//! - The handshake authenticates the peer. Confidentiality and integrity of later traffic require TLS.
 
 mod accepting;
 mod asks;
@@ -62,26 +68,26 @@ use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Serve, Service};
 use dialing::Dialer;
 use shared::LinkState;
 
-/// All links of this node. To be stopped by [`Links::stop`]; dropped, they go on.
+/// All links of this node. They keep running when this is dropped; call [`Links::stop`] to close them.
 pub struct Links {
     shared: Arc<LinkState>,
     accepting: Mutex<Vec<JoinHandle<()>>>,
 }
 
 impl Links {
-    /// No link yet. Everything runs on the runtime given.
+    /// Creates an empty set of links whose tasks run on `runtime`.
     #[must_use]
     pub fn new(config: LinkConfig, runtime: Handle) -> Arc<Links> {
         Arc::new(Links { shared: Arc::new(LinkState::new(config, runtime)), accepting: Mutex::new(Vec::new()) })
     }
 
-    /// Accepts from now on.
+    /// Starts accepting connections.
     pub fn listen(self: &Arc<Self>, listener: std::net::TcpListener) {
         let _runtime = self.shared.runtime.enter();
         let listener = match listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener)) {
             Ok(listener) => listener,
             Err(error) => {
-                error!(%error, "the cluster port can't be listened on");
+                error!(%error, "failed to listen on the cluster port");
                 return;
             }
         };
@@ -89,13 +95,13 @@ impl Links {
         self.accepting.lock().unwrap_or_else(PoisonError::into_inner).push(task);
     }
 
-    /// The links that stand.
+    /// Returns the links that are up.
     #[must_use]
     pub fn up(&self) -> Vec<LinkUp> {
         self.shared.links().iter().filter(|link| !link.is_ended()).map(|link| link.up.clone()).collect()
     }
 
-    /// Changes with each link that comes up or goes down; [`Links::up`] tells how it is then.
+    /// Changes whenever a link comes up or goes down. Call [`Links::up`] for the new state.
     #[must_use]
     pub fn events(&self) -> watch::Receiver<u64> {
         self.shared.changes()
@@ -107,25 +113,26 @@ impl Links {
         self.shared.members().has_members()
     }
 
-    /// Whether members hear another process in this one's place now. It may be a leftover of an earlier run, which they give up within a moment.
+    /// Whether members currently accept another process with this node's identity. That may be a stale link to an
+    /// earlier run, which soon times out.
     #[must_use]
     pub fn is_doubted(&self) -> bool {
         self.shared.is_doubted()
     }
 
-    /// The cluster goes by the rules of this version: a member that doesn't know it is not linked with any more.
+    /// Sets the cluster's rule version. New links to members that do not support it are rejected.
     pub fn require(&self, version: Version) {
         self.shared.require(version.0);
     }
 
-    /// How often this node refused a peer for a reason.
+    /// Returns how many peers this node has rejected for a reason.
     #[must_use]
     pub fn refused_count(&self, refusal: LinkRefusal) -> u64 {
         self.shared.refusals.count_of(refusal)
     }
 }
 
-/// A node has no link to itself: to its own id, nothing is ever sent.
+/// A node has no link to itself, so sending to its own ID always fails.
 #[async_trait]
 impl Peers for Links {
     fn version(&self) -> Version {
@@ -136,13 +143,13 @@ impl Peers for Links {
         Version(self.shared.members().version_of(node))
     }
 
-    /// A lane that is full says so, also that of the sessions: nothing is dropped in silence. Who gets [`PeerError::NotSent`] while the link stands must see to it that the gap does
-    /// no harm: by saying it again, or by giving up what the gap is in (for a session: its attempt).
+    /// A full lane returns [`PeerError::NotSent`] while the link stays up. The caller must handle the gap, by resending
+    /// or by abandoning the affected work, such as a session's attach attempt.
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError> {
         self.shared.link_to(to).ok_or(PeerError::NotSent)?.tell(lane, service, body)
     }
 
-    /// When the link goes down, all who wait learn it at once.
+    /// Fails immediately if the link goes down.
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError> {
         let ask = self.shared.link_to(to).ok_or(PeerError::NotSent)?.ask(lane, service, body)?;
         match tokio::time::timeout(timeout, ask).await {
@@ -236,17 +243,17 @@ impl Network for Links {
         }
         for task in accepting {
             task.abort();
-            // The port is free when the task is gone. It was aborted, which is no news.
+            // Wait for the task to release the port. The cancellation error is expected.
             let _ = task.await;
         }
         let links = self.shared.links();
         for link in &links {
             link.close(None);
         }
-        // Longer than it can take, unless a service blocks.
-        let patience = Duration::from_millis(2 * self.shared.config.tuning.flush_ms + 1_000);
-        if tokio::time::timeout(patience, join_all(links.iter().map(|link| link.finished()))).await.is_err() {
-            error!("a link did not end in time");
+        // Only a blocked service can exceed this timeout.
+        let timeout = Duration::from_millis(2 * self.shared.config.tuning.flush_ms + 1_000);
+        if tokio::time::timeout(timeout, join_all(links.iter().map(|link| link.finished()))).await.is_err() {
+            error!("timed out waiting for a link to close");
         }
     }
 }

@@ -1,5 +1,7 @@
-//! Why a node is not let in, and the count and the log line of it. Strangers can cause refusals at will, so at most one line a second is written. What is the matter with a member
-//! is said by whoever finds it out, by its name, and not at each of its tries.
+//! Reasons for rejecting a peer, with their metrics and logging.
+//!
+//! Unauthenticated peers can cause rejections at will, so at most one is logged per second. A problem with a member is
+//! logged by name where it is detected, at most once a minute.
 
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::net::SocketAddr;
@@ -13,36 +15,36 @@ use crate::clock;
 use crate::ports::peers::NodeId;
 use crate::telemetry::names;
 
-/// Why a connection is refused, or a link is ended. The numbers go over the wire.
+/// Why a connection is rejected or a link is closed. The discriminants are part of the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum LinkRefusal {
-    #[error("it is not a member of this cluster; hint: engage join")]
+    #[error("the node is not a member of this cluster; hint: run engage join")]
     Stranger = 1,
-    #[error("it could not prove the cluster's secret; hint: cluster.secret must be the same on all nodes")]
+    #[error("the node could not prove the cluster secret; hint: cluster.secret must be the same on all nodes")]
     WrongSecret = 2,
-    #[error("it belongs to another cluster; hint: check the peer's address")]
+    #[error("the node belongs to another cluster; hint: check the peer's address")]
     WrongCluster = 3,
-    #[error("there is no protocol version that both speak; hint: upgrade one release at a time")]
+    #[error("no common protocol version; hint: upgrade one release at a time")]
     Version = 4,
-    #[error("it was removed from the cluster; hint: engage join … --set-aside keeps its old data and lets it in as a new node")]
+    #[error("the node was removed from the cluster; hint: engage join … --set-aside keeps its old data and adds it as a new node")]
     Removed = 5,
-    #[error("it sent a frame that is too long")]
+    #[error("the node sent a frame that is too long")]
     TooLong = 6,
-    #[error("it sent what is no frame or handshake of this protocol, or broke off")]
+    #[error("the node sent an invalid frame or handshake, or disconnected")]
     Broken = 7,
-    #[error("it did not finish the handshake in time")]
+    #[error("the handshake timed out")]
     Timeout = 8,
-    #[error("TLS failed; hint: cluster.tls_cert, tls_key and tls_ca must be set on all nodes, and fit")]
+    #[error("TLS failed; hint: set matching cluster.tls_cert, tls_key and tls_ca on all nodes")]
     Tls = 9,
-    #[error("another node than the expected one lives at that address")]
+    #[error("a different node than expected is at that address")]
     WrongNode = 10,
-    #[error("two nodes claim one id with different data directories; hint: stop one of them")]
+    #[error("two nodes with different data directories use the same id; hint: stop one of them")]
     WrongUuid = 11,
-    #[error("too many connections wait to be let in")]
+    #[error("too many pending connections")]
     Busy = 12,
-    #[error("another process with its identity runs already; hint: a data directory has one process, and a copy of it is no new node")]
+    #[error("another process with the same identity is already running; hint: run one process per data directory, and do not copy one to add a node")]
     RunsElsewhere = 13,
-    #[error("its disk has gone back in time: it has forgotten what it had answered for")]
+    #[error("the node's disk has gone back in time and lost acknowledged writes")]
     DiskWentBack = 14,
 }
 
@@ -64,19 +66,20 @@ impl LinkRefusal {
         LinkRefusal::DiskWentBack,
     ];
 
-    /// The one with a number; for a number that only a later version knows, [`LinkRefusal::Broken`].
+    /// Decodes a wire number. Unknown numbers map to [`LinkRefusal::Broken`].
     #[must_use]
     pub fn of(number: u8) -> LinkRefusal {
         LinkRefusal::ALL.into_iter().find(|refusal| *refusal as u8 == number).unwrap_or(LinkRefusal::Broken)
     }
 
-    /// Whether the reason lies in the data or the process of a node that has proven who it is: it is refused wherever it tries, until somebody mends that.
+    /// Whether the cause is the data or process of an authenticated node. Every member rejects such a node until the
+    /// cause is fixed.
     #[must_use]
     pub const fn is_about_the_node(self) -> bool {
         matches!(self, LinkRefusal::Removed | LinkRefusal::WrongUuid | LinkRefusal::RunsElsewhere | LinkRefusal::DiskWentBack)
     }
 
-    /// The word in metrics and logs.
+    /// Returns the label used in metrics and logs.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -99,10 +102,10 @@ impl LinkRefusal {
 }
 
 const LINE_EVERY_MS: u64 = 1_000;
-/// What was said of a node is not said again for so long, however often it tries.
+/// Minimum interval between log lines for the same node and reason.
 const QUIET: Duration = Duration::from_secs(60);
 
-/// What was said of which node, and when. Bounded by the members that there were.
+/// When each node and reason was last logged. Limited by the number of current and former members.
 #[derive(Debug, Default)]
 struct LoggedRejections(BTreeMap<(NodeId, LinkRefusal), Instant>);
 
@@ -119,40 +122,40 @@ impl LoggedRejections {
     }
 }
 
-/// Counts refusals, and logs at most one a second.
+/// Counts rejections and logs at most one per second.
 #[derive(Debug, Default)]
 pub struct Refusals {
     /// When the next line may be written.
     next_line_ms: AtomicU64,
-    /// Refusals since the last line that had none of their own.
-    unsaid_count: AtomicU64,
+    /// Rejections suppressed since the last log line.
+    suppressed_count: AtomicU64,
     /// In the order of [`LinkRefusal::ALL`].
     counts: [AtomicU64; LinkRefusal::ALL.len()],
     said: Mutex<LoggedRejections>,
 }
 
 impl Refusals {
-    /// Counts one that is logged elsewhere.
+    /// Counts a rejection without logging it.
     pub fn count(&self, refusal: LinkRefusal) {
         metrics::counter!(names::LINK_REFUSED_TOTAL, "reason" => refusal.word()).increment(1);
         self.counts[refusal as usize - 1].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How often this node refused for a reason.
+    /// Returns how many peers this node has rejected for a reason.
     #[must_use]
     pub fn count_of(&self, refusal: LinkRefusal) -> u64 {
         self.counts[refusal as usize - 1].load(Ordering::Relaxed)
     }
 
-    /// Whether it is time to say that this is the matter with a node, be it another one or this one.
+    /// Whether this reason is due to be logged for `node`, which may be this node.
     pub fn is_news(&self, node: NodeId, refusal: LinkRefusal) -> bool {
         self.said.lock().unwrap_or_else(PoisonError::into_inner).is_news(node, refusal, clock::monotonic())
     }
 
-    /// This node refused a peer.
+    /// Counts a rejection and logs it, subject to the rate limit.
     pub fn refused(&self, peer: SocketAddr, refusal: LinkRefusal) {
         self.count(refusal);
-        // Whoever has found it out says so, by the name of the node.
+        // These are logged with the node's name where they are detected.
         if refusal.is_about_the_node() {
             return;
         }
@@ -161,10 +164,10 @@ impl Refusals {
         let is_mine = now_ms >= next_ms
             && self.next_line_ms.compare_exchange(next_ms, now_ms + LINE_EVERY_MS, Ordering::Relaxed, Ordering::Relaxed).is_ok();
         if is_mine {
-            let unsaid = self.unsaid_count.swap(0, Ordering::Relaxed);
-            warn!(%peer, reason = refusal.word(), why = %refusal, unsaid, "a peer was refused");
+            let unsaid = self.suppressed_count.swap(0, Ordering::Relaxed);
+            warn!(%peer, reason = refusal.word(), why = %refusal, unsaid, "rejected a peer");
         } else {
-            self.unsaid_count.fetch_add(1, Ordering::Relaxed);
+            self.suppressed_count.fetch_add(1, Ordering::Relaxed);
         }
     }
 }
@@ -174,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_known_by_its_number() {
+    fn refusal_round_trips_through_its_number() {
         for refusal in LinkRefusal::ALL {
             assert_eq!(LinkRefusal::of(refusal as u8), refusal);
         }
@@ -182,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_the_matter_with_a_node_is_said_once_and_again_after_a_while() {
+    fn node_problem_is_logged_once_per_interval() {
         let (mut said, start) = (LoggedRejections::default(), clock::monotonic());
         let mut is_news = |node, refusal, after| said.is_news(NodeId(node), refusal, start + after);
         assert!(is_news(1, LinkRefusal::Removed, Duration::ZERO));
@@ -192,13 +195,13 @@ mod tests {
     }
 
     #[test]
-    fn a_storm_of_refusals_is_counted_and_logged_once_a_second() {
+    fn rejections_are_counted_and_rate_limited() {
         let refusals = Refusals::default();
         let peer = "127.0.0.1:9".parse().unwrap();
         for _ in 0..1_000 {
             refusals.refused(peer, LinkRefusal::Stranger);
         }
-        assert!(refusals.unsaid_count.load(Ordering::Relaxed) >= 990);
+        assert!(refusals.suppressed_count.load(Ordering::Relaxed) >= 990);
         assert_eq!(refusals.count_of(LinkRefusal::Stranger), 1_000);
     }
 }

@@ -1,4 +1,4 @@
-//! What becomes of a message that arrived: it goes to its service, or to the question that it answers. Everything here is called on the reader of a link, and waits for nothing.
+//! Dispatches an incoming message to its service or pending request. Runs on the link's reader task and never blocks.
 
 use std::sync::{Arc, OnceLock};
 
@@ -13,34 +13,34 @@ use super::refusal::LinkRefusal;
 use super::shared::LinkState;
 use crate::ports::peers::{Lane, PeerAnswer, Serve, Service};
 
-/// Who serves what.
+/// The handler of each service.
 #[derive(Default)]
 pub struct Services([OnceLock<Arc<dyn Serve>>; Service::ALL.len()]);
 
 impl Services {
-    /// Puts a service in its place, once.
+    /// Registers a handler. Panics if the service already has one.
     pub fn set(&self, service: Service, with: Arc<dyn Serve>) {
         let is_first = self.0[service as usize - 1].set(with).is_ok();
         assert!(is_first, "invariant: a service is served once");
     }
 
-    /// Who serves it, if somebody does.
+    /// Returns the handler of a service, if registered.
     #[must_use]
     pub fn get(&self, service: Service) -> Option<&Arc<dyn Serve>> {
         self.0[service as usize - 1].get()
     }
 }
 
-/// Hands one message on.
+/// Dispatches one message.
 ///
 /// # Errors
-/// The link ends.
+/// The peer ended the link.
 pub fn take(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(), Ending> {
     let Incoming { kind, lane, service, id, body } = message;
     let way = &link.meters.r#in[index_of(lane)];
     way.bytes.increment(u64::try_from(body.len()).unwrap_or(u64::MAX));
     way.messages.increment(1);
-    // A service that only a later version knows is none.
+    // Services added in a later version have no handler.
     let serve = service_of(service).and_then(|service| shared.services.get(service));
     match kind {
         Kind::Tell => {
@@ -68,7 +68,7 @@ pub fn take(link: &Arc<Link>, shared: &LinkState, message: Incoming) -> Result<(
     Ok(())
 }
 
-/// The way back for one answer. Dropped without one, it says that there will be none, so that the asker need not wait for its timeout.
+/// Sends the response to one request. If dropped unused, it sends `Void` so that the caller fails without a timeout.
 struct ReturnPath {
     link: Arc<Link>,
     lane: Lane,
@@ -88,7 +88,7 @@ impl ReturnPath {
 
 impl Drop for ReturnPath {
     fn drop(&mut self) {
-        // Where there is no room for this either, the asker is left to its timeout.
+        // If the lane is too full even for this, the caller times out.
         if !self.is_sent && !self.link.is_ended() {
             self.push(Kind::Void, Bytes::new());
         }

@@ -1,4 +1,5 @@
-//! What the tasks of all links share: who is a member, which links stand, and whom to tell of changes. No lock is held across a wait or a call out.
+//! State shared by all link tasks: members, established links and watchers. No lock is held across an await or a
+//! callback.
 
 use arc_swap::ArcSwap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,44 +32,44 @@ pub struct LinkState {
     pub runtime: Handle,
     pub services: Services,
     pub refusals: Refusals,
-    /// Places for guests that wait for their answer.
+    /// Slots for guests that are waiting for a response.
     pub guests: Arc<Semaphore>,
     members: Mutex<Members>,
-    /// Changed only under the members' lock. A link stays in until everybody was told that it went down, so that no other comes up before.
+    /// Modified only under the `members` lock. A link stays here until all watchers have seen it go down, so that its
+    /// successor cannot come up earlier.
     standing: ArcSwap<Standing>,
     watchers: Mutex<Vec<Arc<dyn LinkWatch>>>,
     changes: watch::Sender<u64>,
     removed: watch::Sender<bool>,
-    /// What a member must know by now.
+    /// The oldest protocol version that a member may use.
     least_version: AtomicU16,
-    /// Every member has let this process in, or could not be asked, since it had a link last.
+    /// Whether every member has accepted this process, or was unreachable, since it was last without any link.
     is_heard: AtomicBool,
-    /// Members hear another process in this one's place.
-    doubt: Mutex<Option<IdentityConflict>>,
+    /// Set while members accept another process with this node's identity.
+    conflict: Mutex<Option<IdentityConflict>>,
     unheard: watch::Sender<Option<IdentityRejection>>,
 }
 
-/// That members hear another process in this one's place, or did a moment ago.
+/// Recent reports that members accept another process with this node's identity.
 #[derive(Debug)]
 struct IdentityConflict {
-    /// The first and the last time, of those without a pause.
+    /// The first and last report of an uninterrupted series.
     first: Instant,
     last: Instant,
-    /// The runs that said so.
+    /// The runs that reported the conflict.
     by: BTreeSet<EdgeId>,
 }
 
-/// What became of a connection that wants to be the link.
+/// The result of trying to register a connection as a link.
 enum LinkBid {
     Link(Arc<Link>),
-    /// This one has to go first.
+    /// This older link must close first.
     Behind(Arc<Link>),
-    /// Its node is no member any more, or links are stopped.
+    /// The node is no longer a member, its version is too old, or the links are stopped.
     NotWanted,
 }
 
 impl LinkState {
-    /// No member, no link.
     #[must_use]
     pub fn new(config: LinkConfig, runtime: Handle) -> LinkState {
         LinkState {
@@ -83,13 +84,13 @@ impl LinkState {
             removed: watch::Sender::new(false),
             least_version: AtomicU16::new(0),
             is_heard: AtomicBool::new(false),
-            doubt: Mutex::new(None),
+            conflict: Mutex::new(None),
             unheard: watch::Sender::new(None),
             config,
         }
     }
 
-    /// Who this node is, in a handshake.
+    /// Returns this node's handshake identity.
     pub fn me(&self) -> Me<'_> {
         let LinkConfig { cluster_id, me, node_uuid, run, name, secret, address, disks, .. } = &self.config;
         let postscript = {
@@ -100,57 +101,59 @@ impl LinkState {
         Me { identity: Identity { cluster_id, node: *me, uuid: node_uuid, run: *run, name, postscript }, secret }
     }
 
-    /// The members. Not to be held across a wait, nor while links are told anything.
+    /// Locks the members. Do not hold the guard across an await or while calling into a link.
     pub fn members(&self) -> MutexGuard<'_, Members> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// From now on a member has to know this version: the cluster writes what earlier ones can't read.
+    /// Raises the minimum version, because the cluster now writes data that earlier versions cannot read.
     pub fn require(&self, version: u16) {
         self.least_version.fetch_max(version, Ordering::Relaxed);
     }
 
-    /// The link to a node, if it stands.
+    /// Returns the link to a node if it is up.
     pub fn link_to(&self, node: NodeId) -> Option<Arc<Link>> {
         self.standing.load().get(&node).filter(|link| !link.is_ended()).map(Arc::clone)
     }
 
-    /// The link to a node, if it stands, or has ended and not told everybody yet.
+    /// Like [`LinkState::link_to`], but includes an ended link whose watchers have not all been notified.
     pub fn last_link_to(&self, node: NodeId) -> Option<Arc<Link>> {
         self.standing.load().get(&node).map(Arc::clone)
     }
 
-    /// All links that have not told everybody that they ended.
+    /// Returns all links, including ended ones whose watchers have not all been notified.
     pub fn links(&self) -> Vec<Arc<Link>> {
         self.standing.load().values().map(Arc::clone).collect()
     }
 
-    /// Changes with each up and down.
+    /// Changes whenever a link comes up or goes down.
     pub fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
 
-    /// True once a member has proven that this node was removed.
+    /// Becomes true when an authenticated member reports that this node was removed.
     pub fn removed(&self) -> watch::Receiver<bool> {
         self.removed.subscribe()
     }
 
-    /// A member says that this node was removed.
+    /// Records that this node was removed.
     pub fn was_removed(&self) {
         self.removed.send_replace(true);
     }
 
-    /// Whether a process is the member whose identity it has: no other one is heard in that place, and its disk has forgotten nothing.
+    /// Checks that no other process is linked under the same identity and that the peer's disk has not gone back in
+    /// time.
     ///
     /// # Errors
     /// [`LinkRefusal::RunsElsewhere`], [`LinkRefusal::DiskWentBack`].
     pub fn judge_run(&self, from: &Identity<'_>) -> Result<(), RejectedDialer> {
         let (node, name) = (from.node, from.name);
-        // One that was heard instead, and a member that has just started and does not know it: that one comes first. (The simulation found a copy that was quicker, seed 829589480793.)
+        // This process may be a copy. A member that has just restarted does not know the original yet, so let the
+        // original link to it first (simulation seed 829589480793).
         if self.gives_way_at(from.run) {
             return Err(LinkRefusal::Busy.into());
         }
-        // One that has died without a word is given up soon, and the newcomer asks again.
+        // If the linked process has crashed, its link soon times out and the newcomer's retry succeeds.
         if self.link_to(node).is_some_and(|link| link.up.run != from.run) && !mutant!(CopyIsHeard) {
             let other = self.members().member(node).and_then(|member| member.address.clone()).unwrap_or_default();
             if self.refusals.is_news(node, LinkRefusal::RunsElsewhere) {
@@ -168,38 +171,38 @@ impl LinkState {
         })
     }
 
-    /// A member has let this process in, or could not be asked.
+    /// Records that a member accepted this process or was unreachable.
     pub fn has_answered(&self, node: NodeId) {
         if let Some(member) = self.members().member(node) {
             member.has_answered = true;
         }
     }
 
-    /// A member hears another process in the place of this one.
+    /// Records that a member accepts another process with this node's identity.
     pub fn hears_another(&self, node: NodeId) {
         if let Some(member) = self.members().member(node) {
             member.has_answered = false;
         }
     }
 
-    /// Whether every member has let this process in since its start, or could not be asked.
+    /// Whether every member has accepted this process, or was unreachable, since it was last without any link.
     pub fn is_heard(&self) -> bool {
         if self.is_heard.load(Ordering::Relaxed) {
             return true;
         }
         let members = self.members();
         let (is_alone, is_heard) = (!members.has_members(), members.have_all_answered());
-        // Who knows nobody yet has asked nobody.
+        // Do not cache the result while no members are known, because none has been asked.
         self.is_heard.store(is_heard && !is_alone, Ordering::Relaxed);
         is_heard
     }
 
-    /// Becomes something when members do not hear this process in the place that it claims.
+    /// Set when members permanently reject this process's identity.
     pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.unheard.subscribe()
     }
 
-    /// A member has proven itself, and refuses this node.
+    /// Handles a rejection from an authenticated member.
     pub fn was_refused(&self, refusal: LinkRefusal, by: RejectingPeer) {
         let why = match refusal {
             LinkRefusal::Removed => return self.was_removed(),
@@ -207,50 +210,52 @@ impl LinkState {
             LinkRefusal::RunsElsewhere if self.runs_elsewhere_for_long(by.run) => IdentityRejection::RunsElsewhere { address: by.other },
             _ => return,
         };
-        // Who was heard goes on while anybody hears it: of two with one identity, the newcomer ends. Unless the newcomer has gone on for it.
+        // Of two processes with one identity, the newcomer stops. The accepted one continues while it has a link,
+        // unless its disk is now behind the newcomer's.
         if why == IdentityRejection::DiskWentBack || !self.is_heard() || self.links().is_empty() {
             self.unheard.send_if_modified(|unheard| unheard.is_none() && unheard.replace(why).is_none());
         }
     }
 
-    /// An earlier run of this node, dead without a word, is given up by the others within a moment.
+    /// Records a conflict. Returns whether it has lasted longer than a stale link to a crashed run could.
     fn runs_elsewhere_for_long(&self, by: Option<EdgeId>) -> bool {
         let now = clock::monotonic();
-        let mut doubt = self.doubt(now);
-        let doubt = doubt.get_or_insert_with(|| IdentityConflict { first: now, last: now, by: BTreeSet::new() });
-        doubt.last = now;
-        doubt.by.extend(by);
+        let mut conflict = self.conflict(now);
+        let conflict = conflict.get_or_insert_with(|| IdentityConflict { first: now, last: now, by: BTreeSet::new() });
+        conflict.last = now;
+        conflict.by.extend(by);
         let tuning = &self.config.tuning;
-        now.saturating_duration_since(doubt.first) >= Duration::from_millis(tuning.silent_ms + tuning.ping_ms)
+        now.saturating_duration_since(conflict.first) >= Duration::from_millis(tuning.silent_ms + tuning.ping_ms)
     }
 
-    /// Whether members hear another process in this one's place now.
+    /// Whether members currently accept another process with this node's identity.
     pub fn is_doubted(&self) -> bool {
-        self.doubt(clock::monotonic()).is_some()
+        self.conflict(clock::monotonic()).is_some()
     }
 
-    /// Whether another process may be heard in this one's place by a member that has not said so.
+    /// Whether to hold off linking with `run`, because there is an identity conflict that `run` has not reported.
     fn gives_way_at(&self, run: EdgeId) -> bool {
-        !self.is_heard.load(Ordering::Relaxed) && self.doubt(clock::monotonic()).as_ref().is_some_and(|doubt| !doubt.by.contains(&run))
+        !self.is_heard.load(Ordering::Relaxed) && self.conflict(clock::monotonic()).as_ref().is_some_and(|conflict| !conflict.by.contains(&run))
     }
 
-    /// Refusals that are further apart than two tries have nothing to do with each other.
-    fn doubt(&self, now: Instant) -> MutexGuard<'_, Option<IdentityConflict>> {
+    /// Locks the conflict state, clearing it if the last report is more than two dial attempts old.
+    fn conflict(&self, now: Instant) -> MutexGuard<'_, Option<IdentityConflict>> {
         let tuning = &self.config.tuning;
         let pause = Duration::from_millis(2 * (tuning.backoff_max_ms + tuning.connect_timeout_ms));
-        let mut doubt = self.doubt.lock().unwrap_or_else(PoisonError::into_inner);
-        if doubt.as_ref().is_some_and(|doubt| now.saturating_duration_since(doubt.last) >= pause) {
-            *doubt = None;
+        let mut conflict = self.conflict.lock().unwrap_or_else(PoisonError::into_inner);
+        if conflict.as_ref().is_some_and(|conflict| now.saturating_duration_since(conflict.last) >= pause) {
+            *conflict = None;
         }
-        doubt
+        conflict
     }
 
-    /// Somebody who wants to be told, from the next change on.
+    /// Registers a watcher for future changes.
     pub fn watch(&self, watcher: Arc<dyn LinkWatch>) {
         self.lock_watchers().push(watcher);
     }
 
-    /// Makes a proven connection the link to its node. It takes the place of an older one: the node would not have made it, if that were still good. None where no link is wanted.
+    /// Turns an authenticated connection into the link to its node, or returns `None` if no link is needed. An existing
+    /// link is replaced, because the peer would not have redialed if it still worked.
     pub async fn install(self: &Arc<LinkState>, peer: Peer, stream: Box<dyn Duplex>) -> Option<Arc<Link>> {
         loop {
             match self.place(&peer) {
@@ -273,7 +278,7 @@ impl LinkState {
             return LinkBid::NotWanted;
         }
         if peer.version < self.least_version.load(Ordering::Relaxed) {
-            warn!(node = %peer.node, name = peer.name, "a member runs a version that can't read what the cluster writes now; hint: start the newer one there");
+            warn!(node = %peer.node, name = peer.name, "member's version is too old to read the cluster's data; hint: upgrade that node");
             return LinkBid::NotWanted;
         }
         let Some(member) = members.member(peer.node) else { return LinkBid::NotWanted };
@@ -292,7 +297,7 @@ impl LinkState {
         LinkBid::Link(link)
     }
 
-    /// Tells that a link came up.
+    /// Notifies watchers that a link came up.
     pub fn tell_up(&self, up: &LinkUp) {
         for watcher in self.all_watchers() {
             watcher.up(up.clone());
@@ -300,7 +305,8 @@ impl LinkState {
         self.changes.send_modify(|count| *count += 1);
     }
 
-    /// Nobody listens where a member was. Tells that its process has ended, once for each that there was a link to.
+    /// Notifies watchers that a member's process has ended, after its port refused a connection. Fires at most once per
+    /// link.
     pub fn tell_ended(&self, node: NodeId) {
         let is_new = self.members().member(node).is_some_and(|member| {
             let ended_count = std::mem::replace(&mut member.ended_count, member.link_count);
@@ -314,7 +320,7 @@ impl LinkState {
         }
     }
 
-    /// Tells that a link went down, and makes room for the next.
+    /// Notifies watchers that a link went down, then frees its slot for the next link.
     pub fn tell_down(&self, link: &Link) {
         for watcher in self.all_watchers() {
             watcher.down(link.up.node, link.up.link);
@@ -322,9 +328,9 @@ impl LinkState {
         let mut members = self.members();
         let mut standing = Standing::clone(&self.standing.load());
         let gone = standing.remove(&link.up.node);
-        debug_assert!(gone.is_some_and(|gone| gone.up.link == link.up.link), "another link stood in the place of the one that ended");
+        debug_assert!(gone.is_some_and(|gone| gone.up.link == link.up.link), "the registered link is not the one that ended");
         if standing.is_empty() {
-            // Another process may take its place meanwhile, and nobody could say so.
+            // While this node is isolated, another process could take over its identity unnoticed.
             self.is_heard.store(false, Ordering::Relaxed);
             members.ask_anew();
         }

@@ -1,4 +1,4 @@
-//! The TCP connection below a link: made with a timeout, with the options that a link needs, and with TLS where it is configured.
+//! TCP setup for links: connect timeout, socket options and optional TLS.
 
 use socket2::{SockRef, TcpKeepalive};
 use std::io;
@@ -12,7 +12,7 @@ use tracing::debug;
 use super::config::LinkTuning;
 use super::tls::{LinkTls, server_name};
 
-/// What the kernel may hold that it has not sent yet: what is urgent waits for no more than this.
+/// Limit on unsent data in the kernel, and so on how much can be ahead of an urgent message there.
 const UNSENT_MAX_BYTES: u32 = 128 * 1024;
 const KEEP_ALIVE_AFTER: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(2);
@@ -20,9 +20,9 @@ const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(2);
 pub type Reading = Box<dyn AsyncRead + Send + Unpin>;
 pub type Writing = Box<dyn AsyncWrite + Send + Unpin>;
 
-/// A connection in both directions.
+/// A bidirectional connection.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {
-    /// Its two halves, for two tasks.
+    /// Splits the connection for use by two tasks.
     fn halves(self: Box<Self>) -> (Reading, Writing);
 }
 
@@ -43,31 +43,31 @@ impl Duplex for TlsStream<TcpStream> {
 /// Connects to `host:port`, within the timeout.
 ///
 /// # Errors
-/// The address can't be found, or nothing answers there.
+/// The address cannot be resolved, or the connection fails or times out.
 pub async fn connect(address: &str, timeout_ms: u64) -> io::Result<TcpStream> {
     match tokio::time::timeout(Duration::from_millis(timeout_ms), TcpStream::connect(address)).await {
         Ok(connected) => connected,
-        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "nothing answered in time")),
+        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, "connection timed out")),
     }
 }
 
-/// Whether a connection leads back to the node that made it, which listens there.
-pub fn comes_home(stream: &TcpStream, listening: SocketAddr) -> bool {
+/// Whether a connection leads back to this node's own listener.
+pub fn is_self_connection(stream: &TcpStream, listening: SocketAddr) -> bool {
     let (Ok(from), Ok(to)) = (stream.local_addr(), stream.peer_addr()) else { return false };
     let [from_ip, to_ip, own_ip] = [from, to, listening].map(|address| address.ip().to_canonical());
     let is_own_ip = if own_ip.is_unspecified() { to_ip == from_ip || to_ip.is_loopback() } else { to_ip == own_ip };
     is_own_ip && to.port() == listening.port()
 }
 
-/// Whether an address is one of this machine. Sends nothing.
+/// Whether an address belongs to this machine. Sends no packets.
 pub fn is_here(address: SocketAddr) -> bool {
     let any: IpAddr = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    // To itself, a machine speaks from the address that it speaks to.
+    // For a local destination, the kernel picks the same address as the source.
     let from = UdpSocket::bind((any, 0)).and_then(|socket| socket.connect(address).and_then(|()| socket.local_addr()));
     address.ip().is_loopback() || from.is_ok_and(|from| from.ip() == address.ip())
 }
 
-/// Sets what a link needs. Each is for speed or for noticing a dead peer sooner: where one can't be set, the link works all the same.
+/// Sets socket options for latency and failure detection. The link still works if one cannot be set.
 pub fn tune(stream: &TcpStream, tuning: &LinkTuning) {
     let socket = SockRef::from(stream);
     let keep_alive = TcpKeepalive::new().with_time(KEEP_ALIVE_AFTER).with_interval(KEEP_ALIVE_EVERY);
@@ -79,26 +79,26 @@ pub fn tune(stream: &TcpStream, tuning: &LinkTuning) {
             .and(socket.set_tcp_notsent_lowat(UNSENT_MAX_BYTES));
     }
     if let Err(error) = set {
-        debug!(%error, "a socket option of a link could not be set");
+        debug!(%error, "failed to set a socket option on a link");
     }
 }
 
-/// Puts TLS on a connection that this node made, if it is configured.
+/// Wraps an outgoing connection in TLS, if configured.
 ///
 /// # Errors
-/// The address has no host that a certificate can name, or the other side has no fitting certificate.
+/// The host is not a valid server name, or the peer's certificate is not accepted.
 pub async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let name = server_name(address)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "no certificate can name the host of this address"))?;
+        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the host is not a valid TLS server name"))?;
     let stream = TlsConnector::from(tls.client()).connect(name, stream).await?;
     Ok(Box::new(TlsStream::from(stream)))
 }
 
-/// Puts TLS on a connection that was accepted, if it is configured.
+/// Wraps an incoming connection in TLS, if configured.
 ///
 /// # Errors
-/// The other side speaks no TLS, or has no fitting certificate.
+/// The peer does not use TLS, or its certificate is not accepted.
 pub async fn secure_accepted(stream: TcpStream, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let stream = TlsAcceptor::from(tls.server()).accept(stream).await?;

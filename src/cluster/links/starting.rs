@@ -1,4 +1,5 @@
-//! What a member says while it starts, before its links listen: who it is, and nothing else. A guest that asks it something gets no answer, and knows by that how far it is.
+//! Serves the cluster port while a member is starting. It completes guest handshakes but responds to no requests, which
+//! shows guests that the member is not ready yet.
 
 use std::io;
 use std::sync::Arc;
@@ -19,34 +20,35 @@ use super::unformed::answer_each;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
-/// A member whose links do not listen yet.
+/// A member whose links are not listening yet.
 pub struct Starting {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
     pub cluster_id: String,
     pub node: NodeId,
-    /// Of its data directory.
+    /// The UUID of its data directory.
     pub uuid: String,
     pub name: String,
 }
 
-/// A member that starts is answered for. To be ended by [`Answering::end`] once its links listen; dropped, it ends a moment later.
+/// Handle of the startup listener. Call [`Answering::end`] once the links listen. Dropping it also stops the listener,
+/// after a short delay.
 pub struct Answering {
     end: oneshot::Sender<()>,
     task: JoinHandle<()>,
 }
 
 impl Answering {
-    /// Answers nobody who comes from now on, and lets go of the port.
+    /// Stops accepting connections and releases the port.
     pub async fn end(self) {
         drop(self.end);
-        // An error means that the task is gone, and the port with it.
+        // An error also means that the task has released the port.
         let _ = self.task.await;
     }
 }
 
 impl Starting {
-    /// Answers who comes to the port, which the links may listen on meanwhile.
+    /// Starts accepting on a clone of `listener`. The links may start listening on it concurrently.
     ///
     /// # Errors
     /// The listener can't be used.
@@ -67,7 +69,7 @@ impl Starting {
                 () = answer_each(&listener, &mut tasks, answer) => {}
                 _ = ended => {}
             }
-            // Whoever is being answered still learns who this is.
+            // Let handshakes in flight finish.
             tasks.detach_all();
         });
         Ok(Answering { end, task })
@@ -78,10 +80,10 @@ impl Starting {
         let mut stream = secure_accepted(stream, self.tls.as_ref()).await.ok()?;
         let Starting { cluster_id, node, uuid, name, .. } = self;
         let identity = Identity { cluster_id, node: *node, uuid, run: EdgeId(0), name, postscript: HelloExtension::default() };
-        // A member comes again, and then finds the links.
+        // A member retries and then reaches the links.
         let judge = |hello: &Hello<'_>| if hello.role == Role::Guest { Ok(()) } else { Err(RejectedDialer::from(LinkRefusal::Busy)) };
         handshake::accept(&mut stream, &Me { identity, secret: &self.secret }, judge).await.ok()?;
-        // To close with a question unread would take along what was said before.
+        // Closing with an unread request would discard the handshake data already sent.
         read(&mut stream).await.ok().map(drop)
     }
 }

@@ -1,7 +1,8 @@
-//! TLS of the links: both sides show a certificate, and both check it against `cluster.tls_ca`. Reads the files, and says what is wrong with them.
+//! Mutual TLS for links. Both sides verify the peer's certificate against `cluster.tls_ca`.
 //!
-//! The certificate of a node must name the host of its `cluster.advertise` address (a DNS name, or an IP address among its alternative names), and must be good for servers and
-//! for clients. TLS does not replace the proof of the secret; it goes below it.
+//! A node's certificate must list the host of its `cluster.advertise` address, a DNS name or IP address, among its
+//! alternative names. It must allow both server and client authentication. Peers still prove the cluster secret inside
+//! the TLS connection.
 
 use arc_swap::ArcSwap;
 use rustls::crypto::aws_lc_rs;
@@ -15,20 +16,20 @@ use std::sync::Arc;
 
 use crate::telemetry;
 
-/// Why there is no TLS.
+/// Why the TLS files could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkTlsError {
-    #[error("certificate {} can't be used: {reason}; hint: cluster.tls_cert names a PEM file with the certificate and its chain", path.display())]
+    #[error("certificate {} can't be used: {reason}; hint: set cluster.tls_cert to a PEM file with the certificate and its chain", path.display())]
     Certificate { path: PathBuf, reason: String },
-    #[error("key {} can't be used: {reason}; hint: cluster.tls_key names a PEM file with the private key", path.display())]
+    #[error("key {} can't be used: {reason}; hint: set cluster.tls_key to a PEM file with the private key", path.display())]
     Key { path: PathBuf, reason: String },
-    #[error("authority {} can't be used: {reason}; hint: cluster.tls_ca names a PEM file with the certificates that sign those of the nodes", path.display())]
+    #[error("CA file {} can't be used: {reason}; hint: set cluster.tls_ca to a PEM file with the CA certificates that sign the node certificates", path.display())]
     Authority { path: PathBuf, reason: String },
-    #[error("certificate {} and key {} can't be used: {reason}; hint: the key must be the certificate's", cert.display(), key.display())]
+    #[error("certificate {} and key {} can't be used: {reason}; hint: the key must match the certificate", cert.display(), key.display())]
     Pair { cert: PathBuf, key: PathBuf, reason: String },
 }
 
-/// The files, as `[cluster]` names them.
+/// The TLS file paths from `[cluster]`.
 #[derive(Clone, Debug)]
 pub struct LinkTlsFiles {
     pub cert: PathBuf,
@@ -36,14 +37,13 @@ pub struct LinkTlsFiles {
     pub ca: PathBuf,
 }
 
-/// A node's certificate, and whose certificates it trusts. All copies change together when the files are read again.
+/// A node's certificate and trusted CAs. A reload applies to all clones.
 #[derive(Clone)]
 pub struct LinkTls {
     files: LinkTlsFiles,
     current: Arc<ArcSwap<Configs>>,
 }
 
-/// How a link is dialed, and how one is accepted.
 struct Configs {
     client: Arc<ClientConfig>,
     server: Arc<ServerConfig>,
@@ -64,10 +64,10 @@ impl LinkTls {
         Ok(LinkTls { files: files.clone(), current: Arc::new(ArcSwap::from_pointee(Configs::read(files)?)) })
     }
 
-    /// Reads the files again: links that are made from now on go by them.
+    /// Reloads the files. Only new links use the new certificates.
     ///
     /// # Errors
-    /// [`LinkTlsError`]; what was read before stays.
+    /// [`LinkTlsError`]. The previous configuration stays in use.
     pub fn read_again(&self) -> Result<(), LinkTlsError> {
         self.current.store(Arc::new(Configs::read(&self.files)?));
         Ok(())
@@ -111,7 +111,7 @@ impl Configs {
     }
 }
 
-/// The name that the certificate at an address must bear: its host.
+/// Returns the host of an address as a TLS server name.
 pub(super) fn server_name(address: &str) -> Option<ServerName<'static>> {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
@@ -121,7 +121,7 @@ pub(super) fn server_name(address: &str) -> Option<ServerName<'static>> {
 fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let chain: Vec<CertificateDer<'static>> =
         CertificateDer::pem_file_iter(path).and_then(Iterator::collect).map_err(|error| words(&error))?;
-    if chain.is_empty() { Err("there is no certificate in it".to_owned()) } else { Ok(chain) }
+    if chain.is_empty() { Err("the file contains no certificate".to_owned()) } else { Ok(chain) }
 }
 
 fn authority(path: &Path) -> Result<RootCertStore, LinkTlsError> {
@@ -133,12 +133,12 @@ fn authority(path: &Path) -> Result<RootCertStore, LinkTlsError> {
     Ok(roots)
 }
 
-/// An error of the PEM reader, never with what stands in the file.
+/// Describes a PEM error without quoting the file's contents.
 fn words(error: &pem::Error) -> String {
     match error {
         pem::Error::Io(error) => error.to_string(),
-        pem::Error::NoItemsFound => "it holds nothing of the kind".to_owned(),
-        _ => "it is not valid PEM".to_owned(),
+        pem::Error::NoItemsFound => "the file contains no PEM item of the expected type".to_owned(),
+        _ => "the file is not valid PEM".to_owned(),
     }
 }
 
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_host_of_an_address_is_the_name_to_check() {
+    fn server_name_is_the_host() {
         let shown = |address: &str| server_name(address).map(|name| name.to_str().into_owned());
         assert_eq!(shown("n1.example:7401").as_deref(), Some("n1.example"));
         assert_eq!(shown("10.0.0.1:7401").as_deref(), Some("10.0.0.1"));
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_is_not_there_is_named_with_its_key() {
+    fn missing_file_error_names_path_and_key() {
         let none = PathBuf::from("/nowhere/x.pem");
         let error = LinkTls::read(&LinkTlsFiles { cert: none.clone(), key: none.clone(), ca: none }).unwrap_err().to_string();
         assert!(error.contains("/nowhere/x.pem") && error.contains("cluster.tls_cert"), "{error}");

@@ -1,4 +1,5 @@
-//! What nodes say to each other that belong to no cluster yet: each proves the secret, says who it is, and answers every guest with what it has seen of the others.
+//! Serves the cluster port before a cluster exists. The node authenticates guests and responds with what it has seen of
+//! other nodes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,30 +21,30 @@ use super::tls::LinkTls;
 use crate::ledger::model::ids::EdgeId;
 use crate::ports::peers::NodeId;
 
-/// Who asks this is told what settings the node wants. An earlier version takes it for somebody who wants to be taken in.
+/// Requests the node's settings. Earlier versions treat it as a join request.
 pub(super) const SETTINGS_QUESTION: &[u8] = b"settings";
-/// So much a guest may ask over one connection: what the node says, and which settings it wants.
+/// Requests allowed per connection: one for the node's report and one for its settings.
 const QUESTIONS_MAX: usize = 2;
 
 /// A node that belongs to no cluster.
 pub struct Unformed {
     pub secret: LinkSecret,
     pub tls: Option<LinkTls>,
-    /// Of this process.
+    /// Identifies this process.
     pub uuid: String,
     pub name: String,
-    /// What guests are answered.
+    /// The report returned for an empty request.
     pub says: ArcSwap<Bytes>,
-    /// What must be the same on all nodes, as this one has it.
+    /// This node's values of the settings that must match on all nodes.
     pub settings: Bytes,
-    /// A guest that asks to be taken in is told this.
+    /// The response to a join request.
     pub not_now: Bytes,
-    /// A member of some cluster, which has the secret, has looked for one of its own here.
+    /// Set when an authenticated member of some cluster has dialed this address.
     pub is_looked_for: AtomicBool,
 }
 
 impl Unformed {
-    /// Answers who comes; to be aborted when there is a cluster.
+    /// Serves guests. Abort it once the cluster exists.
     pub async fn answer(self: Arc<Self>, listener: TcpListener) {
         let answer = |stream: TcpStream| {
             let me = Arc::clone(&self);
@@ -78,7 +79,7 @@ impl Unformed {
     }
 }
 
-/// Has everybody answered who comes, for ever: a bounded number at a time, each within a bounded time.
+/// Accepts connections forever and runs `answer` on each, with limits on concurrency and duration.
 pub(super) async fn answer_each<A>(listener: &TcpListener, tasks: &mut JoinSet<()>, answer: impl Fn(TcpStream) -> A)
 where
     A: Future<Output = Option<()>> + Send + 'static,
@@ -94,7 +95,7 @@ where
         while tasks.try_join_next().is_some() {}
         if tasks.len() < tuning.handshakes_max {
             let answered = answer(stream);
-            // Whoever gives up, or is no node, learns nothing.
+            // Failed and timed-out connections are dropped silently.
             tasks.spawn(async move { drop(tokio::time::timeout(timeout, answered).await) });
         }
     }

@@ -1,7 +1,9 @@
-//! Where members are now, told from node to node: who has a link to a member knows it, also while there is no majority to keep it. So nodes find each other again of which many
-//! have moved at once, as soon as each of them finds one: an address is only another place to look.
+//! Gossips member addresses, which works without a quorum.
 //!
-//! And it has the cluster keep the address of a member that can't say it itself, since whoever leads the meta group has no link to it.
+//! Each node shares the addresses of the members that it is linked to. If many nodes move at once, each needs to find
+//! only one peer to find the rest. A gossiped address is only an extra address to dial.
+//!
+//! A node also announces a peer's new address on its behalf if the peer cannot reach the metadata group's leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,15 +21,15 @@ use crate::cluster::meta::command::Introduction;
 use crate::cluster::meta::{Member, MemberStatus};
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
-/// How often it is looked whether there is something to tell.
+/// How often to check for addresses to send.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// A member says by itself where it is. Where that does not get through for so long, a neighbour says it.
-const SPEAK_UP_EVERY: Duration = Duration::from_secs(2);
+/// How long a member has to announce its own address before a peer does it instead.
+const ANNOUNCE_EVERY: Duration = Duration::from_secs(2);
 
 type Seen = BTreeMap<NodeId, String>;
 
-/// See the head of the file.
+/// Sends and receives member addresses.
 pub struct Addresses {
     directory: Arc<Directory>,
     peers: Arc<dyn Peers>,
@@ -35,13 +37,13 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// Nothing is told before [`Addresses::tell`].
+    /// Creates the service. Start it with [`Addresses::tell`].
     #[must_use]
     pub fn new(directory: Arc<Directory>, peers: Arc<dyn Peers>, roster: Arc<dyn Roster>) -> Addresses {
         Addresses { directory, peers, roster }
     }
 
-    /// Tells each node that it has a link to where the others are, and again when that changes, for as long as it is polled.
+    /// Sends the known addresses to each linked node, initially and after every change, until dropped.
     pub async fn tell(self: Arc<Self>) {
         let mut told: BTreeMap<NodeId, (u64, Seen)> = BTreeMap::new();
         loop {
@@ -52,7 +54,7 @@ impl Addresses {
             let body = format::encode(&seen);
             for (node, link) in links {
                 let is_news = told.get(&node).is_none_or(|(_, before)| *before != seen);
-                // Who can't be told now is told at the next look.
+                // A failed send is retried on the next tick.
                 if is_news && self.peers.tell(node, Lane::Raft, Service::Addresses, body.clone()).is_ok() {
                     told.insert(node, (link, seen.clone()));
                 }
@@ -61,12 +63,12 @@ impl Addresses {
     }
 }
 
-/// Says for members where they are, if the cluster has it otherwise and does not hear them; for as long as it is polled.
+/// Announces the new address of any linked member whose recorded address stays out of date. Runs until dropped.
 pub async fn speak_up(membership: Arc<Membership>) {
     let directory = &membership.parts.directory;
     let mut before = Vec::new();
     loop {
-        tokio::time::sleep(SPEAK_UP_EVERY).await;
+        tokio::time::sleep(ANNOUNCE_EVERY).await;
         let state = directory.meta().state();
         let Some(settings) = state.settings.clone() else { continue };
         let moved = |(node, member): (NodeId, &Member)| {
@@ -76,8 +78,8 @@ pub async fn speak_up(membership: Arc<Membership>) {
         };
         let now: Vec<(NodeId, Introduction)> = state.members().filter_map(moved).collect();
         for (node, introduction) in now.iter().filter(|moved| before.contains(*moved)).cloned() {
-            info!(node = node.0, name = introduction.name, address = introduction.cluster, "a member has moved, and can't say so itself");
-            // Where there is no majority now, it is said again.
+            info!(node = node.0, name = introduction.name, address = introduction.cluster, "announcing new address on behalf of a member");
+            // Without a quorum this fails, and the next round retries.
             let _ = membership.request(Request::Announce { node, introduction, settings: settings.clone() }).await;
         }
         before = now;
@@ -88,7 +90,7 @@ impl Serve for Addresses {
     fn told(&self, from: NodeId, body: Bytes) {
         let seen = match format::decode::<Seen>(&body) {
             Ok(seen) => seen,
-            Err(error) => return debug!(node = from.0, %error, "what a node says of addresses is not understood"),
+            Err(error) => return debug!(node = from.0, %error, "failed to decode member addresses"),
         };
         for (node, address) in seen.into_iter().filter(|(node, _)| !self.directory.is_reachable(*node)) {
             self.roster.saw(node, &address);
@@ -96,7 +98,7 @@ impl Serve for Addresses {
     }
 
     fn asked(&self, from: NodeId, _body: Bytes, _answer: PeerAnswer) {
-        debug!(node = from.0, "where members are wants no answer");
+        debug!(node = from.0, "dropped request to the address service");
     }
 }
 
@@ -109,7 +111,7 @@ mod tests {
     use crate::cluster::directory::heartbeat::{Heartbeat, NodeReport};
     use crate::cluster::testing::{Net, directory, meta_of};
 
-    /// Keeps where members were seen.
+    /// Records the addresses at which members were seen.
     #[derive(Default)]
     struct Sightings(Mutex<Vec<(NodeId, String)>>);
 
@@ -124,7 +126,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_has_a_link_to_a_member_tells_those_without_one_where_it_is() {
+    async fn addresses_are_gossiped_to_unlinked_nodes() {
         let (meta, net, sightings) = (meta_of(3), Arc::new(Net::default()), Arc::new(Sightings::default()));
         let (hub, other) = (directory(1, &meta), directory(3, &meta));
         net.serve(3, Service::Addresses, Arc::new(Addresses::new(Arc::clone(&other), net.peers_of(3), sightings.clone())));
@@ -136,7 +138,7 @@ mod tests {
         }
         let telling = tokio::spawn(Arc::new(Addresses::new(hub, net.peers_of(1), Arc::default() as Arc<Sightings>)).tell());
         tokio::time::sleep(LOOK_EVERY * 4).await;
-        assert_eq!(*sightings.0.lock().unwrap(), [(NodeId(2), "moved:1".to_owned())], "once, and only what it lacks");
+        assert_eq!(*sightings.0.lock().unwrap(), [(NodeId(2), "moved:1".to_owned())], "reported once, and only for the unlinked node");
         telling.abort();
     }
 }

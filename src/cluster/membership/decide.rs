@@ -1,5 +1,5 @@
-//! What the leader of the meta group decides about a request: it adds what only the world outside knows, which is who answers and which shard has a majority, and proposes
-//! the command.
+//! Handles a membership request on the leader of the metadata group. Adds the facts that the replicated state lacks,
+//! which are node reachability and shard quorums, and proposes the command.
 
 use super::wire::{Decision, JoinRequest, NotDecided, Request};
 use crate::cluster::balancer::ops::GroupMembers;
@@ -10,7 +10,7 @@ use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
-/// Decides, where this node leads the meta group.
+/// Validates and proposes a request. This node must lead the metadata group.
 pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Request) -> Decision {
     let state = directory.meta().state();
     let command = match request {
@@ -24,7 +24,7 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
         Request::Remove { name } => {
             let Ok(node) = named(&state, &name) else { return was_removed(&state, &name) };
             let reach = if directory.is_reachable(node) { Reach::Reachable } else { Reach::Unreachable };
-            // One that is to be drained first is told so.
+            // Skip the quorum check for a node that must be drained first, so that the caller gets that error.
             let is_going = reach == Reach::Unreachable || state.standing(node) == Some(MemberStatus::Draining);
             if is_going
                 && !mutant!(RemovalRisksMajority)
@@ -47,7 +47,7 @@ fn was_removed(state: &MetaState, name: &str) -> Decision {
     if is_removed { Ok(Reply::Done) } else { Err(NotDecided::UnknownName) }
 }
 
-/// The first shard that could not do without a node.
+/// Returns the first shard that would lose its quorum without `node`.
 fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Option<ShardId> {
     let fits =
         |(id, member): &(NodeId, &crate::cluster::meta::Member)| member.standing == MemberStatus::Ready && directory.is_reachable(*id);
@@ -59,9 +59,10 @@ fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Opt
     })
 }
 
-/// Whether a group can let a node go, and then has a live majority without it, and with one of the spare ones if it has not got them all.
+/// Whether a group can commit the removal of `node` and keep a live quorum afterwards, counting one spare node as a
+/// replacement if available.
 fn does_without(directory: &Directory, members: &GroupMembers, node: NodeId, spare: &[NodeId]) -> bool {
-    // Those who vote now decide that it goes, itself among them: of two, the one that is left can't do so alone.
+    // The current voters, including `node`, must commit the removal. One of two cannot do that alone.
     if directory.lacks_majority(&members.voters) {
         return false;
     }

@@ -1,5 +1,8 @@
-//! How nodes become members, say that they have started, and are drained or taken out; at any node, which hands it to the leader of the meta group. All of it is safe to be
-//! asked for again. It moves no replica: the balancer does.
+//! Joins, announces, drains and removes nodes.
+//!
+//! Start at [`Membership`]. Any node accepts a request and forwards it to the leader of the metadata group. All
+//! requests are idempotent. They only change the metadata; the balancer then moves the replicas, and [`wipe`] deletes
+//! the leftovers.
 
 pub(super) mod decide;
 pub mod wipe;
@@ -27,29 +30,29 @@ use crate::clock;
 use crate::ports::members::MembershipError;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, Peers, Serve, Service};
 
-/// How long one question to a node may take.
+/// Timeout of one attempt.
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a request is tried at all.
+/// Timeout of a request, including retries.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_millis(50);
-/// Between two tries of what must come to an end.
+/// Pause between retries of a whole request.
 const ANNOUNCE_PAUSE: Duration = Duration::from_millis(200);
-/// What moves after a drain has moved by then.
+/// How long to wait for a pending announcement or leader transfer.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(3);
-/// Requests of other nodes in progress here.
+/// Maximum concurrent requests from other nodes.
 const REQUESTS_MAX: usize = 64;
 
-/// Whom this node links with. `Links` is one.
+/// The set of nodes to keep links with.
 pub trait Roster: Send + Sync {
-    /// A member, and where it is reached.
+    /// Adds a member or updates its address.
     fn know(&self, node: NodeId, address: String);
-    /// A member, and where somebody has found it now. Not kept: what the cluster has of it counts, once that is known again.
+    /// Reports an address at which a member was seen. It is not persisted; the cluster metadata stays authoritative.
     fn saw(&self, node: NodeId, address: &str);
-    /// Not a member any more, for good.
+    /// Removes a member permanently.
     fn forget(&self, node: NodeId);
 }
 
-/// What membership is made of.
+/// The inputs of [`Membership::new`].
 pub struct MembershipParts {
     pub cluster_id: String,
     pub directory: Arc<Directory>,
@@ -58,28 +61,28 @@ pub struct MembershipParts {
     pub runtime: Handle,
 }
 
-/// See the file's head. Serves [`Service::Join`] and [`Service::Meta`].
+/// Submits membership requests, and handles those of [`Service::Join`] and [`Service::Meta`].
 pub struct Membership {
     pub(super) parts: MembershipParts,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     standing: watch::Sender<Option<MemberStatus>>,
 }
 
 impl Membership {
-    /// Puts the parts together.
     #[must_use]
     pub fn new(parts: MembershipParts) -> Arc<Membership> {
-        let (places, standing) = (Arc::new(Semaphore::new(REQUESTS_MAX)), watch::Sender::new(None));
-        Arc::new(Membership { parts, places, standing })
+        let (permits, standing) = (Arc::new(Semaphore::new(REQUESTS_MAX)), watch::Sender::new(None));
+        Arc::new(Membership { parts, permits, standing })
     }
 
-    /// What this node is in the cluster, as [`Membership::follow`] sees it. A node that drains closes its connections by itself.
+    /// Watches this node's status, which [`Membership::follow`] updates. A draining node uses it to close its
+    /// connections.
     #[must_use]
     pub fn standing(&self) -> watch::Receiver<Option<MemberStatus>> {
         self.standing.subscribe()
     }
 
-    /// Links with members and not with others, and tells what this node is, for as long as it is polled.
+    /// Keeps the roster and this node's status in sync with the cluster metadata until dropped.
     pub async fn follow(self: Arc<Self>, roster: Arc<dyn Roster>) {
         let me = self.parts.directory.node();
         let mut states = self.parts.directory.meta().watch();
@@ -101,34 +104,34 @@ impl Membership {
         }
     }
 
-    /// Founds the cluster with this one node; again does nothing. Waits for the meta group as long as it takes.
+    /// Bootstraps the cluster with this node as its only member. Idempotent. Waits indefinitely for the metadata group.
     ///
     /// # Errors
-    /// [`MetaRefusal`], which trying again does not change.
+    /// [`MetaRefusal`]. Retrying does not help.
     pub async fn found(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRefusal> {
         let node = self.parts.directory.node();
-        self.insist(Request::Found { node, introduction, settings }).await.map(drop)
+        self.request_until_decided(Request::Found { node, introduction, settings }).await.map(drop)
     }
 
-    /// Says that this node has started, until the cluster has heard it.
+    /// Announces that this node has started, retrying until the cluster has recorded it.
     ///
     /// # Errors
-    /// [`MetaRefusal`], which trying again does not change: the node must not run.
+    /// [`MetaRefusal`]. Retrying does not help, and the node must not run.
     pub async fn announce(&self, introduction: Introduction, settings: Settings) -> Result<(), MetaRefusal> {
         let node = self.parts.directory.node();
-        let reply = self.insist(Request::Announce { node, introduction, settings }).await?;
+        let reply = self.request_until_decided(Request::Announce { node, introduction, settings }).await?;
         if let Reply::Announced { changed: Some(difference) } = reply {
             warn!(
                 key = difference.key,
                 before = difference.ours,
                 now = difference.theirs,
-                "this node has another setting than the cluster had; it must be the same on all nodes"
+                "this node changed a cluster setting; it must be the same on all nodes"
             );
         }
         Ok(())
     }
 
-    async fn insist(&self, request: Request) -> Result<Reply, MetaRefusal> {
+    async fn request_until_decided(&self, request: Request) -> Result<Reply, MetaRefusal> {
         loop {
             match self.request(request.clone()).await {
                 Ok(Reply::Refused(MetaRefusal::NotFounded)) | Err(_) => tokio::time::sleep(ANNOUNCE_PAUSE).await,
@@ -137,7 +140,7 @@ impl Membership {
         }
     }
 
-    /// Has the leader of the meta group decide, wherever it is.
+    /// Submits a request to the leader of the metadata group, local or remote.
     pub(super) async fn request(&self, request: Request) -> Decision {
         let deadline = clock::monotonic() + REQUEST_TIMEOUT;
         let body = format::encode(&request);
@@ -145,7 +148,7 @@ impl Membership {
         let mut turn = 0;
         while clock::monotonic() < deadline {
             let me = self.parts.directory.node();
-            // A node that follows nothing yet asks anybody.
+            // A node that does not know the leader yet asks any peer.
             let decision = match self.parts.log.leader().or_else(|| hint.take()).or_else(|| self.anybody(&mut turn)) {
                 Some(leader) if leader == me => decide(&self.parts.directory, self.parts.log.as_ref(), request.clone()).await,
                 Some(leader) => self.ask(leader, body.clone()).await,
@@ -160,7 +163,7 @@ impl Membership {
         Err(NotDecided::Unavailable)
     }
 
-    /// Somebody whom this node has a link to now, another one each time. Right after the start there is none yet.
+    /// Picks linked nodes in turn. Returns `None` while there are no links, as at startup.
     fn anybody(&self, turn: &mut usize) -> Option<NodeId> {
         let linked = self.parts.directory.linked();
         *turn += 1;
@@ -173,7 +176,7 @@ impl Membership {
         format::decode::<Decision>(&answer).unwrap_or(Err(NotDecided::Unavailable))
     }
 
-    /// Answers another node's request here, or says who leads.
+    /// Handles a peer's request, or redirects it to the leader.
     async fn decide_here(&self, request: Request) -> Decision {
         let leader = self.parts.log.leader();
         if leader != Some(self.parts.directory.node()) {
@@ -182,16 +185,16 @@ impl Membership {
         decide(&self.parts.directory, self.parts.log.as_ref(), request).await
     }
 
-    async fn take_in(&self, request: JoinRequest) -> JoinAnswer {
+    async fn handle_join(&self, request: JoinRequest) -> JoinAnswer {
         let name = request.introduction.name.clone();
         match self.request(Request::Join(request)).await {
             Ok(Reply::Added { node }) => {
-                info!(node = node.0, name, "a node has joined");
+                info!(node = node.0, name, "node joined");
                 self.welcome(node).map_or(JoinAnswer::NotNow, JoinAnswer::Welcome)
             }
             Ok(Reply::Refused(MetaRefusal::NotFounded)) => JoinAnswer::NotNow,
             Ok(Reply::Refused(refusal)) => {
-                warn!(name, %refusal, "a node was not let in");
+                warn!(name, %refusal, "join request rejected");
                 JoinAnswer::Refused(refusal)
             }
             Ok(Reply::Done | Reply::Announced { .. }) | Err(_) => JoinAnswer::NotNow,
@@ -208,7 +211,7 @@ impl Membership {
 
     /// See [`crate::ports::members::Members::drain`].
     pub(super) async fn drain_named(&self, name: &str) -> Result<(), MembershipError> {
-        // A start ends the drain of the run before it. One that is wanted after the start must not be taken for that.
+        // Announcing a restart ends any drain, so wait for a pending announcement before starting a new drain.
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
         while !self.parts.directory.is_announced(name) && clock::monotonic() < deadline {
             tokio::time::sleep(PAUSE).await;
@@ -221,7 +224,7 @@ impl Membership {
         let deadline = clock::monotonic() + SETTLE_TIMEOUT;
         loop {
             match told(self.request(Request::Remove { name: name.to_owned() }).await) {
-                // A shard whose lead is on its way to another node has no majority for a moment.
+                // A shard briefly appears to have no quorum during a leader transfer.
                 Err(MembershipError::WouldLoseMajority { .. }) if clock::monotonic() < deadline => tokio::time::sleep(ANNOUNCE_PAUSE).await,
                 told => return told,
             }
@@ -240,7 +243,7 @@ fn told(decision: Decision) -> Result<(), MembershipError> {
     }
 }
 
-/// A service of [`Membership`]: guests are let to ask for one thing only.
+/// Exposes [`Membership`] to peers. Non-members may only ask to join.
 pub struct ServeMembership {
     membership: Arc<Membership>,
     asked_by: AskedBy,
@@ -268,12 +271,12 @@ impl ServeMembership {
 
 impl Serve for ServeMembership {
     fn told(&self, from: NodeId, _body: Bytes) {
-        debug!(node = from.0, "a request that wants no answer is dropped");
+        debug!(node = from.0, "dropped one-way message to the membership service");
     }
 
     fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
-        let Ok(place) = self.membership.places.clone().try_acquire_owned() else {
-            debug!(node = from.0, "too many requests are in progress");
+        let Ok(place) = self.membership.permits.clone().try_acquire_owned() else {
+            debug!(node = from.0, "too many membership requests in flight");
             return;
         };
         let (membership, asked_by) = (Arc::clone(&self.membership), self.asked_by);
@@ -290,12 +293,12 @@ impl Membership {
     async fn answer_to(&self, asked_by: AskedBy, body: &[u8]) -> Option<Bytes> {
         match asked_by {
             AskedBy::Members => {
-                let request = format::decode(body).inspect_err(|error| debug!(%error, "a request is not understood")).ok()?;
+                let request = format::decode(body).inspect_err(|error| debug!(%error, "failed to decode membership request")).ok()?;
                 Some(format::encode(&self.decide_here(request).await))
             }
             AskedBy::Guests => {
                 let answer = match format::decode::<JoinRequest>(body) {
-                    Ok(request) if request.is_sound() => self.take_in(request).await,
+                    Ok(request) if request.is_sound() => self.handle_join(request).await,
                     Ok(_) | Err(_) => JoinAnswer::Refused(MetaRefusal::NotUnderstood),
                 };
                 Some(format::encode(&answer))

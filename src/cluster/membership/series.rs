@@ -1,4 +1,5 @@
-//! Which nodes have series in `/metrics`: all other members, from the moment on that this node knows them, and none that was removed or has another name now.
+//! Keeps the per-node series in `/metrics` in sync with the members. A peer's series appear as soon as it is known, and
+//! disappear when it is removed or renamed.
 
 use std::collections::BTreeSet;
 
@@ -7,18 +8,18 @@ use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::ports::peers::NodeId;
 use crate::telemetry;
 
-/// The other members, by name, as they were last.
+/// The names of the other members at the last update.
 #[derive(Default)]
 pub(crate) struct Series(BTreeSet<String>);
 
 impl Series {
-    /// Goes by the members as they are now.
+    /// Adds and hides series to match the current members.
     pub(crate) fn follow(&mut self, state: &MetaState, me: NodeId) {
         let others = state.nodes.iter().filter(|(node, member)| **node != me && member.standing != MemberStatus::Removed);
         let others: BTreeSet<String> = others.map(|(_, member)| member.name.clone()).collect();
         for name in others.difference(&self.0) {
             telemetry::show_node(name);
-            // They are there at 0 before the first link is: an alert on a series that does not exist never fires.
+            // Register the series at 0 before the first link, because an alert on a missing series never fires.
             drop(Meters::new(name));
         }
         self.0.difference(&others).for_each(|name| telemetry::hide_node(name));
@@ -53,14 +54,14 @@ mod tests {
     }
 
     #[test]
-    fn a_member_has_series_before_it_was_linked_and_none_once_it_is_gone() {
+    fn series_exist_from_join_until_removal() {
         install_metrics().unwrap();
         let mut series = Series::default();
         series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Ready)]), ME);
         assert!(has_link_series("series-two") && !has_link_series("series-me"));
         series.follow(&state(&[(1, "series-me", MemberStatus::Ready), (2, "series-two", MemberStatus::Removed)]), ME);
         assert!(!telemetry::render().contains("series-two"));
-        // Another node may have the name of one that was removed.
+        // A new node may reuse the name of a removed one.
         series.follow(&state(&[(2, "series-two", MemberStatus::Removed), (3, "series-two", MemberStatus::Joining)]), ME);
         assert!(has_link_series("series-two"));
     }

@@ -1,4 +1,4 @@
-//! What membership promises, at any node of a cluster whose meta group is led by node 1.
+//! Tests of membership requests in a cluster whose metadata group is led by node 1.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -11,7 +11,7 @@ use crate::cluster::membership::wire::{JoinError, read_answer};
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::meta::{Difference, Placed};
-use crate::cluster::testing::{FakeMetaLog, FakeOneself, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
+use crate::cluster::testing::{FakeMetaLog, FakeLocalReport, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
 struct Cluster {
@@ -49,10 +49,10 @@ impl Cluster {
     async fn join_at(&self, member: u64, request: &JoinRequest) -> Result<Welcome, JoinError> {
         let guest = self.net.peers_of(0);
         let body = guest.ask(NodeId(member), Lane::Raft, Service::Join, request.body(), Duration::from_secs(20)).await;
-        read_answer(&body.expect("a member answers"))
+        read_answer(&body.expect("the member responds"))
     }
 
-    /// All shards have these voters, and node 1 owns them.
+    /// Places all shards on `voters`, with node 1 as the owner.
     fn place(&self, voters: &[u64]) {
         let voters: Vec<NodeId> = voters.iter().copied().map(NodeId).collect();
         let placed = Placed { voters: voters.clone(), leader: Some(NodeId(1)) };
@@ -75,7 +75,7 @@ fn request(name: &str) -> JoinRequest {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_guest_joins_at_any_member_and_again_under_the_same_id() {
+async fn join_is_idempotent_on_any_member() {
     let cluster = cluster(3);
     for member in [3, 1, 2] {
         let welcome = cluster.join_at(member, &request("n4")).await.unwrap();
@@ -86,7 +86,7 @@ async fn a_guest_joins_at_any_member_and_again_under_the_same_id() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_guest_that_does_not_fit_is_told_why() {
+async fn rejected_join_names_the_cause() {
     let cluster = cluster(2);
     let mut other = request("n9");
     other.settings.replication = 1;
@@ -99,7 +99,7 @@ async fn a_guest_that_does_not_fit_is_told_why() {
     same_name.introduction.uuid = "another".to_owned();
     let refused = cluster.join_at(1, &same_name).await.unwrap_err();
     assert_eq!(refused, JoinError::Refused(MetaRefusal::NameTaken { name: "n2".to_owned() }));
-    // Once that node is gone, its name and its place are free.
+    // A new node may take over the name of an unreachable one.
     cluster.lose(2);
     assert_eq!(cluster.join_at(1, &same_name).await.unwrap().node, NodeId(3));
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Leaving));
@@ -109,11 +109,11 @@ async fn a_guest_that_does_not_fit_is_told_why() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_follows_nothing_yet_finds_the_leader_through_any_member() {
+async fn new_node_finds_the_leader_through_any_member() {
     let cluster = cluster(3);
     let node = cluster.join_at(2, &request("n4")).await.unwrap().node;
     let directory = directory(node.0, &Arc::new(Meta::default()));
-    // It knows of node 3 alone, which knows who leads.
+    // The new node has links but does not know the leader.
     directory.link_up(NodeId(3), 1);
     directory.link_up(NodeId(1), 1);
     let log = FakeMetaLog::led_by(0, &cluster.meta);
@@ -125,7 +125,7 @@ async fn a_node_that_follows_nothing_yet_finds_the_leader_through_any_member() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_starts_before_it_has_a_link_is_announced_as_soon_as_it_has_one() {
+async fn announcement_is_sent_as_soon_as_a_link_is_up() {
     let cluster = cluster(2);
     let node = cluster.join_at(2, &request("n3")).await.unwrap().node;
     let directory = directory(node.0, &Arc::new(Meta::default()));
@@ -138,11 +138,11 @@ async fn a_node_that_starts_before_it_has_a_link_is_announced_as_soon_as_it_has_
     tokio::time::sleep(Duration::from_millis(20)).await;
     directory.link_up(NodeId(1), 1);
     let announced = tokio::time::timeout(Duration::from_secs(1), announcing).await;
-    announced.expect("it does not begin anew only when it has given up").unwrap().unwrap();
+    announced.expect("the announcement does not wait for the request timeout").unwrap().unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_was_removed_is_told_so_when_it_starts() {
+async fn removed_node_cannot_announce() {
     let cluster = cluster(3);
     cluster.lose(3);
     cluster.place(&[1, 2]);
@@ -152,7 +152,7 @@ async fn a_node_that_was_removed_is_told_so_when_it_starts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn drain_and_remove_work_at_any_node_and_say_what_is_wrong() {
+async fn drain_and_remove_work_on_any_node() {
     let cluster = cluster(4);
     cluster.place(&[1, 2, 3]);
     let at = |node: usize| cluster.nodes[node - 1].clone();
@@ -170,19 +170,19 @@ async fn drain_and_remove_work_at_any_node_and_say_what_is_wrong() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_without_which_a_shard_has_no_majority_stays() {
+async fn removal_that_loses_a_quorum_is_rejected() {
     let cluster = cluster(3);
     cluster.place(&[1, 2, 3]);
     cluster.nodes[0].drain_named("n2").await.unwrap();
     cluster.lose(3);
-    // n1 alone of n1 and n3 would be left.
+    // That would leave n1 and n3, of which only n1 is alive.
     let refused = cluster.nodes[1].remove_named("n2").await;
     assert_eq!(refused, Err(MembershipError::WouldLoseMajority { shard: ShardId(0) }));
     cluster.nodes[1].remove_named("n3").await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_node_without_whose_vote_the_shards_can_not_let_it_go_stays_until_it_is_back() {
+async fn dead_node_stays_if_its_vote_is_needed_to_remove_it() {
     let cluster = cluster(2);
     cluster.place(&[1, 2]);
     cluster.nodes[0].drain_named("n2").await.unwrap();
@@ -196,7 +196,7 @@ async fn a_dead_node_without_whose_vote_the_shards_can_not_let_it_go_stays_until
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_last_node_is_kept() {
+async fn last_node_is_kept() {
     let cluster = cluster(1);
     cluster.place(&[1]);
     assert_eq!(cluster.nodes[0].drain_named("n1").await, Err(MembershipError::LastNode));
@@ -204,7 +204,7 @@ async fn the_last_node_is_kept() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_waits_for_a_leader_of_the_meta_group() {
+async fn request_waits_for_a_meta_leader() {
     let cluster = cluster(2);
     cluster.log.leader.send_replace(None);
     let node = cluster.nodes[1].clone();
@@ -215,18 +215,18 @@ async fn a_request_waits_for_a_leader_of_the_meta_group() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_neighbour_says_where_a_member_is_that_can_reach_nobody_who_decides() {
+async fn peer_announces_address_of_a_moved_member() {
     let cluster = cluster(3);
     let neighbour = cluster.nodes[1].clone();
     let moved = NodeReport { run: EdgeId(3), http: "n3:7400".to_owned(), cluster: "moved:1".to_owned(), ..NodeReport::default() };
     neighbour.parts.directory.take(NodeId(3), Heartbeat { sent_at_ms: 1, echo: None, about: moved }, clock::monotonic_ms());
     let speaking = tokio::spawn(speak_up(neighbour));
     until("the cluster has its address", || cluster.meta.state().nodes[&NodeId(3)].cluster == "moved:1").await;
-    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Ready), "it is the member that it was");
+    assert_eq!(cluster.meta.state().standing(NodeId(3)), Some(MemberStatus::Ready), "its status is unchanged");
     speaking.abort();
 }
 
-/// Keeps what it is told.
+/// Records the latest address of each node.
 #[derive(Default)]
 struct FakeRoster(Mutex<BTreeMap<NodeId, Option<String>>>);
 
@@ -243,7 +243,7 @@ impl Roster for FakeRoster {
 }
 
 #[tokio::test(start_paused = true)]
-async fn links_and_the_own_standing_follow_the_members() {
+async fn roster_and_status_follow_the_metadata() {
     let cluster = cluster(3);
     let roster = Arc::new(FakeRoster::default());
     let node = cluster.nodes[1].clone();
@@ -256,14 +256,14 @@ async fn links_and_the_own_standing_follow_the_members() {
     cluster.place(&[1, 2]);
     node.remove_named("n3").await.unwrap();
     let _ = do_to(&cluster.meta, Command::Gone { node: NodeId(3) });
-    until("n3 is forgotten", || known(3) == Some(None)).await;
+    until("n3 is removed from the roster", || known(3) == Some(None)).await;
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     until("it drains", || *node.standing().borrow() == Some(MemberStatus::Draining)).await;
     following.abort();
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_drain_is_over_when_the_node_starts_again() {
+async fn restart_ends_a_drain() {
     let cluster = cluster(3);
     let restarted = directory(2, &cluster.meta);
     let drained_run = || Command::Announce { node: NodeId(2), introduction: introduction("n2", 9), settings: settings() };
@@ -271,14 +271,14 @@ async fn a_drain_is_over_when_the_node_starts_again() {
         let _ = do_to(&cluster.meta, command);
     }
     assert_eq!(cluster.meta.state().standing(NodeId(2)), Some(MemberStatus::Draining));
-    assert_eq!(restarted.own_standing(), Some(MemberStatus::Ready), "its next run reads this before the others hear of it");
+    assert_eq!(restarted.own_standing(), Some(MemberStatus::Ready), "the new run is ready before it is announced");
     cluster.nodes[1].announce(introduction("n2", 2), settings()).await.unwrap();
     let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(2) });
     assert_eq!(restarted.own_standing(), Some(MemberStatus::Draining));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_drain_that_is_wanted_right_after_a_start_outlives_it() {
+async fn drain_right_after_a_restart_is_kept() {
     let cluster = cluster(3);
     let before = Command::Announce { node: NodeId(2), introduction: introduction("n2", 9), settings: settings() };
     let _ = do_to(&cluster.meta, before);
@@ -291,24 +291,24 @@ async fn a_drain_that_is_wanted_right_after_a_start_outlives_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_joins_until_it_votes_wherever_it_should() {
+async fn node_is_not_ready_until_it_votes_in_all_its_shards() {
     let cluster = cluster(2);
     let directory = cluster.nodes[1].parts.directory.clone();
     assert!(!directory.catching_up().is_planned);
     cluster.place(&[1, 2]);
-    let pulses = |node: u64, owning: Arc<FakeOneself>| {
-        let pulses = Heartbeats::new(cluster.nodes[node as usize - 1].parts.directory.clone(), owning, cluster.net.peers_of(node));
-        let pulses = Arc::new(pulses);
-        cluster.net.serve(node, Service::Pulse, pulses.clone());
-        tokio::spawn(pulses.run())
+    let heartbeats = |node: u64, owning: Arc<FakeLocalReport>| {
+        let heartbeats = Heartbeats::new(cluster.nodes[node as usize - 1].parts.directory.clone(), owning, cluster.net.peers_of(node));
+        let heartbeats = Arc::new(heartbeats);
+        cluster.net.serve(node, Service::Pulse, heartbeats.clone());
+        tokio::spawn(heartbeats.run())
     };
-    let owning = FakeOneself::owning((0..SHARDS).map(|shard| (shard, 1)));
-    let tasks = [pulses(1, owning.clone()), pulses(2, FakeOneself::owning([]))];
-    until("it hears of the owner", || directory.members_of(ShardId(0)).is_some()).await;
+    let owning = FakeLocalReport::owning((0..SHARDS).map(|shard| (shard, 1)));
+    let tasks = [heartbeats(1, owning.clone()), heartbeats(2, FakeLocalReport::owning([]))];
+    until("the owner is known", || directory.members_of(ShardId(0)).is_some()).await;
     let before = directory.catching_up();
     assert_eq!((before.is_planned, before.done, before.all), (true, 0, u32::from(SHARDS)));
     let lacks = || directory.not_ready_reasons().iter().any(|reason| reason.contains("have not caught up yet"));
-    assert!(lacks(), "whoever stops the other node now, because this one is ready, stops the cluster");
+    assert!(lacks(), "the node must not be ready while stopping its peer would lose the quorum");
     owning.owned.lock().unwrap().values_mut().for_each(|owned| owned.members.voters = vec![NodeId(1), NodeId(2)]);
     owning.tell();
     until("it votes everywhere", || directory.catching_up().is_complete()).await;

@@ -1,4 +1,4 @@
-//! Lets go of replicas that this node is not to hold any more, once it knows from their owners that they count for nobody.
+//! Deletes local replicas that are no longer placed on this node, once their owners confirm that they are unused.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,22 +12,22 @@ use crate::cluster::directory::Directory;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::Leave;
 
-/// A replica must be found useless twice, this far apart: what an owner said last may be a second old.
+/// A replica must be found unused twice, this far apart, because an owner's report can be a second old.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 /// The replicas of this node.
 #[async_trait]
 pub trait Replicas: Send + Sync {
-    /// The last change of members that this node has of a shard; none where it has nothing of the shard.
+    /// Returns the last membership change in the local replica of a shard, or `None` if there is no replica.
     fn last_change(&self, shard: ShardId) -> Option<u64>;
-    /// Lets go of all that it has of a shard, but for its vote; unless another change than this has come since.
+    /// Deletes a replica except for its vote, unless its membership has changed since `leave.last_change`.
     ///
     /// # Errors
     /// [`OpError`].
     async fn wipe(&self, shard: ShardId, leave: Leave) -> Result<(), OpError>;
 }
 
-/// Wipes what is left over, for as long as it is polled.
+/// Wipes unused replicas until dropped.
 pub async fn wipe_leftovers(directory: Arc<Directory>, replicas: Arc<dyn Replicas>) {
     let mut before = BTreeMap::new();
     loop {
@@ -36,7 +36,7 @@ pub async fn wipe_leftovers(directory: Arc<Directory>, replicas: Arc<dyn Replica
     }
 }
 
-/// Wipes what was found useless before and is still; gives what is useless now.
+/// Wipes the replicas that are in `before` and still unused. Returns those found unused now.
 async fn wipe_if_found_twice(
     directory: &Directory,
     replicas: &dyn Replicas,
@@ -46,18 +46,18 @@ async fn wipe_if_found_twice(
     let is_found_again = |shard: &ShardId, leave: &Leave| before.get(shard).is_some_and(|before| before.last_change == leave.last_change);
     for (shard, leave) in useless.iter().filter(|(shard, leave)| is_found_again(shard, leave)) {
         match replicas.wipe(*shard, *leave).await {
-            Ok(()) => info!(shard = shard.0, "the replica is not wanted any more and is gone"),
-            Err(error) => warn!(shard = shard.0, %error, "the replica is not wanted any more and could not be wiped"),
+            Ok(()) => info!(shard = shard.0, "deleted unused replica"),
+            Err(error) => warn!(shard = shard.0, %error, "failed to delete unused replica"),
         }
     }
     useless
 }
 
-/// The shards of which this node has something, is to hold nothing, and is no member, by the word of an owner whose change is committed.
+/// Finds local replicas that are neither placed on this node nor in the committed membership that their owner reports.
 fn look(directory: &Directory, replicas: &dyn Replicas) -> BTreeMap<ShardId, Leave> {
     let (state, me) = (directory.meta().state(), directory.node());
     let useless = |shard: ShardId| {
-        // Before the owner's word is looked at: a change that comes later is seen.
+        // Read this before the owner's report, so that any later change is detected.
         let last_change = replicas.last_change(shard)?;
         let placed = state.placement.get(&shard)?;
         let (owner, owned) = directory.shard(shard)?;
@@ -95,13 +95,13 @@ mod tests {
 
         async fn wipe(&self, shard: ShardId, leave: Leave) -> Result<(), OpError> {
             assert_eq!(self.0.lock().unwrap().remove(&shard), Some(leave.last_change));
-            assert_eq!(leave.owner_index, 70 + u64::from(shard.0), "as the owner said");
+            assert_eq!(leave.owner_index, 70 + u64::from(shard.0), "the index that the owner reported");
             Ok(())
         }
     }
 
     #[tokio::test]
-    async fn only_what_counts_for_nobody_is_wiped() {
+    async fn only_unused_replicas_are_wiped() {
         let meta = meta_of(2);
         let directory = directory(2, &meta);
         directory.link_up(NodeId(1), 1);
@@ -122,16 +122,16 @@ mod tests {
             .map(|(shard, members)| (ShardId(shard), Owned { term: 1, members, applied_index: 70 + u64::from(shard), ..Owned::default() }));
         let about = NodeReport { run: EdgeId(1), owned: BTreeMap::from(owned), ..NodeReport::default() };
         let now_ms = clock::monotonic_ms();
-        let pulse = Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(2), sent_at_ms: now_ms }), about };
-        directory.take(NodeId(1), pulse, now_ms);
+        let heartbeat = Heartbeat { sent_at_ms: 1, echo: Some(Echo { run: EdgeId(2), sent_at_ms: now_ms }), about };
+        directory.take(NodeId(1), heartbeat, now_ms);
 
         let held = Held::default();
         held.0.lock().unwrap().extend((0..4).map(|shard| (ShardId(shard), 7)));
         let found = wipe_if_found_twice(&directory, &held, &BTreeMap::new()).await;
-        assert_eq!((found.len(), held.0.lock().unwrap().len()), (1, 4), "it is looked at twice");
+        assert_eq!((found.len(), held.0.lock().unwrap().len()), (1, 4), "the first check wipes nothing");
         held.0.lock().unwrap().insert(ShardId(0), 8);
         let found = wipe_if_found_twice(&directory, &held, &found).await;
-        assert_eq!(held.0.lock().unwrap().len(), 4, "a change of members has come in between");
+        assert_eq!(held.0.lock().unwrap().len(), 4, "the membership changed between checks");
         wipe_if_found_twice(&directory, &held, &found).await;
         assert_eq!(held.0.lock().unwrap().keys().map(|shard| shard.0).collect::<Vec<_>>(), [1, 2, 3]);
     }

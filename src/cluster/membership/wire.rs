@@ -1,4 +1,4 @@
-//! What a guest asks a member, and what members ask the leader of the meta group. Nothing is decided here.
+//! Membership messages: from a joining node to a member, and from a member to the leader of the metadata group.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -9,60 +9,60 @@ use crate::cluster::meta::command::{Introduction, MetaRefusal, Reply};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
-/// Longest text that a node may say of itself, in bytes.
+/// Maximum length of each string in a join request.
 const TEXT_MAX_BYTES: usize = 256;
-/// Most settings that it may name.
+/// Maximum number of settings in a join request.
 const SETTINGS_MAX: usize = 256;
 
-/// A node asks to become a member.
+/// A request to become a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
     pub introduction: Introduction,
     pub settings: Settings,
 }
 
-/// What a member answers to a guest.
+/// The response to a [`JoinRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum JoinAnswer {
     Welcome(Welcome),
     Refused(MetaRefusal),
-    /// The cluster can't take anybody in now.
+    /// The cluster cannot add a node at the moment.
     NotNow,
 }
 
-/// The guest is a member.
+/// The response to a successful join.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Welcome {
     pub cluster_id: String,
-    /// Its id, for as long as it keeps its data directory.
+    /// The new member's ID, valid for as long as it keeps its data directory.
     pub node: NodeId,
-    /// The cluster's.
+    /// The cluster's settings.
     pub settings: Settings,
-    /// All members but the guest, and where they are reached.
+    /// The other members and their addresses.
     pub members: Vec<(NodeId, String)>,
 }
 
-/// Why a join did not come to an end.
+/// Why a join failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum JoinError {
-    /// Trying again does not help before something else is changed.
+    /// Retrying does not help until the cause is fixed.
     #[error(transparent)]
     Refused(#[from] MetaRefusal),
-    /// Safe to try again.
-    #[error("the cluster has no majority to take a node in; hint: try again in a second")]
+    /// Safe to retry.
+    #[error("the cluster has no quorum to add a node; hint: try again in a second")]
     NotNow,
     #[error(transparent)]
     Unreadable(#[from] format::Unreadable),
 }
 
 impl JoinRequest {
-    /// The body of the question that a guest asks.
+    /// Encodes the request.
     #[must_use]
     pub fn body(&self) -> Bytes {
         format::encode(self)
     }
 
-    /// Whether it is of a size that a cluster can keep.
+    /// Whether the request has a UUID and a name, and is within the size limits.
     pub(crate) fn is_sound(&self) -> bool {
         let Introduction { uuid, name, http, cluster, run: _ } = &self.introduction;
         let texts = [uuid, name, http, cluster].into_iter().chain(self.settings.ledger.keys()).chain(self.settings.ledger.values());
@@ -73,25 +73,25 @@ impl JoinRequest {
     }
 }
 
-/// What a node answers that can take nobody in, since it belongs to no cluster.
+/// Encodes the join response of a node that has no cluster yet.
 #[must_use]
 pub fn not_now() -> Bytes {
     format::encode(&JoinAnswer::NotNow)
 }
 
-/// What a founder tells the others of its settings.
+/// Encodes the settings that a bootstrap node sends to its peers.
 #[must_use]
 pub fn founder_settings(settings: &Settings) -> Bytes {
     format::encode(settings)
 }
 
-/// Reads that. None: a founder of an earlier version does not say it.
+/// Decodes a bootstrap node's settings. Returns `None` for earlier versions, which do not send them.
 #[must_use]
 pub fn read_founder_settings(body: &[u8]) -> Option<Settings> {
     format::decode(body).ok()
 }
 
-/// Reads what a member has answered to a guest.
+/// Decodes the response to a join request.
 ///
 /// # Errors
 /// [`JoinError`].
@@ -103,7 +103,7 @@ pub fn read_answer(body: &[u8]) -> Result<Welcome, JoinError> {
     }
 }
 
-/// What is asked of the leader of the meta group, which decides.
+/// A request to the leader of the metadata group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Request {
     Found { node: NodeId, introduction: Introduction, settings: Settings },
@@ -113,19 +113,19 @@ pub(crate) enum Request {
     Remove { name: String },
 }
 
-/// What it answers.
+/// The response to a [`Request`].
 pub(crate) type Decision = Result<Reply, NotDecided>;
 
-/// Why nothing was decided.
+/// Why a request got no reply from the metadata group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub(crate) enum NotDecided {
-    #[error("the node does not lead the meta group")]
+    #[error("the node does not lead the metadata group")]
     NotLeader { leader: Option<NodeId> },
-    /// No majority, or not known whether there was one.
-    #[error("the meta group can't be changed now")]
+    /// There is no quorum, or the result is unknown.
+    #[error("the metadata group is unavailable")]
     Unavailable,
-    #[error("the cluster has no node of this name")]
+    #[error("the cluster has no node with this name")]
     UnknownName,
-    #[error("shard {shard} would lose its majority")]
+    #[error("shard {shard} would lose its quorum")]
     WouldLoseMajority { shard: ShardId },
 }

@@ -1,11 +1,11 @@
-//! What each command does to the state. Pure, and the same on every node.
+//! Applies commands to the cluster metadata. Pure and deterministic.
 
 use super::command::{Command, Introduction, MetaRefusal, Reach, Reply};
 use super::{Member, MemberStatus, MetaState, NODES_MAX, Settings, TOMBSTONES_MAX};
 use crate::ports::peers::NodeId;
 
 impl MetaState {
-    /// Does a command. A second time changes nothing.
+    /// Applies a command. Every command is idempotent.
     pub fn apply(&mut self, command: Command) -> Reply {
         let done = match command {
             Command::Found { node, introduction, settings } => self.found(node, introduction, settings),
@@ -57,15 +57,16 @@ impl MetaState {
         Ok(Reply::Added { node })
     }
 
-    /// A node that can't be reached gives its name to the one that comes instead of it, and leaves: it has lost its disk, or had none.
+    /// Frees a name for a replacement node. The unreachable node that had the name has lost its disk, or had none, and
+    /// leaves the cluster.
     fn free_name(&mut self, name: &str, replaces: Option<NodeId>) -> Result<(), MetaRefusal> {
         let Some((node, old)) = self.named(name) else { return Ok(()) };
         if replaces != Some(node) {
             return Err(MetaRefusal::NameTaken { name: name.to_owned() });
         }
-        // What never was up holds nothing, so there is nothing to take off it.
+        // A node that never started holds no replicas, so it is removed immediately.
         match old.standing {
-            MemberStatus::Joining => self.bury(node),
+            MemberStatus::Joining => self.mark_removed(node),
             MemberStatus::Ready | MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed => {
                 self.set_standing(node, MemberStatus::Leaving)
             }
@@ -93,7 +94,7 @@ impl MetaState {
         }
         let standing = match known.standing {
             MemberStatus::Joining => MemberStatus::Ready,
-            // It was restarted: whoever drained it wanted that.
+            // A restart ends the drain.
             MemberStatus::Draining if known.run != introduction.run => MemberStatus::Ready,
             other => other,
         };
@@ -123,7 +124,7 @@ impl MetaState {
         match standing {
             MemberStatus::Leaving | MemberStatus::Removed => return Ok(Reply::Done),
             MemberStatus::Joining => {
-                self.bury(node);
+                self.mark_removed(node);
                 return Ok(Reply::Done);
             }
             MemberStatus::Ready | MemberStatus::Draining if !self.may_lead_without(node) => return Err(MetaRefusal::LastNode { name }),
@@ -138,7 +139,7 @@ impl MetaState {
         match self.standing(node) {
             Some(MemberStatus::Leaving) if self.is_placed(node) => Err(MetaRefusal::Stale),
             Some(MemberStatus::Leaving) => {
-                self.bury(node);
+                self.mark_removed(node);
                 Ok(Reply::Done)
             }
             Some(MemberStatus::Removed) => Ok(Reply::Done),
@@ -164,8 +165,8 @@ impl MetaState {
         }
     }
 
-    /// Keeps of a node what tells that it was one.
-    fn bury(&mut self, node: NodeId) {
+    /// Turns a member into a tombstone, evicting the oldest tombstone if there are too many.
+    fn mark_removed(&mut self, node: NodeId) {
         let member = self.nodes.get_mut(&node).expect("the caller has looked it up");
         member.standing = MemberStatus::Removed;
         member.http.clear();
@@ -173,7 +174,7 @@ impl MetaState {
         self.nodes_revision += 1;
         let removed = |(id, member): (&NodeId, &Member)| (member.standing == MemberStatus::Removed).then_some(*id);
         if self.nodes.iter().filter_map(removed).count() > TOMBSTONES_MAX {
-            let oldest = self.nodes.iter().find_map(removed).expect("there are many");
+            let oldest = self.nodes.iter().find_map(removed).expect("the tombstone limit is exceeded");
             self.nodes.remove(&oldest);
         }
     }
@@ -185,7 +186,7 @@ fn member(introduction: Introduction, standing: MemberStatus) -> Member {
 }
 
 impl Reply {
-    /// The reply, or why it was refused.
+    /// Converts a rejection into an error.
     ///
     /// # Errors
     /// [`MetaRefusal`].

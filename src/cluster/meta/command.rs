@@ -1,4 +1,4 @@
-//! What can be asked of the meta group. Every command is safe to send again. What depends on the world outside, such as who can be reached, its sender puts in.
+//! The commands of the metadata group. All are idempotent. The proposer supplies external facts, such as reachability.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -7,79 +7,79 @@ use super::{Difference, Placed, Settings};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
-/// One command.
+/// A change to the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// The first node makes the cluster. A founded cluster stays as it is.
+    /// Bootstraps the cluster with its first node. Has no effect on an existing cluster.
     Found { node: NodeId, introduction: Introduction, settings: Settings },
-    /// A node asks to become a member. The same uuid gets the same id again. `replaces` is the member with its name, if that does not answer.
+    /// Adds a member. The same UUID always gets the same ID. `replaces` is an unreachable member with the same name.
     AddNode { introduction: Introduction, settings: Settings, replaces: Option<NodeId> },
-    /// A member has started, and says where it is.
+    /// Records that a member has started, and its addresses.
     Announce { node: NodeId, introduction: Introduction, settings: Settings },
-    /// A node is to lead nothing.
+    /// Moves all leaderships off a node.
     Drain { node: NodeId },
-    /// A node is to be taken out for good.
+    /// Starts removing a node permanently.
     Remove { node: NodeId, reach: Reach },
-    /// A leaving node holds nothing any more.
+    /// Completes a removal once the node holds no replicas.
     Gone { node: NodeId },
-    /// Where replicas are wanted. Void if nodes or settings have changed since `nodes_revision`.
+    /// Sets the target placement. Rejected if nodes or settings have changed since `nodes_revision`.
     SetPlacement { nodes_revision: u64, placement: BTreeMap<ShardId, Placed>, meta_voters: Vec<NodeId> },
 }
 
-/// What a node says of itself.
+/// The identity and addresses that a node reports.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Introduction {
     pub uuid: String,
     pub name: String,
-    /// Where publishers and clients reach it.
+    /// The address for publishers and clients.
     pub http: String,
-    /// Where the other nodes reach it.
+    /// The address for other nodes.
     pub cluster: String,
-    /// This run of it.
+    /// The node's current run.
     pub run: EdgeId,
 }
 
-/// Whether a node answers, as the sender of a command sees it.
+/// Whether the proposer of a command can reach a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reach {
     Reachable,
     Unreachable,
 }
 
-/// What became of a command.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// It is so now, or was before.
+    /// The command was applied, now or earlier.
     Done,
-    /// The node is a member under this id.
+    /// The node is a member with this ID.
     Added { node: NodeId },
-    /// The node is announced; these settings were others before, by name.
+    /// The announcement was recorded. `changed` is the first setting that it changed.
     Announced { changed: Option<Difference> },
     /// Nothing was changed.
     Refused(MetaRefusal),
 }
 
-/// Why nothing was changed.
+/// Why a command was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum MetaRefusal {
-    #[error("the cluster has not been founded yet; hint: try again in a second")]
+    #[error("the cluster has not been bootstrapped yet; hint: try again in a second")]
     NotFounded,
-    #[error("the command is not understood; hint: run the same version of engage on all nodes")]
+    #[error("the command could not be decoded; hint: run the same version of engage on all nodes")]
     NotUnderstood,
     #[error(transparent)]
     Setting(#[from] Difference),
-    #[error("another node with the name {name} is a member and answers; hint: choose another node.name")]
+    #[error("a running member is already named {name}; hint: choose another node.name")]
     NameTaken { name: String },
-    #[error("this node was removed from the cluster; hint: `engage join … --set-aside` keeps its old data and lets it in as a new node")]
+    #[error("this node was removed from the cluster; hint: `engage join … --set-aside` keeps its old data and adds it as a new node")]
     Removed,
-    #[error("node {node} is not known")]
+    #[error("unknown node {node}")]
     Unknown { node: NodeId },
-    #[error("node {name} answers and is not drained; hint: `engage drain {name}` first")]
+    #[error("node {name} is running and not drained; hint: run `engage drain {name}` first")]
     NotDrained { name: String },
     #[error("no other node could take over from {name}; hint: join another node first")]
     LastNode { name: String },
-    #[error("the cluster has {max} nodes, the most that it may have; hint: `engage remove` those that are gone")]
+    #[error("the cluster has reached its limit of {max} nodes; hint: remove unused nodes with `engage remove`")]
     TooManyNodes { max: usize },
-    #[error("nodes have changed since the placement was made")]
+    #[error("the nodes have changed since the placement was computed")]
     Stale,
 }

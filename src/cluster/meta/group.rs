@@ -1,4 +1,4 @@
-//! The meta state of this node, as the meta group's log makes it: commands go in as bytes, everybody here watches the state. And what this room needs of that group.
+//! Connects the cluster metadata to its Raft group: [`Meta`] is the state machine, and [`MetaLog`] proposes commands.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::ports::ProposeError;
 use crate::ports::peers::NodeId;
 use crate::shard::{Replicated, SavedStateError};
 
-/// The meta state, replicated. Cheap to look at; every change is told to who watches.
+/// This node's replica of the cluster metadata. Reads are cheap, and watchers are notified of changes.
 #[derive(Debug)]
 pub struct Meta {
     state: watch::Sender<Arc<MetaState>>,
@@ -27,13 +27,13 @@ impl Default for Meta {
 }
 
 impl Meta {
-    /// The state now.
+    /// Returns the current state.
     #[must_use]
     pub fn state(&self) -> Arc<MetaState> {
         self.state.borrow().clone()
     }
 
-    /// The state, from now on.
+    /// Subscribes to state changes.
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<Arc<MetaState>> {
         self.state.subscribe()
@@ -54,14 +54,14 @@ impl Meta {
 }
 
 impl Replicated for Meta {
-    /// A command of a newer version ends the process: to go on without it would make this replica differ from the others.
+    /// Panics on a command from a newer version, because skipping it would make this replica diverge.
     fn apply(&self, command: &[u8]) -> Bytes {
         let reply = match format::decode::<Command>(command) {
             Ok(command) => self.change(command),
-            Err(error @ Unreadable::Version { .. }) => panic!("the meta group holds a command that this version can't read: {error}"),
+            Err(error @ Unreadable::Version { .. }) => panic!("the metadata group contains a command that this version can't read: {error}"),
             Err(Unreadable::Damaged) => {
-                // It is the same bytes on every replica, so all of them refuse it.
-                warn!("a command of the meta group is not understood");
+                // Every replica sees the same bytes, so all of them reject the command.
+                warn!("failed to decode metadata command");
                 Reply::Refused(MetaRefusal::NotUnderstood)
             }
         };
@@ -79,24 +79,24 @@ impl Replicated for Meta {
     }
 }
 
-/// The meta group, as this room needs it.
+/// Access to the metadata group's log.
 #[async_trait]
 pub trait MetaLog: Send + Sync {
-    /// The node that leads it, if known. This node only once it has applied an entry of its own term.
+    /// Returns the leader, if known. This node is only returned once it has applied an entry of its own term.
     fn leader(&self) -> Option<NodeId>;
-    /// The term in which this node leads it, once it has applied an entry of that term.
+    /// Watches the term in which this node leads, set once it has applied an entry of that term.
     fn leading(&self) -> watch::Receiver<Option<u64>>;
-    /// Has a command committed and applied, where this node leads.
+    /// Commits and applies a command. This node must be the leader.
     async fn propose(&self, command: Bytes) -> Result<Bytes, ProposeError>;
 }
 
-/// Has a command applied by the meta group that this node leads.
+/// Proposes a command and decodes the reply. This node must be the leader.
 ///
 /// # Errors
 /// [`ProposeError`].
 pub(crate) async fn propose(log: &dyn MetaLog, command: &Command) -> Result<Reply, ProposeError> {
     let reply = log.propose(format::encode(command)).await?;
-    // It was applied by this very process.
+    // This process encoded the reply, so decoding should not fail.
     format::decode(&reply).map_err(|_| ProposeError::Unknown)
 }
 
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_told_to_who_watches_and_what_changes_nothing_is_not() {
+    fn watchers_see_only_real_changes() {
         let meta = Meta::default();
         let mut changes = meta.watch();
         assert_eq!(format::decode(&meta.apply(&format::encode(&found()))), Ok(Reply::Done));
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_saved_state_is_restored_and_damage_changes_nothing() {
+    fn restore_round_trips_and_rejects_corrupt_data() {
         let (meta, other) = (Meta::default(), Meta::default());
         let _ = meta.apply(&format::encode(&found()));
         other.restore(&meta.save()).unwrap();
@@ -138,14 +138,14 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_command_is_refused_alike_everywhere() {
+    fn corrupt_command_is_rejected() {
         let meta = Meta::default();
         assert_eq!(format::decode(&meta.apply(&[1, 250, 3])), Ok(Reply::Refused(MetaRefusal::NotUnderstood)));
     }
 
     #[test]
     #[should_panic(expected = "can't read")]
-    fn a_command_of_a_newer_version_ends_the_process() {
+    fn command_from_a_newer_version_panics() {
         let _ = Meta::default().apply(&[2]);
     }
 }

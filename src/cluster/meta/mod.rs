@@ -1,5 +1,7 @@
-//! What the cluster knows of itself: its nodes, where replicas lie, and the settings that must agree. Replicated by the meta group on every node, so it reads no clock, draws
-//! no random number and walks ordered maps only: the same commands give the same state everywhere.
+//! The cluster metadata: members, replica placement, and the settings that must match on all nodes.
+//!
+//! Start at [`MetaState`]. The metadata group replicates [`command::Command`]s to every node, and [`group::Meta`]
+//! applies them. The result must be the same everywhere, so this module uses no clock, randomness or unordered maps.
 
 pub(super) mod apply;
 pub mod command;
@@ -12,94 +14,94 @@ use serde::{Deserialize, Serialize};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
-/// Most nodes of a cluster that are not removed.
+/// Maximum number of members, not counting removed nodes.
 pub const NODES_MAX: usize = 128;
-/// Most removed nodes that are remembered by name. An id that was given out and is not known any more counts as removed.
+/// Maximum number of tombstones. An issued ID without an entry also counts as removed.
 pub(super) const TOMBSTONES_MAX: usize = 1_024;
 
-/// The state of the meta group.
+/// The state of the metadata group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MetaState {
-    /// None before the cluster is founded.
+    /// `None` until the cluster is bootstrapped.
     pub settings: Option<Settings>,
-    /// GroupMembers, and those that were.
+    /// Current members and tombstones of removed ones.
     pub nodes: BTreeMap<NodeId, Member>,
-    /// The last id that was given out; ids are never used again.
+    /// The last ID issued. IDs are never reused.
     pub last_node: u64,
-    /// Where the replicas of each shard are wanted.
+    /// The target placement of each shard.
     pub placement: BTreeMap<ShardId, Placed>,
-    /// The wanted voters of the meta group itself; all other members follow it as learners.
+    /// The target voters of the metadata group. All other members are learners.
     pub meta_voters: Vec<NodeId>,
-    /// Counts the changes of nodes and settings, on which a placement is based.
+    /// Incremented whenever nodes or settings change.
     pub nodes_revision: u64,
-    /// The nodes and settings that the placement was made for.
+    /// The `nodes_revision` that the placement was computed for.
     pub placement_revision: u64,
 }
 
-/// A node, as the cluster knows it.
+/// A node's entry in the cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Drawn with the data directory.
+    /// Generated with the data directory.
     pub uuid: String,
     pub name: String,
-    /// Where publishers and clients reach it, as `host:port`; empty once removed.
+    /// The address for publishers and clients, as `host:port`. Empty once removed.
     pub http: String,
-    /// Where the other nodes reach it.
+    /// The address for other nodes.
     pub cluster: String,
-    /// Its last run that was announced.
+    /// The last announced run.
     pub run: EdgeId,
     pub standing: MemberStatus,
 }
 
-/// What a node is in the cluster.
+/// A node's stage in the membership lifecycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum MemberStatus {
-    /// It has an id, and has not been heard of since. It holds nothing.
+    /// Has an ID but has not announced itself yet. Holds no replicas.
     Joining,
-    /// It holds replicas and leads.
+    /// Holds replicas and may lead.
     Ready,
-    /// It holds replicas and leads nothing.
+    /// Holds replicas but may not lead.
     Draining,
-    /// Its replicas are being taken off it, for good.
+    /// Is being removed, and its replicas are moving to other nodes.
     Leaving,
-    /// It holds nothing, and is refused for ever.
+    /// Holds no replicas and is rejected permanently.
     Removed,
 }
 
-/// Where the replicas of a shard are wanted.
+/// The target placement of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placed {
     pub voters: Vec<NodeId>,
-    /// None: no node may lead it.
+    /// `None` if no voter is eligible.
     pub leader: Option<NodeId>,
 }
 
-/// What must be the same on all nodes.
+/// Settings that must be the same on all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// `cluster.shards`: fixed when the cluster is founded.
+    /// `cluster.shards`. Fixed at bootstrap.
     pub shards: u16,
     /// `cluster.replication`.
     pub replication: u16,
-    /// `cluster.lease`: fixed when the cluster is founded, since edges and ledgers must agree on it at every moment.
+    /// `cluster.lease`. Fixed at bootstrap, because edges and ledgers must always agree on it.
     pub lease_ms: u64,
-    /// What each leader puts in force, by the names of the configuration, as text.
+    /// The ledger settings that each leader applies, as text by configuration key.
     pub ledger: BTreeMap<String, String>,
 }
 
 /// A setting on which two nodes differ.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[error("{key} is {theirs} here and {ours} in the cluster; hint: configure it alike on all nodes")]
+#[error("{key} is {theirs} here and {ours} in the cluster; hint: use the same value on all nodes")]
 pub struct Difference {
     pub key: String,
-    /// The cluster's.
+    /// The cluster's value.
     pub ours: String,
-    /// The other node's.
+    /// The other node's value.
     pub theirs: String,
 }
 
 impl Settings {
-    /// The first setting that can't be changed while the cluster lives, and differs.
+    /// Returns the first difference among the settings that are fixed at bootstrap.
     #[must_use]
     pub fn fixed_difference(&self, theirs: &Settings) -> Option<Difference> {
         let fixed = [
@@ -110,7 +112,7 @@ impl Settings {
         differs.map(|(key, ours, theirs)| Difference { key: key.to_owned(), ours, theirs })
     }
 
-    /// The first setting that differs.
+    /// Returns the first setting that differs.
     #[must_use]
     pub fn difference(&self, theirs: &Settings) -> Option<Difference> {
         if let Some(difference) = self.fixed_difference(theirs) {
@@ -122,25 +124,25 @@ impl Settings {
         }
         let keys = self.ledger.keys().chain(theirs.ledger.keys());
         let differs = keys.into_iter().find(|key| self.ledger.get(*key) != theirs.ledger.get(*key))?;
-        let text = |settings: &Settings| settings.ledger.get(differs).cloned().unwrap_or_else(|| "not known".to_owned());
+        let text = |settings: &Settings| settings.ledger.get(differs).cloned().unwrap_or_else(|| "unknown".to_owned());
         Some(Difference { key: differs.clone(), ours: text(self), theirs: text(theirs) })
     }
 }
 
 impl MetaState {
-    /// All nodes that are not removed.
+    /// Returns all nodes that are not removed.
     pub fn members(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         self.nodes.iter().filter(|(_, member)| member.standing != MemberStatus::Removed).map(|(id, member)| (*id, member))
     }
 
-    /// The member with that name.
+    /// Looks up a member by name.
     #[must_use]
     pub fn named(&self, name: &str) -> Option<(NodeId, &Member)> {
-        // A node that is leaving may share its name with the one that took its place.
+        // A leaving node may share its name with its replacement.
         self.members().filter(|(_, member)| member.name == name).min_by_key(|(_, member)| member.standing)
     }
 
-    /// Whether a node was a member, and is none any more.
+    /// Whether a node is a former member.
     #[must_use]
     pub fn is_removed(&self, node: NodeId) -> bool {
         match self.nodes.get(&node) {
@@ -149,13 +151,13 @@ impl MetaState {
         }
     }
 
-    /// What a node is; none for one that is not known.
+    /// Returns a node's status, or `None` if it is unknown.
     #[must_use]
     pub fn standing(&self, node: NodeId) -> Option<MemberStatus> {
         self.nodes.get(&node).map(|member| member.standing)
     }
 
-    /// Whether the placement or the meta group still wants something of a node.
+    /// Whether a node is still a target voter of any shard or of the metadata group.
     #[must_use]
     pub fn is_placed(&self, node: NodeId) -> bool {
         self.meta_voters.contains(&node) || self.placement.values().any(|placed| placed.voters.contains(&node))

@@ -1,4 +1,4 @@
-//! Who has figures, and who has none.
+//! Tests of collecting metrics from all members.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::clock::testing::SimulatedClocks;
 use crate::cluster::testing::{Net, directory, meta_of};
 
-/// A node that says how long it is up.
+/// A node that reports a fixed uptime, with its clock ahead by the same amount.
 struct UpFor(u64);
 
 #[async_trait]
@@ -16,7 +16,7 @@ impl Measure for UpFor {
     }
 }
 
-/// A node that is asked and never answers.
+/// A node that never responds.
 struct Silent;
 
 #[async_trait]
@@ -37,7 +37,7 @@ fn asked_at_n1(net: &Arc<Net>, count: u64) -> AllFigures {
 }
 
 #[tokio::test(start_paused = true)]
-async fn any_node_tells_what_all_measure_and_who_does_not_answer_has_no_figures() {
+async fn unresponsive_members_have_no_metrics() {
     let _clocks = SimulatedClocks::start();
     let net = Arc::new(Net::default());
     let all = asked_at_n1(&net, 4);
@@ -45,18 +45,18 @@ async fn any_node_tells_what_all_measure_and_who_does_not_answer_has_no_figures(
     serve(&net, 3, Arc::new(Silent));
     let started = clock::monotonic();
     let members = all.of_all().await;
-    assert!(clock::monotonic() - started <= PATIENCE, "whoever is silent costs no more than that");
+    assert!(clock::monotonic() - started <= REQUEST_TIMEOUT, "a silent member costs at most one timeout");
     let up: BTreeMap<&str, Option<u64>> =
         members.iter().map(|member| (member.name.as_str(), member.figures.as_ref().map(|figures| figures.up_ms))).collect();
     assert_eq!(up, BTreeMap::from([("n1", Some(1)), ("n2", Some(90_000)), ("n3", None), ("n4", None)]));
     let ahead = members[1].clock_ahead_ms.unwrap();
-    assert!((89_000..=91_000).contains(&ahead), "the clock of n2 is 90 s ahead, and seems to be {ahead} ms");
+    assert!((89_000..=91_000).contains(&ahead), "the clock of n2 is 90 s ahead, but {ahead} ms was measured");
     assert_eq!(members[2].clock_ahead_ms, None);
     assert_eq!(all.me(), "n1");
 }
 
 #[tokio::test]
-async fn a_node_answers_so_many_at_once_and_no_more() {
+async fn concurrent_requests_are_limited() {
     let net = Net::default();
     let served = serve(&net, 2, Arc::new(Silent));
     for _ in 0..ANSWERS_MAX {
@@ -64,5 +64,5 @@ async fn a_node_answers_so_many_at_once_and_no_more() {
     }
     let (sender, answered) = tokio::sync::oneshot::channel();
     served.asked(NodeId(1), Bytes::new(), PeerAnswer::new(|body| sender.send(body).unwrap()));
-    assert!(answered.await.is_err(), "the asker learns at once that there will be no answer");
+    assert!(answered.await.is_err(), "the extra request fails immediately");
 }

@@ -1,4 +1,4 @@
-//! What the status shows of nodes and shards, alive and dead.
+//! Tests of the status of live and dead nodes and their shards.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ports::ReadError;
 
-/// Replicas that can only say how they are.
+/// Replicas that only report their status.
 struct Replicas;
 
 #[async_trait]
@@ -135,7 +135,7 @@ fn owned(term: u64, voters: &[u64], lags: &[(u64, u64)]) -> Owned {
 }
 
 #[tokio::test]
-async fn nodes_and_shards_are_shown_as_they_say_themselves() {
+async fn view_reflects_heartbeats() {
     let meta = meta_of(3);
     let status = status_of(1, &meta);
     let directory = &status.directory;
@@ -159,13 +159,13 @@ async fn nodes_and_shards_are_shown_as_they_say_themselves() {
     assert_eq!(view.cluster_id, "c1");
     let nodes: Vec<_> =
         view.nodes.iter().map(|node| (node.name.as_str(), node.state, node.leaders, node.replicas, node.connections)).collect();
-    // Nobody owns shard 3.
+    // Shard 3 has no owner.
     let not_ready = NodeState::NotReady;
     assert_eq!(
         nodes,
         [("n1", not_ready, 1, 2, Some(11)), ("n2", NodeState::Ready, 2, 3, Some(22)), ("n3", NodeState::Unreachable, 0, 2, None)]
     );
-    assert_eq!((view.nodes[0].clock_offset_ms, view.nodes[1].clock_offset_ms), (Some(0), None), "n2 has not told its time");
+    assert_eq!((view.nodes[0].clock_offset_ms, view.nodes[1].clock_offset_ms), (Some(0), None), "n2 has not reported its time");
     assert_eq!((view.nodes[2].http.as_str(), view.nodes[2].cluster.as_str()), ("n3:7400", "n3:7401"));
     let shards: Vec<_> = view.shards.iter().map(|shard| (shard.leader, shard.term, shard.applied_index, shard.users, shard.lag)).collect();
     let (n1, n2) = (Some(NodeId(1)), Some(NodeId(2)));
@@ -174,14 +174,14 @@ async fn nodes_and_shards_are_shown_as_they_say_themselves() {
 }
 
 #[tokio::test]
-async fn what_drains_or_leaves_is_shown_so_and_a_dead_node_is_unreachable() {
+async fn view_shows_draining_and_unreachable_nodes() {
     let meta = meta_of(3);
     let status = status_of(1, &meta);
     let state = |name: &str| status.view().nodes.iter().find(|node| node.name == name).map(|node| node.state);
     status.directory.link_up(NodeId(2), 1);
-    let pulse =
+    let heartbeat =
         Heartbeat { sent_at_ms: 1, echo: None, about: NodeReport { run: EdgeId(2), state: NodeState::Ready, ..NodeReport::default() } };
-    status.directory.take(NodeId(2), pulse, clock::monotonic_ms());
+    status.directory.take(NodeId(2), heartbeat, clock::monotonic_ms());
     assert_eq!((state("n2"), state("n3")), (Some(NodeState::Ready), Some(NodeState::Unreachable)));
     let _ = do_to(&meta, Command::Drain { node: NodeId(2) });
     assert_eq!(state("n2"), Some(NodeState::Draining));
@@ -213,7 +213,7 @@ async fn readiness_names_every_reason() {
 }
 
 #[tokio::test]
-async fn a_node_that_knows_the_owners_of_few_shards_is_cut_off() {
+async fn node_without_most_owners_is_cut_off() {
     let status = status_of(1, &meta_of(2));
     let one = BTreeMap::from([(ShardId(0), owned(1, &[1], &[]))]);
     let _ = status.directory.take_own(one, 0, clock::monotonic_ms());

@@ -1,14 +1,14 @@
-//! Whose clock counts, and who is told to be off.
+//! Tests of clock agreement and offset detection.
 
 use super::*;
 use crate::clock::{Agreement, Clocks};
 use crate::cluster::testing::{Net, directory, meta_of, until};
 
 const HOUR: i64 = 3_600_000;
-/// What a comparison may be wrong by where nothing takes time.
+/// The rounding error of a comparison without network delay.
 const ROUNDING: u64 = 2;
 
-/// A node whose wall clock is so many ms ahead of that of the node under test.
+/// A node whose wall clock is this many milliseconds ahead of the node under test.
 struct Ahead(i64);
 
 impl Serve for Ahead {
@@ -19,7 +19,8 @@ impl Serve for Ahead {
     }
 }
 
-/// Node 1 of a cluster, and the clocks of those that can be reached, from node 2 on. What this thread agrees on is nobody else's.
+/// Creates node 1 and compares its clock with peers at the given offsets, numbered from 2. The agreement is local to
+/// this thread.
 async fn compared(count: u64, others: &[i64]) -> (Arc<WallClocks>, Arc<Directory>) {
     let agreement: &'static Agreement = Box::leak(Box::default());
     clock::simulate(Some(Clocks { start: clock::monotonic(), wall_at_start_ms: 1_790_000_000_000, agreement }));
@@ -29,9 +30,9 @@ async fn compared(count: u64, others: &[i64]) -> (Arc<WallClocks>, Arc<Directory
         net.serve(node, Service::Clock, Arc::new(Ahead(*ahead)));
         directory.link_up(NodeId(node), 1);
         clocks.met(NodeId(node));
-        assert!(!clock::is_agreed(), "a leader waits for the first answer");
+        assert!(!clock::is_agreed(), "a leader waits for the first response");
     }
-    until("all have answered", clock::is_agreed).await;
+    until("all peers have responded", clock::is_agreed).await;
     (clocks, directory)
 }
 
@@ -39,20 +40,20 @@ fn is_about(found: i64, expected: i64) -> bool {
     found.abs_diff(expected) <= ROUNDING
 }
 
-/// By how many ms ledger time is ahead of this node's own clock.
+/// Returns how many milliseconds ledger time is ahead of this node's clock.
 fn moved() -> i64 {
     clock::cluster_ms().cast_signed() - clock::wall_ms().cast_signed()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_an_hour_ahead_goes_by_the_clocks_of_the_others_and_knows_that_it_is_off() {
+async fn node_with_wrong_clock_follows_its_peers() {
     let (clocks, directory) = compared(3, &[-HOUR, 20 - HOUR]).await;
     assert!(is_about(moved(), 20 - HOUR), "{}", moved());
     assert!(is_about(clocks.offset_ms(NodeId(1)).unwrap(), HOUR - 20));
     assert!(is_about(clocks.offset_ms(NodeId(3)).unwrap(), 0));
     clocks.judge();
     assert!(clocks.is_off.load(Ordering::Relaxed));
-    // What was heard counts for as long as they are members.
+    // Readings remain valid while the nodes are members.
     for node in [2, 3] {
         directory.link_down(NodeId(node), 1);
     }
@@ -61,7 +62,7 @@ async fn a_node_an_hour_ahead_goes_by_the_clocks_of_the_others_and_knows_that_it
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_one_that_is_off_moves_nothing() {
+async fn one_wrong_peer_clock_has_no_effect() {
     let (clocks, _) = compared(3, &[HOUR, -3]).await;
     assert_eq!(moved(), 0);
     assert!(is_about(clocks.offset_ms(NodeId(2)).unwrap(), HOUR));
@@ -70,10 +71,10 @@ async fn another_one_that_is_off_moves_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_gives_no_answer_is_not_counted_and_keeps_nobody_waiting() {
+async fn unresponsive_peer_is_ignored() {
     let (clocks, directory) = compared(3, &[HOUR]).await;
     directory.link_up(NodeId(3), 1);
     clocks.met(NodeId(3));
-    until("it is given up", clock::is_agreed).await;
-    assert_eq!((moved(), clocks.offset_ms(NodeId(3))), (0, None), "of two, the earlier clock counts");
+    until("the query has failed", clock::is_agreed).await;
+    assert_eq!((moved(), clocks.offset_ms(NodeId(3))), (0, None), "of two clocks, the earlier one is used");
 }

@@ -1,4 +1,4 @@
-//! What a placement promises, for random clusters and random changes of them.
+//! Property tests of placement under random cluster changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,11 +7,11 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// One change of a cluster.
+/// A change to the cluster.
 #[derive(Clone, Debug)]
 enum Change {
     Add,
-    /// By place among the nodes.
+    /// Selects a node by index.
     Remove(usize),
     Drain(usize),
     Return(usize),
@@ -79,7 +79,7 @@ impl World {
         for (shard, Placed { voters, leader }) in &self.placement {
             let distinct: BTreeSet<_> = voters.iter().collect();
             assert_eq!(distinct.len(), voters.len(), "shard {shard} has two replicas on one node");
-            assert!(voters.iter().all(|node| ready.contains(node) || draining.contains(node)), "shard {shard} lies on a node that is gone");
+            assert!(voters.iter().all(|node| ready.contains(node) || draining.contains(node)), "shard {shard} is placed on a removed node");
             let held_by_draining = voters.iter().filter(|node| draining.contains(node)).count();
             let possible = usize::from(self.size.replication).min(ready.len() + held_by_draining);
             assert_eq!(voters.len(), possible, "shard {shard} could have more replicas");
@@ -89,7 +89,7 @@ impl World {
         if draining.is_empty() {
             assert!(spread(&self.leaders()) <= 1, "leaders: {:?}", self.leaders());
         }
-        assert_eq!(place(&self.nodes, self.size, &self.placement), self.placement, "a second time moves something");
+        assert_eq!(place(&self.nodes, self.size, &self.placement), self.placement, "placement is not idempotent");
     }
 
     fn count(&self, nodes: impl Iterator<Item = NodeId>) -> BTreeMap<NodeId, usize> {
@@ -123,7 +123,7 @@ proptest! {
     #![proptest_config(seeded())]
 
     #[test]
-    fn replicas_and_leaders_stay_even_whatever_changes(
+    fn placement_stays_balanced(
         node_count in 1_u64..7,
         shards in 1_u16..40,
         replication in 1_u16..6,
@@ -138,7 +138,7 @@ proptest! {
     }
 
     #[test]
-    fn a_node_more_moves_no_more_than_its_fair_share(node_count in 3_u64..9, shards in 1_u16..64, replication in 1_u16..4) {
+    fn new_node_gets_at_most_its_fair_share(node_count in 3_u64..9, shards in 1_u16..64, replication in 1_u16..4) {
         let mut world = World::of(node_count, Size { shards, replication });
         let before = world.replicas();
         world.change(&Change::Add);
@@ -149,7 +149,7 @@ proptest! {
     }
 
     #[test]
-    fn a_node_less_moves_little_more_than_what_it_held(node_count in 4_u64..9, shards in 1_u16..64, replication in 1_u16..4, gone in 0_usize..4) {
+    fn removal_moves_few_extra_replicas(node_count in 4_u64..9, shards in 1_u16..64, replication in 1_u16..4, gone in 0_usize..4) {
         let mut world = World::of(node_count, Size { shards, replication });
         let before = world.replicas();
         world.change(&Change::Remove(gone));
@@ -160,7 +160,7 @@ proptest! {
     }
 
     #[test]
-    fn the_meta_group_has_an_odd_number_of_voters_and_keeps_those_it_has(ready in 1_u64..9, draining in 0_u64..3, current in prop::collection::btree_set(1_u64..12, 0..6)) {
+    fn meta_voters_are_odd_and_stable(ready in 1_u64..9, draining in 0_u64..3, current in prop::collection::btree_set(1_u64..12, 0..6)) {
         let nodes = Nodes { ready: (1..=ready).map(NodeId).collect(), draining: (ready + 1..=ready + draining).map(NodeId).collect() };
         let current: Vec<NodeId> = current.into_iter().map(NodeId).collect();
         let voters = meta_voters(&nodes, &current);
@@ -173,7 +173,7 @@ proptest! {
 }
 
 #[test]
-fn a_shard_whose_only_replica_drains_moves_to_a_node_that_may_lead() {
+fn sole_replica_moves_off_a_draining_node() {
     let mut world = World::of(2, Size { shards: 6, replication: 1 });
     world.change(&Change::Drain(0));
     world.check();
@@ -181,7 +181,7 @@ fn a_shard_whose_only_replica_drains_moves_to_a_node_that_may_lead() {
 }
 
 #[test]
-fn a_draining_node_keeps_its_replicas_and_leads_nothing() {
+fn draining_node_keeps_replicas_and_leads_nothing() {
     let mut world = World::of(3, Size { shards: 16, replication: 3 });
     let before = world.replicas();
     world.change(&Change::Drain(1));
@@ -192,7 +192,7 @@ fn a_draining_node_keeps_its_replicas_and_leads_nothing() {
 }
 
 #[test]
-fn without_a_node_that_may_lead_all_stays_as_it_is() {
+fn placement_is_unchanged_without_ready_nodes() {
     let world = World::of(3, Size { shards: 4, replication: 3 });
     let nodes = Nodes { ready: BTreeSet::new(), draining: world.nodes.ready.clone() };
     assert_eq!(place(&nodes, world.size, &world.placement), world.placement);

@@ -1,4 +1,4 @@
-//! Tests of the lanes: bounds, priority, fairness, the window of snapshots.
+//! Tests of lane limits, priority, fairness and the snapshot window.
 
 use bytes::Bytes;
 
@@ -16,26 +16,26 @@ fn message(id: u64, len_bytes: usize) -> Outgoing {
 
 fn next(lanes: &Lanes) -> Vec<Fragment> {
     let mut write = Vec::new();
-    assert!(lanes.next_write(&mut write).now_or_never().expect("something waits"));
+    assert!(lanes.next_write(&mut write).now_or_never().expect("data is queued"));
     write
 }
 
 #[test]
-fn a_lane_is_bounded_in_bytes_and_in_frames() {
+fn lane_limits_bytes_and_frames() {
     let lanes = Lanes::new([BOUND; 3]);
     let mut taken = 0;
     while lanes.push(Lane::Raft, message(taken, 1)).is_ok() {
         taken += 1;
     }
     assert_eq!(taken, 100);
-    assert_eq!(lanes.push(Lane::Session, message(0, 3 * 1024 * 1024)), Ok(()), "another lane has room of its own");
+    assert_eq!(lanes.push(Lane::Session, message(0, 3 * 1024 * 1024)), Ok(()), "each lane has its own limit");
     assert_eq!(lanes.push(Lane::Session, message(1, 2 * 1024 * 1024)), Err(LaneFull));
-    assert_eq!(lanes.push(Lane::Snapshot, message(0, 5 * 1024 * 1024)), Ok(()), "an empty lane takes any frame");
+    assert_eq!(lanes.push(Lane::Snapshot, message(0, 5 * 1024 * 1024)), Ok(()), "an empty lane accepts any frame");
     assert_eq!(lanes.push(Lane::Snapshot, message(1, 1)), Err(LaneFull));
 }
 
 #[test]
-fn urgent_lanes_go_first_and_a_write_is_bounded() {
+fn writes_are_limited_and_prioritized() {
     let lanes = Lanes::new([BOUND; 3]);
     lanes.push(Lane::Snapshot, message(1, 2 * 1024 * 1024)).unwrap();
     let first = next(&lanes);
@@ -43,22 +43,22 @@ fn urgent_lanes_go_first_and_a_write_is_bounded() {
     lanes.push(Lane::Session, message(2, 10)).unwrap();
     lanes.push(Lane::Raft, message(3, 10)).unwrap();
     lanes.push_control(Header::bare(Kind::Ping, 4));
-    let ids: Vec<u64> = next(&lanes).iter().map(|piece| piece.header.id).take(4).collect();
+    let ids: Vec<u64> = next(&lanes).iter().map(|fragment| fragment.header.id).take(4).collect();
     assert_eq!(ids, [4, 3, 2, 1]);
 }
 
 #[test]
-fn a_lane_that_gets_no_room_is_served_all_the_same() {
+fn starved_lane_is_served() {
     let lanes = Lanes::new([BOUND; 3]);
     lanes.push(Lane::Snapshot, message(1, 1024 * 1024)).unwrap();
     lanes.push(Lane::Session, message(2, 1024 * 1024)).unwrap();
     let mut served = [0_u32; 3];
     for _ in 0..40 {
         while lanes.push(Lane::Raft, message(3, FRAGMENT_MAX_BYTES)).is_ok() {}
-        for piece in next(&lanes) {
-            served[index_of(piece.header.lane)] += 1;
-            if piece.header.kind == Kind::Mark {
-                lanes.passed(piece.header.id);
+        for fragment in next(&lanes) {
+            served[index_of(fragment.header.lane)] += 1;
+            if fragment.header.kind == Kind::Mark {
+                lanes.passed(fragment.header.id);
             }
         }
     }
@@ -66,26 +66,26 @@ fn a_lane_that_gets_no_room_is_served_all_the_same() {
 }
 
 #[test]
-fn of_snapshots_no_more_is_on_its_way_than_a_window() {
+fn window_limits_snapshot_data_in_flight() {
     let lanes = Lanes::new([BOUND; 3]);
     lanes.push(Lane::Snapshot, message(1, 4 * 1024 * 1024)).unwrap();
     let mut write = Vec::new();
     let mut marks = Vec::new();
     let mut sent_bytes = 0;
     while lanes.next_write(&mut write).now_or_never().is_some() {
-        sent_bytes += write.iter().map(|piece| piece.bytes.len()).sum::<usize>();
-        marks.extend(write.drain(..).map(|piece| piece.header).filter(|header| header.kind == Kind::Mark).map(|header| header.id));
+        sent_bytes += write.iter().map(|fragment| fragment.bytes.len()).sum::<usize>();
+        marks.extend(write.drain(..).map(|fragment| fragment.header).filter(|header| header.kind == Kind::Mark).map(|header| header.id));
     }
     assert!((1024 * 1024..=1024 * 1024 + FRAGMENT_MAX_BYTES).contains(&sent_bytes), "{sent_bytes}");
     lanes.push(Lane::Raft, message(2, 10)).unwrap();
-    assert_eq!(next(&lanes).len(), 1, "other lanes don't wait for it");
+    assert_eq!(next(&lanes).len(), 1, "other lanes ignore the window");
     lanes.passed(u64::MAX);
     lanes.passed(marks[0]);
-    assert!(!next(&lanes).is_empty(), "room again");
+    assert!(!next(&lanes).is_empty(), "window reopened");
 }
 
 #[test]
-fn the_fragments_of_a_message_make_the_message() {
+fn fragments_add_up_to_the_message() {
     let lanes = Lanes::new([BOUND; 3]);
     let body: Vec<u8> = (0..1_000_000_u32).map(|n| u8::try_from(n % 251).unwrap()).collect();
     lanes.push(Lane::Raft, Outgoing { kind: Kind::Ask, service: 1, id: 9, body: Bytes::from(body.clone()) }).unwrap();
@@ -94,10 +94,10 @@ fn the_fragments_of_a_message_make_the_message() {
     let mut last = None;
     let mut write = Vec::new();
     while lanes.next_write(&mut write).now_or_never().expect("closed lanes don't wait") {
-        for piece in write.drain(..) {
-            got.extend_from_slice(&piece.bytes);
-            assert_eq!(piece.header.rest == Rest::None, got.len() == body.len());
-            last = Some(piece.header.kind);
+        for fragment in write.drain(..) {
+            got.extend_from_slice(&fragment.bytes);
+            assert_eq!(fragment.header.rest == Rest::None, got.len() == body.len());
+            last = Some(fragment.header.kind);
         }
     }
     assert_eq!(last, Some(Kind::Goodbye));

@@ -1,4 +1,4 @@
-//! Links that break, and come back.
+//! Tests of link failure and recovery.
 
 use std::sync::Arc;
 
@@ -11,15 +11,15 @@ use super::support::{Forged, KEEP, LONG, Node, SOON, config, pair, reserve_port,
 use crate::cluster::testing::Logged;
 
 #[tokio::test]
-async fn a_member_that_has_lost_its_link_is_called_by_its_name() {
+async fn failed_dial_logs_the_member_name() {
     let log = Logged::from_now_on();
     let (one, _two) = pair().await;
     one.links.stop().await;
-    until("that is said", || log.count("no link to the node node=1 name=\"n1\"") > 0).await;
+    until("the log line", || log.count("failed to connect to node node=1 name=\"n1\"") > 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_link_comes_back_with_the_next_number_when_the_peer_restarts() {
+async fn link_number_increases_after_peer_restart() {
     for restarted in [1_u64, 2] {
         let (one, two) = pair().await;
         let (stays, goes) = if restarted == 1 { (two, one) } else { (one, two) };
@@ -29,7 +29,7 @@ async fn a_link_comes_back_with_the_next_number_when_the_peer_restarts() {
         goes.links.know(NodeId(stays_id), stays.address.to_string());
         until("the second link", || stays.links.up().iter().any(|up| up.link == 2)).await;
         goes.until_linked(stays_id).await;
-        assert_eq!(goes.links.up()[0].link, 1, "it counts from its own start");
+        assert_eq!(goes.links.up()[0].link, 1, "link numbers restart with the process");
         let node = NodeId(restarted);
         stays.until_seen(&[(node, 1, true), (node, 1, false), (node, 2, true)]).await;
         assert_eq!(stays.ask(restarted, b"there?", SOON).await.unwrap(), "there?");
@@ -37,7 +37,7 @@ async fn a_link_comes_back_with_the_next_number_when_the_peer_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_an_answer_learns_at_once_that_the_link_broke() {
+async fn pending_requests_fail_when_the_link_breaks() {
     let (one, two) = pair().await;
     let asking: Vec<_> = (0..50)
         .map(|_| {
@@ -46,7 +46,7 @@ async fn who_waits_for_an_answer_learns_at_once_that_the_link_broke() {
             tokio::spawn(ask)
         })
         .collect();
-    until("the questions", || two.raft.kept.lock().unwrap().len() == 50).await;
+    until("the requests", || two.raft.kept.lock().unwrap().len() == 50).await;
     two.links.stop().await;
     for asked in asking {
         let asked = tokio::time::timeout(SOON, asked).await.expect("the request fails before its own timeout");
@@ -57,34 +57,34 @@ async fn who_waits_for_an_answer_learns_at_once_that_the_link_broke() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn that_a_process_has_ended_is_told_and_that_a_link_broke_is_no_end() {
+async fn process_end_is_reported_but_link_loss_is_not() {
     for ending in [1_u64, 2] {
         let (one, two) = pair().await;
         let (stays, goes) = if ending == 1 { (two, one) } else { (one, two) };
         let link = stays.links.shared.last_link_to(NodeId(ending)).unwrap();
         link.close(None);
         until("the next link", || stays.links.up().iter().any(|up| up.link == 2)).await;
-        assert_eq!(*stays.watcher.1.lock().unwrap(), [], "its process runs");
+        assert_eq!(*stays.watcher.1.lock().unwrap(), [], "the process is still running");
         goes.links.stop().await;
-        until("the word", || *stays.watcher.1.lock().unwrap() == [NodeId(ending)]).await;
+        until("the notification", || *stays.watcher.1.lock().unwrap() == [NodeId(ending)]).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stop_sends_what_was_said_before() {
+async fn stop_flushes_queued_messages() {
     let (one, two) = pair().await;
     for _ in 0..100 {
-        one.links.tell(NodeId(2), Lane::Session, Service::Session, Bytes::from_static(b"the last words")).unwrap();
+        one.links.tell(NodeId(2), Lane::Session, Service::Session, Bytes::from_static(b"queued message")).unwrap();
     }
     one.links.stop().await;
-    until("the last words", || two.session.told.lock().unwrap().len() == 100).await;
+    until("the queued messages", || two.session.told.lock().unwrap().len() == 100).await;
     assert!(one.links.up().is_empty());
     let changes = one.links.events();
     assert_eq!(*changes.borrow(), 2, "one up, one down");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_peer_that_falls_silent_is_given_up() {
+async fn silent_peer_times_out() {
     let mut config = config(1);
     config.tuning.ping_ms = 50;
     config.tuning.silent_ms = 300;
@@ -96,7 +96,7 @@ async fn a_peer_that_falls_silent_is_given_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newer_connection_takes_the_place_of_the_older() {
+async fn newer_connection_replaces_older() {
     let node = Node::start(config(1));
     node.links.know(NodeId(9), reserve_port().to_string());
     let (mut older, _) = Forged::MEMBER.dial(node.address).await.unwrap();
@@ -110,7 +110,7 @@ async fn a_newer_connection_takes_the_place_of_the_older() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_damaged_or_too_long_ends_the_link_and_is_counted() {
+async fn invalid_frame_ends_the_link_and_is_counted() {
     let mut config = config(1);
     config.tuning.frame_max_bytes = 100_000;
     let node = Node::start(config);
@@ -138,11 +138,11 @@ async fn what_is_damaged_or_too_long_ends_the_link_and_is_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_service_that_panics_costs_the_link_and_nothing_else() {
+async fn service_panic_only_ends_the_link() {
     struct Panics;
     impl Serve for Panics {
         fn told(&self, _: NodeId, _: Bytes) {
-            panic!("as the test wants it");
+            panic!("intentional panic");
         }
         fn asked(&self, _: NodeId, _: Bytes, _: crate::ports::peers::PeerAnswer) {}
     }

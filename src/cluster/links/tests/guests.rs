@@ -1,4 +1,4 @@
-//! Nodes that are no members yet.
+//! Tests of guest connections.
 
 use bytes::Bytes;
 use tokio::io::AsyncReadExt as _;
@@ -9,7 +9,7 @@ use super::super::*;
 use super::support::{DROP, Forged, KEEP, Node, SECRET, SOON, config, guest, reserve_port, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guest_asks_to_join_and_gets_its_answer() {
+async fn join_request_gets_a_response() {
     let node = Node::start(config(1));
     let address = node.address.to_string();
     for question in [Bytes::from_static(b"may I join?"), Bytes::from(vec![3; 60_000])] {
@@ -19,7 +19,7 @@ async fn a_guest_asks_to_join_and_gets_its_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guest_is_told_what_is_wrong() {
+async fn guest_errors_name_the_cause() {
     let node = Node::start(config(1));
     let address = node.address.to_string();
     let ask = async |secret: &str, body: Bytes| ask_as_guest(&address, &guest(secret), body).await.unwrap_err();
@@ -34,7 +34,7 @@ async fn a_guest_is_told_what_is_wrong() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guest_may_ask_nothing_else() {
+async fn guest_may_only_call_join() {
     let node = Node::start(config(1));
     for (kind, service) in [(Kind::Ask, Service::Raft), (Kind::Tell, Service::Join), (Kind::Ask, Service::Meta)] {
         let before = node.links.refused_count(LinkRefusal::Stranger);
@@ -49,7 +49,7 @@ async fn a_guest_may_ask_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn guests_that_wait_are_bounded() {
+async fn waiting_guests_are_limited() {
     let mut config = config(1);
     config.tuning.guests_max = 2;
     let node = Node::start(config);
@@ -73,13 +73,13 @@ async fn guests_that_wait_are_bounded() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_lives_at_an_address_says_who_it_is_and_nobody_asks_itself() {
+async fn probe_identifies_the_host_and_skips_itself() {
     let node = Node::start(config(4));
     let address = node.address.to_string();
     let hosts = hosts_at(&address, &guest(SECRET)).await;
     let [Host { cluster_id, node: id, name, address: stated, .. }] = &hosts[..] else { panic!("{hosts:?}") };
     assert_eq!((cluster_id.as_str(), *id, name.as_str(), stated.as_str()), ("cluster", NodeId(4), "n4", "the address of n4"));
-    assert_eq!(node.links.refused_count(LinkRefusal::Broken), 0, "an empty question is one");
+    assert_eq!(node.links.refused_count(LinkRefusal::Broken), 0, "an empty request is valid");
     assert_eq!(hosts_at(&address, &guest("another secret")).await, []);
     let itself = GuestConfig { listening: Some(node.address), ..guest(SECRET) };
     assert_eq!(hosts_at(&address, &itself).await, []);
@@ -87,7 +87,7 @@ async fn whoever_lives_at_an_address_says_who_it_is_and_nobody_asks_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_says_who_it_is_before_its_links_listen_and_is_nobody_to_join_yet() {
+async fn starting_member_identifies_itself_but_serves_nothing() {
     let listener = std::net::TcpListener::bind(reserve_port()).unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (secret, [cluster_id, uuid, name]) = (LinkSecret::new(SECRET), ["c", "uuid-1", "n1"].map(str::to_owned));

@@ -1,4 +1,4 @@
-//! What is urgent is not held up, and no lane holds more than it may.
+//! Tests of lane priority and limits over real links.
 
 use bytes::Bytes;
 use futures_util::stream::FuturesUnordered;
@@ -12,7 +12,7 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 /// Both nodes share one thread, so the chunk count does not depend on scheduling. `cargo bench --bench shard -- lanes`
 /// measures the latency.
 #[tokio::test]
-async fn a_snapshot_that_fills_the_link_delays_no_heartbeat() {
+async fn snapshot_does_not_delay_heartbeats() {
     let (one, two) = pair().await;
     let chunk = Bytes::from(vec![7; CHUNK_BYTES]);
     let take_received = || std::mem::take(&mut *two.join.told.lock().unwrap()).len();
@@ -31,7 +31,7 @@ async fn a_snapshot_that_fills_the_link_delays_no_heartbeat() {
 }
 
 #[tokio::test]
-async fn a_lane_is_bounded_and_a_peer_that_does_not_read_is_given_up() {
+async fn lane_fills_and_stuck_peer_times_out() {
     let mut config = config(1);
     config.tuning.session_lane = LaneBound { bytes: 1024 * 1024, frames: 1_000 };
     let node = Node::start(config);
@@ -47,16 +47,16 @@ async fn a_lane_is_bounded_and_a_peer_that_does_not_read_is_given_up() {
         !node.is_linked_to(9) || taken > 64
     })
     .await;
-    assert!(node.is_linked_to(9), "full is not down");
-    // What the lane may hold, and what one write and the kernel on both sides take, which grows to a few MiB.
+    assert!(node.is_linked_to(9), "a full lane keeps the link up");
+    // The lane's limit, plus one write and both kernel buffers, which grow to a few MiB.
     assert!(taken * body.len() < 32 * 1024 * 1024, "{taken}");
-    assert_eq!(node.links.tell(NodeId(9), Lane::Raft, Service::Raft, Bytes::new()), Ok(()), "another lane has room of its own");
+    assert_eq!(node.links.tell(NodeId(9), Lane::Raft, Service::Raft, Bytes::new()), Ok(()), "each lane has its own limit");
     skip_long_timeout().await;
-    until("the silence to end it", || !node.is_linked_to(9)).await;
+    until("the link to time out", || !node.is_linked_to(9)).await;
 }
 
 #[tokio::test]
-async fn questions_without_an_answer_are_bounded() {
+async fn pending_requests_are_limited() {
     let mut config = config(1);
     config.tuning.asks_max = 3;
     let node = Node::start(config);
@@ -65,10 +65,10 @@ async fn questions_without_an_answer_are_bounded() {
     node.until_linked(9).await;
     let ask = || node.links.ask(NodeId(9), Lane::Raft, Service::Raft, Bytes::new(), 10 * LONG);
     let mut asking: FuturesUnordered<_> = (0..3).map(|_| ask()).collect();
-    assert_eq!(asking.next().now_or_never(), None, "nobody answers");
+    assert_eq!(asking.next().now_or_never(), None, "the peer does not respond");
     assert_eq!(ask().await, Err(PeerError::NotSent));
     skip_long_timeout().await;
     while let Some(asked) = tokio::time::timeout(SOON, asking.next()).await.unwrap() {
-        assert_eq!(asked, Err(PeerError::NoAnswer), "the silence ends the link and with it the question");
+        assert_eq!(asked, Err(PeerError::NoAnswer), "the link timeout fails the request");
     }
 }

@@ -1,12 +1,12 @@
-//! Members that come, move and go.
+//! Tests of members that join, move and leave.
 
 use super::super::*;
 use super::support::{Forged, Node, SOON, config, pair, reserve_port, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stranger_is_let_in_once_it_is_a_member() {
+async fn stranger_is_admitted_once_it_is_a_member() {
     let (one, two) = (Node::start(config(1)), Node::start(config(2)));
-    // Ids are given out in order: one that joined before the last one is known, or is no member.
+    // IDs are issued in order, so an unknown ID below the highest known one is not a member.
     one.links.know(NodeId(3), reserve_port().to_string());
     two.links.know(NodeId(1), one.address.to_string());
     one.until_refused(LinkRefusal::Stranger).await;
@@ -16,9 +16,9 @@ async fn a_stranger_is_let_in_once_it_is_a_member() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_was_never_met_keeps_a_shard_from_newer_rules_and_nobody_from_talking() {
+async fn unseen_member_only_lowers_the_cluster_version() {
     let (one, two) = pair().await;
-    // It takes connections, and says nothing.
+    // Accepts connections but never responds.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     one.links.know(NodeId(3), silent.local_addr().unwrap().to_string());
     assert_eq!((one.links.version(), two.links.version()), (Version::RELEASED, Version::NEWEST));
@@ -26,7 +26,7 @@ async fn a_member_that_was_never_met_keeps_a_shard_from_newer_rules_and_nobody_f
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removed_node_learns_it_over_its_link() {
+async fn removed_node_is_notified_over_its_link() {
     for removed in [1_u64, 2] {
         let (one, two) = pair().await;
         let (stays, goes) = if removed == 1 { (two, one) } else { (one, two) };
@@ -38,8 +38,8 @@ async fn a_removed_node_learns_it_over_its_link() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_was_removed_while_it_was_away_learns_it_when_it_comes_back() {
-    // Node 1 has the lower id: nobody who has removed it dials it, so it learns by knocking.
+async fn node_removed_while_offline_is_notified_on_return() {
+    // No member dials a removed node, so node 1, with the lower ID, finds out by knocking.
     for removed in [1_u64, 2] {
         let stays_id = 3 - removed;
         let stays = Node::start(config(stays_id));
@@ -53,7 +53,7 @@ async fn a_node_that_was_removed_while_it_was_away_learns_it_when_it_comes_back(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_moved_is_found_at_its_new_address() {
+async fn moved_member_is_dialed_at_its_new_address() {
     let (one, two) = pair().await;
     one.links.stop().await;
     until("the link to be down", || two.links.up().is_empty()).await;
@@ -64,19 +64,19 @@ async fn a_member_that_moved_is_found_at_its_new_address() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_moved_says_where_it_is_when_it_knocks() {
+async fn knock_reports_the_new_address() {
     let (one, two) = pair().await;
     one.links.stop().await;
     until("the link to be down", || two.links.up().is_empty()).await;
     let free = reserve_port();
-    // It has the lower id, so it is for node 2 to dial, whom nobody else tells anything.
+    // Node 2 must dial, and the knock is its only source for the new address.
     let moved = Node::start_at(LinkConfig { address: free.to_string(), ..config(1) }, free);
     moved.links.know(NodeId(2), two.address.to_string());
     until("the second link", || two.links.up().iter().any(|up| up.link == 2)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_link_that_stands_outlives_a_change_of_the_address() {
+async fn link_survives_an_address_change() {
     let (one, two) = pair().await;
     two.links.know(NodeId(1), reserve_port().to_string());
     two.links.know(NodeId(1), one.address.to_string());
@@ -85,9 +85,9 @@ async fn a_link_that_stands_outlives_a_change_of_the_address() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_lower_id_knocks_and_the_higher_one_dials() {
+async fn knock_wakes_the_dialer() {
     let mut patient = config(2);
-    // So long that the test would fail if node 2 waited for its own next try.
+    // Long enough that the test fails if node 2 waits for its backoff.
     patient.tuning.backoff_first_ms = 600_000;
     patient.tuning.backoff_max_ms = 600_000;
     let two = Node::start(patient);
@@ -100,7 +100,7 @@ async fn the_lower_id_knocks_and_the_higher_one_dials() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn five_nodes_are_all_linked_once_per_pair() {
+async fn five_nodes_link_once_per_pair() {
     let nodes: Vec<Node> = (1..=5).map(|id| Node::start(config(id))).collect();
     for node in &nodes {
         for (other, id) in nodes.iter().zip(1..) {
@@ -112,7 +112,7 @@ async fn five_nodes_are_all_linked_once_per_pair() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stopped_links_make_and_take_no_others() {
+async fn stop_prevents_new_links() {
     let (one, two) = pair().await;
     one.links.stop().await;
     one.links.know(NodeId(9), two.address.to_string());

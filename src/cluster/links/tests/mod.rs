@@ -1,4 +1,4 @@
-//! Links over real sockets, in one process.
+//! Tests of links over real sockets, in one process.
 
 mod breaks;
 mod guests;

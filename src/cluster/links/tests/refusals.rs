@@ -1,4 +1,4 @@
-//! Who is not let in: each is refused, told so where that helps, and counted.
+//! Tests that invalid peers are rejected, given the reason where useful, and counted.
 
 use std::net::SocketAddr;
 
@@ -13,7 +13,7 @@ use super::support::{Forged, Node, SOON, config, pair, reserve_port, skip_long_t
 use crate::cluster::testing::Logged;
 use crate::ports::network::IdentityRejection;
 
-/// Node 1, which knows 9.
+/// Starts node 1 with node 9 as a known member.
 fn node() -> Node {
     let node = Node::start(config(1));
     node.links.know(NodeId(9), reserve_port().to_string());
@@ -28,7 +28,7 @@ async fn refused_by(forged: &Forged, address: SocketAddr) -> (LinkRefusal, Prove
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_does_not_belong_is_refused_and_told_why() {
+async fn invalid_peers_are_rejected_with_a_reason() {
     let node = node();
     node.links.forget(NodeId(8));
     let cases = [
@@ -49,19 +49,19 @@ async fn who_does_not_belong_is_refused_and_told_why() {
     }
     assert!(node.links.up().is_empty());
     assert!(node.watcher.0.lock().unwrap().is_empty());
-    assert!(Forged::MEMBER.dial(node.address).await.is_ok(), "the one who belongs");
+    assert!(Forged::MEMBER.dial(node.address).await.is_ok(), "a valid member is admitted");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_data_directory_under_one_id_is_refused_both_ways() {
+async fn second_uuid_for_an_id_is_rejected_both_ways() {
     let node = node();
     let (_first, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     let other = Forged { uuid: "another-uuid", ..Forged::MEMBER };
     assert_eq!(refused_by(&other, node.address).await, (LinkRefusal::WrongUuid, Proven::Yes));
-    assert_eq!(node.links.up()[0].link, 1, "the first one keeps its link");
+    assert_eq!(node.links.up()[0].link, 1, "the first process keeps its link");
 
-    // The same where this node dials: 2 knows 1, and then another data directory answers as 1.
+    // The dialing side: node 2 knows node 1, and then another data directory responds as node 1.
     let (one, two) = (Node::start(config(1)), Node::start(config(2)));
     one.links.know(NodeId(2), two.address.to_string());
     two.links.know(NodeId(1), one.address.to_string());
@@ -76,7 +76,7 @@ async fn a_second_data_directory_under_one_id_is_refused_both_ways() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_second_process_of_a_member_is_refused_and_told_where_the_first_one_runs() {
+async fn second_process_is_rejected_with_the_first_address() {
     let (node, first_address) = (Node::start(config(1)), reserve_port().to_string());
     node.links.know(NodeId(9), first_address.clone());
     let (_first, _) = Forged::MEMBER.dial(node.address).await.unwrap();
@@ -88,13 +88,13 @@ async fn a_second_process_of_a_member_is_refused_and_told_where_the_first_one_ru
         }
         other => panic!("{:?}", other.map(|(_, peer)| peer)),
     }
-    assert_eq!(node.links.up()[0].link, 1, "the first one keeps its link");
+    assert_eq!(node.links.up()[0].link, 1, "the first process keeps its link");
     let is_noted = tokio::time::timeout(Duration::from_secs(30), node.links.shared.config.disks.until_second_run(Duration::from_secs(600)));
-    is_noted.await.expect("how far the first one is gets noted");
+    is_noted.await.expect("the rejection triggers recording the sync count");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_whose_disk_went_back_in_time_is_refused_until_it_has_what_it_had() {
+async fn rolled_back_disk_is_rejected() {
     let node = node();
     let (first, _) = Forged { sync_count: 60, ..Forged::MEMBER }.dial(node.address).await.unwrap();
     node.until_linked(9).await;
@@ -112,7 +112,7 @@ fn tuned(node: u64) -> LinkConfig {
 }
 
 #[tokio::test]
-async fn a_copy_that_tries_again_and_again_is_one_line_in_its_log_and_one_in_that_of_the_member_that_refuses_it() {
+async fn retrying_copy_is_logged_once_on_each_side() {
     let log = Logged::from_now_on();
     let (one, _two) = pair().await;
     let copy = Node::start(tuned(2));
@@ -120,16 +120,16 @@ async fn a_copy_that_tries_again_and_again_is_one_line_in_its_log_and_one_in_tha
     let mut unheard = copy.links.unheard();
     tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap();
     assert!(one.links.refused_count(LinkRefusal::RunsElsewhere) > 1);
-    for line in ["a second process claims to be this member", "the peer refuses this node: another process with its identity runs already"]
+    for line in ["a second process claims to be this member", "peer rejected this node: another process with the same identity is already running"]
     {
         assert_eq!(log.count(line), 1, "{line}");
     }
-    assert_eq!(log.count("reason=\"runs_elsewhere\""), 0, "it is told by the name of the node already");
+    assert_eq!(log.count("reason=\"runs_elsewhere\""), 0, "already logged with the node's name");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_learns_that_nobody_hears_it_and_the_member_notices_nothing() {
-    // The one dials, the other is dialed: a copy of either must learn it.
+async fn copy_is_notified_and_the_original_is_unaffected() {
+    // Cover both the dialing and the accepting side.
     for (copied, member) in [(2, 1), (1, 2)] {
         let (one, two) = pair().await;
         let (one, two) = if copied == 2 { (one, two) } else { (two, one) };
@@ -145,7 +145,7 @@ async fn a_copy_learns_that_nobody_hears_it_and_the_member_notices_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_answers_in_the_place_of_another_is_refused() {
+async fn wrong_node_at_an_address_is_rejected() {
     let (three, two) = (Node::start(config(3)), Node::start(config(2)));
     two.links.know(NodeId(3), three.address.to_string());
     // Node 1's address is now that of node 2.
@@ -155,14 +155,14 @@ async fn a_node_that_answers_in_the_place_of_another_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_no_handshake_is_refused_without_an_answer() {
+async fn garbage_is_rejected_without_a_response() {
     let node = node();
     for garbage in [&b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"[..], &[0; 64], &[255; 4096]] {
         let before = node.links.refused_count(LinkRefusal::Broken);
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(garbage).await.unwrap();
         let mut answer = Vec::new();
-        // It may be closed with a reset, since there was more to read.
+        // Unread data may turn the close into a reset.
         let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await.unwrap();
         assert_eq!(answer, b"");
         until("the count", || node.links.refused_count(LinkRefusal::Broken) == before + 1).await;
@@ -178,7 +178,7 @@ fn prefix(newest: u16, oldest: u16, len: u16) -> [u8; PREFIX_BYTES] {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hello_of_another_version_or_length_is_refused() {
+async fn hello_with_bad_version_or_length_is_rejected() {
     let node = node();
     for (hello, refusal) in [(prefix(9, 8, 0), LinkRefusal::Version), (prefix(1, 1, u16::MAX), LinkRefusal::TooLong)] {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
@@ -191,7 +191,7 @@ async fn a_hello_of_another_version_or_length_is_refused() {
 }
 
 #[tokio::test]
-async fn who_dawdles_is_cut_off_and_members_still_get_in() {
+async fn slow_handshakes_do_not_block_members() {
     let mut config = config(1);
     config.tuning.handshakes_max = 8;
     let node = Node::start(config);
@@ -202,11 +202,11 @@ async fn who_dawdles_is_cut_off_and_members_still_get_in() {
         stream.write_all(b"engage").await.unwrap();
         slow.push(stream);
     }
-    until("the oldest to give way", || node.links.refused_count(LinkRefusal::Busy) >= 12).await;
+    until("the oldest to be evicted", || node.links.refused_count(LinkRefusal::Busy) >= 12).await;
     let (_member, _) = Forged::MEMBER.dial(node.address).await.unwrap();
     node.until_linked(9).await;
     skip_long_timeout().await;
-    until("the rest to be cut off", || node.links.refused_count(LinkRefusal::Timeout) >= 7).await;
+    until("the rest to time out", || node.links.refused_count(LinkRefusal::Timeout) >= 7).await;
     for mut stream in slow {
         let mut answer = Vec::new();
         let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await.unwrap();
@@ -215,9 +215,9 @@ async fn who_dawdles_is_cut_off_and_members_still_get_in() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_recorded_handshake_is_worth_nothing() {
+async fn replayed_handshake_is_rejected() {
     let node = node();
-    // A proof holds for one challenge: the hello of a member, sent again with the proof that it gave then.
+    // Record a member's hello and proof, then replay them against a new challenge.
     let relay = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     relay.set_nonblocking(true).unwrap();
     let relay = tokio::net::TcpListener::from_std(relay).unwrap();
@@ -250,8 +250,8 @@ async fn a_recorded_handshake_is_worth_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_cannot_prove_the_secret_is_not_talked_to() {
-    // Node 2 dials what claims to be node 1 and takes every proof.
+async fn acceptor_without_the_secret_is_not_trusted() {
+    // Node 2 dials an impostor of node 1 that accepts any proof.
     let fake = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let two = Node::start(config(2));
     two.links.know(NodeId(1), fake.local_addr().unwrap().to_string());
@@ -264,12 +264,12 @@ async fn who_cannot_prove_the_secret_is_not_talked_to() {
     stream.write_all(&challenge).await.unwrap();
     let mut proof = [0; 32];
     stream.read_exact(&mut proof).await.unwrap();
-    // A verdict that lets it in, with its own proof for a proof.
+    // An accepting verdict that reflects the dialer's own proof.
     let mut verdict = vec![0; 4];
     verdict.extend_from_slice(&proof);
     stream.write_all(&verdict).await.unwrap();
     two.until_refused(LinkRefusal::WrongSecret).await;
-    // One that says "removed", without a proof.
+    // A "removed" verdict without a valid proof.
     let (mut stream, _) = fake.accept().await.unwrap();
     assert_ne!(stream.read(&mut hello).await.unwrap(), 0);
     stream.write_all(&challenge).await.unwrap();
@@ -279,6 +279,6 @@ async fn who_cannot_prove_the_secret_is_not_talked_to() {
     stream.write_all(&verdict).await.unwrap();
     let mut rest = Vec::new();
     let _ = tokio::time::timeout(SOON, stream.read_to_end(&mut rest)).await.unwrap();
-    assert!(!*two.links.refused_as_removed().borrow(), "anybody can say so");
+    assert!(!*two.links.refused_as_removed().borrow(), "an unauthenticated rejection is ignored");
     assert_eq!(two.links.tell(NodeId(1), Lane::Raft, Service::Raft, Bytes::new()), Err(PeerError::NotSent));
 }

@@ -1,4 +1,4 @@
-//! Nodes that have nothing but links, a service that records and answers, and a hand-made peer for what no node would do.
+//! Test helpers: nodes that run only links, a recording service, and a forged peer.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
@@ -27,12 +27,12 @@ const LONG_MS: u64 = LONG.as_secs() * 1_000;
 pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = clock::monotonic() + SOON;
     while !condition() {
-        assert!(clock::monotonic() < deadline, "in vain: {what}");
+        assert!(clock::monotonic() < deadline, "timed out waiting for {what}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
 
-/// What a node is made with.
+/// Returns the link configuration of a test node.
 pub fn config(node: u64) -> LinkConfig {
     LinkConfig {
         cluster_id: "cluster".to_owned(),
@@ -83,7 +83,7 @@ pub async fn skip_long_timeout() {
     tokio::time::resume();
 }
 
-/// Records what it is told, and answers questions with the question; keeps those that say so.
+/// Records one-way messages and echoes requests, except for [`KEEP`] and [`DROP`].
 #[derive(Default)]
 pub struct Recorder {
     pub told: Mutex<Vec<(NodeId, Bytes)>>,
@@ -107,10 +107,10 @@ impl Serve for Recorder {
     }
 }
 
-/// What a watcher saw: a link's number, and whether it came up.
+/// A link event: the node, the link number, and whether the link came up.
 pub type Seen = (NodeId, u64, bool);
 
-/// What it saw of links, and whose process it was told to have ended.
+/// Records link events and ended processes.
 #[derive(Default)]
 pub struct Watcher(pub Mutex<Vec<Seen>>, pub Mutex<Vec<NodeId>>);
 
@@ -128,7 +128,7 @@ impl LinkWatch for Watcher {
     }
 }
 
-/// A node that has nothing but links.
+/// A node that runs only links.
 pub struct Node {
     pub links: Arc<Links>,
     pub address: SocketAddr,
@@ -173,9 +173,9 @@ impl Node {
         until(refusal.word(), || self.links.refused_count(refusal) > 0).await;
     }
 
-    /// Waits until its watcher saw just this.
+    /// Waits until the watcher has seen exactly these events.
     pub async fn until_seen(&self, seen: &[Seen]) {
-        until("what the watcher saw", || *self.watcher.0.lock().unwrap() == seen).await;
+        until("the link events", || *self.watcher.0.lock().unwrap() == seen).await;
     }
 
     pub async fn until_linked(&self, node: u64) {
@@ -187,7 +187,7 @@ impl Node {
     }
 }
 
-/// Two nodes with a link: 1 and 2.
+/// Starts nodes 1 and 2 and waits for their link.
 pub async fn pair() -> (Node, Node) {
     linked(config(1), config(2)).await
 }
@@ -201,7 +201,7 @@ pub async fn linked(one: LinkConfig, two: LinkConfig) -> (Node, Node) {
     (one, two)
 }
 
-/// What a hand-made peer says of itself.
+/// The handshake parameters of a forged peer.
 #[derive(Clone, Debug)]
 pub struct Forged {
     pub cluster_id: &'static str,
@@ -210,19 +210,19 @@ pub struct Forged {
     pub secret: &'static str,
     pub role: Role,
     pub to: u64,
-    /// The process; another number is another one.
+    /// Identifies the process.
     pub run: u64,
     pub sync_count: u64,
 }
 
 impl Forged {
-    /// Node 9, as it should be, that dials node 1.
+    /// A valid node 9 that dials node 1.
     pub const MEMBER: Forged =
         Forged { cluster_id: "cluster", node: 9, uuid: "uuid-9", secret: SECRET, role: Role::Member, to: 1, run: 1, sync_count: 0 };
     pub const GUEST: Forged =
         Forged { cluster_id: "", node: 0, uuid: "uuid-g", secret: SECRET, role: Role::Guest, to: 0, run: 1, sync_count: 0 };
 
-    /// Dials and shakes hands.
+    /// Connects and runs the handshake.
     pub async fn dial(&self, address: SocketAddr) -> Result<(TcpStream, Peer), HandshakeError> {
         let mut stream = TcpStream::connect(address).await?;
         let secret = LinkSecret::new(self.secret);

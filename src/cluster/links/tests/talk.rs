@@ -1,4 +1,4 @@
-//! Two nodes that talk.
+//! Tests of messages and requests between two nodes.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::clock::testing::SteppedTime;
 const COUNT: u32 = 5_000;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_told_arrives_in_order_both_ways() {
+async fn messages_arrive_in_order_both_ways() {
     let (one, two) = pair().await;
     for n in 0..COUNT {
         let body = Bytes::copy_from_slice(&n.to_le_bytes());
@@ -20,15 +20,15 @@ async fn what_is_told_arrives_in_order_both_ways() {
         two.links.tell(NodeId(1), Lane::Session, Service::Session, body).unwrap();
     }
     for (node, from) in [(&one, NodeId(2)), (&two, NodeId(1))] {
-        until("all of it", || node.session.told.lock().unwrap().len() == COUNT as usize).await;
+        until("all messages", || node.session.told.lock().unwrap().len() == COUNT as usize).await;
         let told = node.session.told.lock().unwrap();
         assert!(told.iter().zip(0..COUNT).all(|(told, n)| *told == (from, Bytes::copy_from_slice(&n.to_le_bytes()))));
     }
-    assert!(one.raft.told.lock().unwrap().is_empty(), "it is for one service only");
+    assert!(one.raft.told.lock().unwrap().is_empty(), "other services receive nothing");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_question_gets_its_own_answer() {
+async fn responses_match_their_requests() {
     let (one, two) = pair().await;
     let questions: Vec<Vec<u8>> = (0..200_u32).map(|n| vec![u8::try_from(n % 200).unwrap(); 1 + (n as usize * 997) % 200_000]).collect();
     let asked = join_all(questions.iter().enumerate().map(|(n, question)| {
@@ -43,7 +43,7 @@ async fn every_question_gets_its_own_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_question_without_an_answer_times_out_and_a_dropped_one_says_so_at_once() {
+async fn kept_request_times_out_and_dropped_request_fails_early() {
     let (one, two) = pair().await;
     assert_eq!(one.ask(2, KEEP, Duration::from_millis(50)).await, Err(PeerError::NoAnswer));
     until("the request to arrive", || !two.raft.kept.lock().unwrap().is_empty()).await;
@@ -55,7 +55,7 @@ async fn a_question_without_an_answer_times_out_and_a_dropped_one_says_so_at_onc
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_serves_it_and_nobody_is_there_are_told_apart() {
+async fn missing_service_differs_from_missing_link() {
     let (one, two) = pair().await;
     let ask = |to: u64, service: Service| one.links.ask(NodeId(to), Lane::Raft, service, Bytes::new(), SOON);
     assert_eq!(ask(2, Service::Meta).await, Err(PeerError::NoAnswer));
@@ -67,7 +67,7 @@ async fn nobody_serves_it_and_nobody_is_there_are_told_apart() {
 }
 
 #[tokio::test]
-async fn an_idle_link_stays_up() {
+async fn idle_link_stays_up() {
     let _time = SteppedTime::start(1);
     let mut configs = [config(1), config(2)];
     for config in &mut configs {
@@ -76,7 +76,7 @@ async fn an_idle_link_stays_up() {
     }
     let [one, two] = configs;
     let (one, two) = linked(one, two).await;
-    // Ten times the silence that would end it.
+    // Ten times `silent_ms`.
     tokio::time::sleep(Duration::from_millis(2_000)).await;
     assert_eq!(one.links.up()[0].link, 1);
     assert_eq!(two.links.up()[0].link, 1);

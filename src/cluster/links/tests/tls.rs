@@ -1,4 +1,4 @@
-//! Links over TLS, with certificates made for the test.
+//! Tests of links over TLS, with generated certificates.
 
 use std::fs;
 use std::path::Path;
@@ -16,7 +16,7 @@ fn authority() -> CertifiedIssuer<'static, KeyPair> {
     CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
 }
 
-/// A node's certificate for a host, and the authority that it trusts.
+/// Builds a TLS configuration for `host`, signed by `issuer` and trusting `trusted`.
 fn tls(folder: &Path, (issuer, trusted): (&CertifiedIssuer<'static, KeyPair>, &CertifiedIssuer<'static, KeyPair>), host: &str) -> LinkTls {
     let mut params = CertificateParams::new([host.to_owned()]).unwrap();
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
@@ -34,7 +34,7 @@ fn with(node: u64, tls: Option<LinkTls>) -> LinkConfig {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_with_certificates_of_one_authority_talk() {
+async fn nodes_with_the_same_ca_link() {
     let folder = tempfile::tempdir().unwrap();
     let ca = authority();
     let make = |host: &str| Some(tls(folder.path(), (&ca, &ca), host));
@@ -50,11 +50,11 @@ async fn nodes_with_certificates_of_one_authority_talk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_certificate_of_another_authority_or_host_or_none_is_refused() {
+async fn wrong_ca_wrong_host_and_plaintext_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let (ca, other) = (authority(), authority());
     let good = || Some(tls(folder.path(), (&ca, &ca), "127.0.0.1"));
-    let bad = [("one of another authority", Some(tls(folder.path(), (&other, &ca), "127.0.0.1"))), ("none", None)];
+    let bad = [("another CA", Some(tls(folder.path(), (&other, &ca), "127.0.0.1"))), ("none", None)];
     for (what, bad) in bad {
         let (one, two) = (Node::start(with(1, good())), Node::start(with(2, bad)));
         two.links.know(NodeId(1), one.address.to_string());
@@ -64,7 +64,7 @@ async fn a_certificate_of_another_authority_or_host_or_none_is_refused() {
         one.links.stop().await;
         two.links.stop().await;
     }
-    // The one who dials checks the host.
+    // The dialer verifies the host name.
     let elsewhere = tls(folder.path(), (&ca, &ca), "127.0.0.2");
     let (one, two) = (Node::start(with(1, Some(elsewhere))), Node::start(with(2, good())));
     one.links.know(NodeId(2), two.address.to_string());
@@ -74,7 +74,7 @@ async fn a_certificate_of_another_authority_or_host_or_none_is_refused() {
 }
 
 #[test]
-fn files_that_do_not_fit_are_named() {
+fn errors_name_the_invalid_file() {
     let folder = tempfile::tempdir().unwrap();
     let ca = authority();
     tls(folder.path(), (&ca, &ca), "127.0.0.1");
@@ -87,5 +87,5 @@ fn files_that_do_not_fit_are_named() {
     assert!(read(&cert, &empty, &ca_file).contains("cluster.tls_key"));
     assert!(read(&cert, &key, &empty).contains("cluster.tls_ca"));
     fs::write(&key, KeyPair::generate().unwrap().serialize_pem()).unwrap();
-    assert!(read(&cert, &key, &ca_file).contains("the key must be the certificate's"));
+    assert!(read(&cert, &key, &ca_file).contains("the key must match the certificate"));
 }

@@ -1,4 +1,4 @@
-//! What the meta state promises of nodes, names, settings and ids.
+//! Tests of nodes, names, settings and IDs in the cluster metadata.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,7 @@ fn announce(state: &mut MetaState, node: NodeId, name: &str, run: u64) -> Reply 
     state.apply(Command::Announce { node, introduction: introduction(name, &uuid, run), settings: settings() })
 }
 
-/// n1 and n2, both ready.
+/// Returns a state in which n1 and n2 are ready.
 fn of_two() -> MetaState {
     let mut state = founded();
     assert_eq!(add(&mut state, "n2", "u2"), Reply::Added { node: N2 });
@@ -47,7 +47,7 @@ fn of_two() -> MetaState {
 }
 
 #[test]
-fn a_cluster_is_founded_once() {
+fn bootstrap_happens_once() {
     let mut state = founded();
     let again = Command::Found { node: NodeId(7), introduction: introduction("x", "ux", 1), settings: settings() };
     let before = state.clone();
@@ -58,7 +58,7 @@ fn a_cluster_is_founded_once() {
 }
 
 #[test]
-fn the_same_uuid_gets_the_same_id_and_ids_are_never_given_twice() {
+fn ids_are_stable_per_uuid_and_never_reused() {
     let mut state = founded();
     assert_eq!(add(&mut state, "n2", "u2"), Reply::Added { node: N2 });
     assert_eq!(add(&mut state, "n2", "u2"), Reply::Added { node: N2 });
@@ -68,7 +68,7 @@ fn the_same_uuid_gets_the_same_id_and_ids_are_never_given_twice() {
 }
 
 #[test]
-fn a_joining_node_is_ready_once_it_has_announced_itself() {
+fn joining_node_is_ready_after_announcing() {
     let mut state = founded();
     let _ = add(&mut state, "n2", "u2");
     assert_eq!(state.standing(N2), Some(MemberStatus::Joining));
@@ -80,12 +80,12 @@ fn a_joining_node_is_ready_once_it_has_announced_itself() {
 }
 
 #[test]
-fn a_joiner_whose_settings_differ_is_refused_with_the_name_of_the_key() {
+fn settings_mismatch_names_the_key() {
     let mut state = founded();
     let mut other = settings();
     other.ledger.insert("window.length".to_owned(), "1h".to_owned());
     let join = |settings| Command::AddNode { introduction: introduction("n2", "u2", 1), settings, replaces: None };
-    let Reply::Refused(refusal) = state.apply(join(other)) else { panic!("it was taken") };
+    let Reply::Refused(refusal) = state.apply(join(other)) else { panic!("the join was accepted") };
     assert!(refusal.to_string().starts_with("window.length is 1h here and 24h in the cluster"), "{refusal}");
     for (key, settings) in [
         ("cluster.shards", Settings { shards: 8, ..settings() }),
@@ -99,7 +99,7 @@ fn a_joiner_whose_settings_differ_is_refused_with_the_name_of_the_key() {
 }
 
 #[test]
-fn a_restarted_member_may_bring_new_settings_but_not_another_lease() {
+fn restart_may_change_settings_except_the_lease() {
     let mut state = of_two();
     let with = |settings| Command::Announce { node: N2, introduction: introduction("n2", "u2", 2), settings };
     let lease = state.apply(with(Settings { lease_ms: 1, ..settings() }));
@@ -110,7 +110,7 @@ fn a_restarted_member_may_bring_new_settings_but_not_another_lease() {
 }
 
 #[test]
-fn a_name_is_taken_over_only_from_a_node_that_does_not_answer() {
+fn name_is_only_taken_from_an_unreachable_node() {
     let mut state = of_two();
     for replaces in [None, Some(N1)] {
         let taken = state.apply(Command::AddNode { introduction: introduction("n2", "u3", 1), settings: settings(), replaces });
@@ -118,13 +118,13 @@ fn a_name_is_taken_over_only_from_a_node_that_does_not_answer() {
     }
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
     assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
-    // From now on, the name means the new one.
+    // The name now refers to the new node.
     assert_eq!(state.named("n2").map(|(node, _)| node), Some(NodeId(3)));
     assert_eq!(announce(&mut state, NodeId(3), "n2", 1), Reply::Announced { changed: None });
 }
 
 #[test]
-fn a_node_that_died_while_it_joined_leaves_nothing_behind_when_it_joins_again() {
+fn repeated_join_removes_the_abandoned_entry() {
     let mut state = founded();
     let _ = add(&mut state, "n2", "u2");
     assert_eq!(add(&mut state, "n2", "u3"), Reply::Added { node: NodeId(3) });
@@ -133,7 +133,7 @@ fn a_node_that_died_while_it_joined_leaves_nothing_behind_when_it_joins_again() 
 }
 
 #[test]
-fn a_member_can_not_take_the_name_of_another() {
+fn member_cannot_take_another_members_name() {
     let mut state = of_two();
     assert_eq!(announce(&mut state, N2, "n1", 2), Reply::Refused(MetaRefusal::NameTaken { name: "n1".to_owned() }));
     assert_eq!(announce(&mut state, N2, "n9", 2), Reply::Announced { changed: None });
@@ -141,7 +141,7 @@ fn a_member_can_not_take_the_name_of_another() {
 }
 
 #[test]
-fn a_draining_node_is_ready_again_after_a_restart_and_not_before() {
+fn drain_lasts_until_restart() {
     let mut state = of_two();
     assert_eq!(state.apply(Command::Drain { node: N2 }), Reply::Done);
     assert_eq!(state.apply(Command::Drain { node: N2 }), Reply::Done);
@@ -152,7 +152,7 @@ fn a_draining_node_is_ready_again_after_a_restart_and_not_before() {
 }
 
 #[test]
-fn the_last_node_that_may_lead_is_neither_drained_nor_removed() {
+fn last_ready_node_cannot_be_drained_or_removed() {
     let mut state = of_two();
     assert_eq!(state.apply(Command::Drain { node: N1 }), Reply::Done);
     let last = Reply::Refused(MetaRefusal::LastNode { name: "n2".to_owned() });
@@ -161,14 +161,14 @@ fn the_last_node_that_may_lead_is_neither_drained_nor_removed() {
 }
 
 #[test]
-fn only_a_drained_or_dead_node_is_removed_and_it_stays_removed() {
+fn removal_needs_a_drained_or_dead_node_and_is_final() {
     let mut state = of_two();
     let alive = Command::Remove { node: N2, reach: Reach::Reachable };
     assert_eq!(state.apply(alive.clone()), Reply::Refused(MetaRefusal::NotDrained { name: "n2".to_owned() }));
     let _ = state.apply(Command::Drain { node: N2 });
     assert_eq!(state.apply(alive.clone()), Reply::Done);
     assert_eq!(state.standing(N2), Some(MemberStatus::Leaving));
-    // What is still wanted of it must go first.
+    // The node must be out of the placement first.
     state.placement.insert(ShardId(0), Placed { voters: vec![N1, N2], leader: Some(N1) });
     assert_eq!(state.apply(Command::Gone { node: N2 }), Reply::Refused(MetaRefusal::Stale));
     state.placement.clear();
@@ -179,7 +179,7 @@ fn only_a_drained_or_dead_node_is_removed_and_it_stays_removed() {
 }
 
 #[test]
-fn a_placement_for_other_nodes_than_there_are_is_void() {
+fn stale_placement_is_rejected() {
     let mut state = of_two();
     let placement: BTreeMap<_, _> = [(ShardId(0), Placed { voters: vec![N1], leader: Some(N1) })].into();
     let place = |nodes_revision| Command::SetPlacement { nodes_revision, placement: placement.clone(), meta_voters: vec![N1] };
@@ -190,7 +190,7 @@ fn a_placement_for_other_nodes_than_there_are_is_void() {
 }
 
 #[test]
-fn nodes_and_the_memory_of_removed_ones_are_bounded() {
+fn members_and_tombstones_are_limited() {
     let mut state = founded();
     for number in 2..=NODES_MAX {
         let _ = add(&mut state, &format!("m{number}"), &format!("v{number}"));
@@ -202,7 +202,7 @@ fn nodes_and_the_memory_of_removed_ones_are_bounded() {
         let _ = state.apply(Command::Remove { node, reach: Reach::Unreachable });
     }
     assert_eq!(state.nodes.len(), TOMBSTONES_MAX + 1);
-    // What is forgotten by name is still refused by its id.
+    // A node whose tombstone was evicted is still rejected by its ID.
     assert!(state.is_removed(N2) && !state.is_removed(NodeId(state.last_node + 1)));
     assert_eq!(announce(&mut state, N2, "m", 1), Reply::Refused(MetaRefusal::Removed));
 }
