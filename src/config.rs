@@ -1,7 +1,8 @@
-//! The configuration: every key, its default, and where it may come from (CONTRACT §10). Defaults, then one TOML file, then the environment; the later wins.
+//! Node configuration. Values come from the defaults, then one TOML file, then the environment. Later sources win.
 //!
-//! A [`Config`] that [`Config::load`] gave is checked: every value is in its range and they fit each other. Nothing here opens a socket or makes a secret;
-//! [`secrets`] does the latter.
+//! Start at [`Config::load`], which returns a validated [`Config`]. `sections.rs` defines the keys and their defaults,
+//! and `config/engage.toml` documents them. Loading opens no sockets and generates no secrets; see [`secrets`] for
+//! generated secrets.
 
 mod check;
 mod env;
@@ -29,7 +30,7 @@ pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Storage, Traces, Webhooks, Window};
 pub use units::{Size, Span, UnitError};
 
-/// The environment variable that names the file, where no `--config` does.
+/// The environment variable that names the configuration file when `--config` is not given.
 pub const FILE_VARIABLE: &str = "ENGAGE_CONFIG";
 
 /// All settings of a node.
@@ -50,20 +51,20 @@ pub struct Config {
 }
 
 impl Config {
-    /// Reads the configuration and checks it. Without `file`, the one that `ENGAGE_CONFIG` names is read; without both, none.
+    /// Loads and validates the configuration. If `file` is `None`, reads the file named by `ENGAGE_CONFIG`, if set.
     ///
     /// # Errors
-    /// [`ConfigError`], naming the file, key or variable, and what is allowed.
+    /// Returns a [`ConfigError`] that names the file, key or variable and the allowed values.
     pub fn load(file: Option<&Path>) -> Result<Config, ConfigError> {
         let named = std::env::var_os(FILE_VARIABLE).filter(|name| !name.is_empty());
         let file = file.or(named.as_deref().map(Path::new));
         Config::load_from(file, std::env::vars_os())
     }
 
-    /// As [`Config::load`], from a given environment.
+    /// Like [`Config::load`], but with an explicit environment.
     ///
     /// # Errors
-    /// [`ConfigError`].
+    /// See [`Config::load`].
     pub fn load_from<N, V>(file: Option<&Path>, environment: impl IntoIterator<Item = (N, V)>) -> Result<Config, ConfigError>
     where
         N: AsRef<std::ffi::OsStr>,
@@ -82,8 +83,8 @@ impl Config {
         }
     }
 
-    /// Where publishers and clients reach a node whose HTTP port is this one, as `host:port`, as far as the configuration says. A node that listens on all its addresses
-    /// has the host under which the other nodes reach it.
+    /// Returns the `host:port` at which publishers and clients reach this node, given its bound HTTP port. A node that
+    /// listens on all interfaces uses the host from `cluster.advertise`.
     #[must_use]
     pub fn http_address(&self, port: u16) -> String {
         let listen = self.http.listen;
@@ -94,28 +95,29 @@ impl Config {
         }
     }
 
-    /// Where the other nodes reach a node whose cluster port is this one, as `host:port`.
+    /// Returns the `host:port` at which other nodes reach this node, given its bound cluster port.
     #[must_use]
     pub fn cluster_address(&self, port: u16) -> String {
         let address = || SocketAddr::new(self.cluster.listen.ip(), port).to_string();
         self.cluster.advertise.clone().unwrap_or_else(address)
     }
 
-    /// Checks every value and how they fit each other. What a loopback-only node makes for itself may be missing.
+    /// Validates each value and the relations between values. Secrets that a loopback-only node can generate may be
+    /// missing.
     ///
     /// # Errors
-    /// [`ConfigError::Invalid`], with everything that is wrong.
+    /// Returns [`ConfigError::Invalid`] with every problem found.
     pub fn check(&self) -> Result<(), ConfigError> {
         check::check(self)
     }
 
-    /// What is to be said of the tokens that are taken, if anything is.
+    /// Returns a warning if tokens issued for other applications would be accepted.
     #[must_use]
     pub fn token_advice(&self) -> Option<String> {
         relations::token_advice(&self.auth)
     }
 
-    /// What is allowed, and likely not what was meant: a sentence each, to be shown to whoever starts a node.
+    /// Returns warnings about settings that are valid but probably unintended.
     #[must_use]
     pub fn advice(&self) -> Vec<String> {
         relations::advice(self)

@@ -1,14 +1,15 @@
-//! The binary: hands its arguments to the command line.
+//! The `engage` binary. Sets up the allocator and runs the command line.
 
 use std::process::ExitCode;
 
-/// Gives memory back after a storm of connections, and keeps the tail short.
+/// mimalloc returns memory to the system after a burst of connections and keeps tail latency low.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    // The allocator asks for huge pages, in which all of a buffer is resident when its first bytes are touched: an idle connection took half as much
-    // again, while HTTP's two of 8 KiB lay beneath it. A system that can't do it only takes more memory.
+    // The allocator requests huge pages, which make a whole buffer resident as soon as its first bytes are touched.
+    // That costs about 50% more memory per idle connection, because of the two 8 KiB HTTP buffers. If this call fails,
+    // the process only uses more memory.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     engage::cli::run()

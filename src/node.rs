@@ -1,4 +1,8 @@
-//! The node: builds all parts, plugs them into each other, and takes them down in an order in which nothing accepted is lost. The only file that knows everything.
+//! A complete node: builds all components, wires them together, and shuts them down without losing accepted work. This
+//! is the only module that depends on all the others.
+//!
+//! [`Node`] is the running node. Start reading at `start.rs`, which binds the sockets and finds the cluster.
+//! [`inner::Inner`] is the node without sockets, shared with the simulation. [`Node::stop`] shows the shutdown order.
 
 mod alone;
 pub mod backup;
@@ -55,7 +59,7 @@ use start::JoinTarget;
 use threads::Threads;
 pub use watch::Signals;
 
-/// Why a node did not start.
+/// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     #[error(transparent)]
@@ -64,7 +68,7 @@ pub enum NodeError {
     TokenKey { key: &'static str, error: KeyError },
     #[error("{key} {what}")]
     SecretFile { key: &'static str, what: String },
-    #[error("{key}: {path} can't be read: {error}")]
+    #[error("{key}: {path} cannot be read: {error}")]
     TokenKeyFile { key: &'static str, path: String, error: std::io::Error },
     #[error(transparent)]
     Tls(#[from] TlsError),
@@ -76,55 +80,55 @@ pub enum NodeError {
     Metrics(#[from] MetricsError),
     #[error(transparent)]
     Traces(#[from] traces::StartError),
-    #[error("the threads of the shards can't be started: {0}")]
+    #[error("cannot start the shard threads: {0}")]
     Threads(std::io::Error),
-    #[error("cluster.listen = {address} can't be used: {error}; hint: choose another port, or end what listens there")]
+    #[error("cannot bind cluster.listen = {address}: {error}; hint: choose another port, or stop the process that uses it")]
     ClusterListen { address: SocketAddr, error: std::io::Error },
     #[error(transparent)]
     LinkTls(#[from] LinkTlsError),
     #[error("the join failed")]
     Guest(#[from] GuestError),
-    #[error("the cluster did not take this node in")]
+    #[error("the cluster rejected the join request")]
     Join(#[from] JoinError),
-    #[error("the cluster does not know this node as it is")]
+    #[error("the cluster rejected this node")]
     Member(#[from] MetaRefusal),
-    #[error("cluster.shards = {configured}, and the cluster has {shards}; hint: set cluster.shards = {shards}")]
+    #[error("cluster.shards = {configured}, but the cluster has {shards}; hint: set cluster.shards = {shards}")]
     ShardCount { configured: u16, shards: u16 },
     #[error(
-        "another process with this node's identity runs at {address}; hint: a data directory belongs to one process, and {} may be a copy of that one's: to add a node, start with an empty data_dir",
+        "another process with this node's identity is running at {address}; hint: {} may be a copy of its data directory; to add a node, start with an empty data_dir",
         data_dir.display()
     )]
     RunsElsewhere { address: String, data_dir: PathBuf },
     #[error(
-        "{} has gone back in time (an older copy of the disk?): it has forgotten what this node had answered for, so the other nodes do not count on it; hint: where `engage status` on another node shows a leader for every shard, they have it all, and `engage join <a member> --set-aside` lets this one in as a new node, which keeps this data in the folder set-aside",
+        "{} has been rolled back (restored from an older disk copy?) and is missing writes that this node acknowledged, so the other nodes reject it; hint: if `engage status` on another node shows a leader for every shard, no data is lost; run `engage join <a member> --set-aside` to move this data to the set-aside folder and join as a new node",
         data_dir.display()
     )]
     DiskWentBack { data_dir: PathBuf },
     #[error(
-        "this node was removed from its cluster; hint: `engage join <a member> --set-aside` lets it in again as a new one, and keeps what is in {} now in its folder set-aside",
+        "this node was removed from its cluster; hint: run `engage join <a member> --set-aside` to move the data in {} to its set-aside folder and join as a new node",
         data_dir.display()
     )]
     Removed { data_dir: PathBuf },
     #[error(
-        "{} holds data of cluster {ours}, and {peer} belongs to cluster {theirs}; hint: where {ours} is to go on, name a member of it that runs; where {theirs} has taken its place, after a restore, say, add --set-aside to join as a new node, which keeps this data in the folder set-aside",
+        "{} holds data of cluster {ours}, but {peer} belongs to cluster {theirs}; hint: to stay in {ours}, give the address of one of its running members; if {theirs} has replaced it, for example after a restore, add --set-aside to move this data to the set-aside folder and join as a new node",
         data_dir.display()
     )]
     OtherCluster { data_dir: PathBuf, ours: String, peer: String, theirs: String },
     #[error(
-        "{} holds cluster {ours}, which was restored or has just been made and has never served, and {peer} belongs to cluster {theirs}; hint: to go on with {ours}, end the nodes of {theirs}, then start this one with `engage serve`; to join {theirs}, give node.data_dir another name",
+        "{} holds cluster {ours}, which was just restored or created and has never served, but {peer} belongs to cluster {theirs}; hint: to use {ours}, stop the nodes of {theirs} and start this node with `engage serve`; to join {theirs}, use a different node.data_dir",
         data_dir.display()
     )]
     NeverServed { data_dir: PathBuf, ours: String, peer: String, theirs: String },
     #[error(transparent)]
     SetAside(#[from] SetAsideError),
-    #[error("the peers to join belong to different clusters: {one}, {other}; hint: end those nodes whose cluster is not to go on")]
+    #[error("the peers belong to different clusters: {one}, {other}; hint: stop the nodes of the cluster that you do not want to keep")]
     SeedsDiffer { one: String, other: String },
-    #[error("a shard has failed for good while this node caught up; hint: the log says which, and a restart may mend it")]
+    #[error("a shard failed permanently while this node was catching up; hint: see the log for the cause, a restart may fix it")]
     Failed,
 }
 
 impl NodeError {
-    /// Whether the node could start, if it gave its data up: it was removed, say, and the rest of the cluster has all that it had.
+    /// Whether the node could start after setting its data aside, for example because it was removed from the cluster.
     #[must_use]
     pub fn is_about_its_data(&self) -> bool {
         match self {
@@ -143,13 +147,13 @@ impl NodeError {
         }
     }
 
-    /// Whether the cluster has taken the node out, or is about to: it is to stay away until somebody wants it back.
+    /// Whether the node has been or is being removed. It should stay stopped until an operator adds it back.
     #[must_use]
     pub fn is_removal(&self) -> bool {
         matches!(self, NodeError::Removed { .. } | NodeError::Join(JoinError::Refused(MetaRefusal::Removed)))
     }
 
-    /// The other members do not hear this process.
+    /// Converts the peers' rejection of this process into an error.
     fn unheard(why: IdentityRejection, data_dir: &Path) -> NodeError {
         let data_dir = data_dir.to_owned();
         match why {
@@ -159,21 +163,22 @@ impl NodeError {
     }
 }
 
-/// Keeps the data of a node that can't go on with it in a folder of its own, which it names if there was any, so that the next start in `data_dir` is that of a new node. Blocks for a moment.
+/// Moves unusable node data into a subdirectory, so that the next start in `data_dir` creates a new node. Returns the
+/// subdirectory, or `None` if there was no data. Blocks briefly.
 ///
 /// # Errors
-/// [`NodeError::SetAside`].
+/// Returns [`NodeError::SetAside`] if the data cannot be moved.
 pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, NodeError> {
     Ok(crate::shard::data_dir::set_aside::set_aside(data_dir)?)
 }
 
-/// Leaves what root has written of a node's data to whom the directory belongs, once that node has ended: a service that runs as somebody else is to go on with it. Does nothing
-/// for anybody else. Blocks for a moment.
+/// Transfers files that root created to the owner of the data directory, so that the service user can use them. Call
+/// this after the node has stopped. Does nothing unless running as root. Blocks briefly.
 pub fn leave_to_owner(data_dir: &Path) {
     match ownership::leave_to_owner(data_dir) {
-        // A node in memory may have no folder.
+        // An in-memory node may have no data directory.
         Err(error) if error.kind() != ErrorKind::NotFound => {
-            warn!(path = %data_dir.display(), %error, "what root has written can't be left to the owner of the data directory");
+            warn!(path = %data_dir.display(), %error, "cannot transfer root-owned files to the owner of the data directory");
         }
         _ => {}
     }
@@ -182,13 +187,13 @@ pub fn leave_to_owner(data_dir: &Path) {
 /// How a node's run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunEnd {
-    /// A signal asked for it, and all was taken down in order.
+    /// A signal triggered a graceful shutdown, which completed.
     Stopped,
-    /// A second signal came before that was done.
+    /// A second signal interrupted the shutdown.
     CutShort,
-    /// Something failed that the process must not outlive; the log says what.
+    /// A fatal error occurred. The log has the cause.
     Failed,
-    /// The node was taken out of its cluster for good.
+    /// The node was permanently removed from its cluster.
     Removed,
 }
 
@@ -203,46 +208,52 @@ impl RunEnd {
     }
 }
 
-/// A node that runs. To be ended by [`Node::stop`] or [`Node::run_until_signal`]: a node that is merely dropped goes on serving until the process ends.
+/// A running node. Stop it with [`Node::stop`] or [`Node::run_until_signal`]. A dropped node keeps serving until the
+/// process exits.
 pub struct Node {
     config: Config,
     secrets: secrets::Origin,
-    /// It had no data, and was told of no other node.
+    /// The node started without data and without peers to join.
     has_made_cluster: bool,
     threads: Threads,
     inner: Inner,
     removed: channel::Receiver<bool>,
     server: Server,
     cluster_address: SocketAddr,
-    /// Whether a group has failed for good.
+    /// Becomes true when a Raft group fails permanently.
     failed: channel::Receiver<bool>,
-    /// It has joined a cluster just now.
+    /// Set if the node was started by a join.
     catching_up: Option<CatchingUp>,
 }
 
 impl Node {
-    /// Starts a node with a checked configuration: takes its addresses, makes or reads the secrets that it lacks, brings the shards up, and serves. A node that belongs to
-    /// no cluster makes one of itself. Runs on threads of its own; may be awaited on any executor.
+    /// Starts a node from a validated configuration: binds its addresses, reads or generates missing secrets, starts
+    /// the shards and serves. A node without a cluster creates a single-node cluster. The node runs on its own threads,
+    /// so this can be awaited on any executor.
     ///
     /// # Errors
-    /// [`NodeError`]; nothing runs on then.
+    /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn start(config: Config) -> Result<Node, NodeError> {
         start::node(config, None).await
     }
 
-    /// Starts a node that joins a cluster, and returns when it serves; [`Node::until_caught_up`] waits for what it is to hold. A member of that cluster just starts; a join that was interrupted goes on.
-    /// `peers` are cluster addresses of members, `host:port`, one at least: there it also looks for members that it doesn't find where they were. `progress` is told how it goes on, on the node's threads, and must not block for long.
+    /// Starts a node that joins a cluster, and returns once it serves. Use [`Node::until_caught_up`] to wait for its
+    /// replicas. An existing member simply starts, and an interrupted join resumes.
+    ///
+    /// `peers` holds the cluster address (`host:port`) of at least one member. The node also probes these addresses for
+    /// members that have moved. `progress` runs on the node's threads and must not block for long.
     ///
     /// # Errors
-    /// [`NodeError`]; nothing runs on then.
+    /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn join(config: Config, peers: &[String], progress: impl Fn(Progress) + Send + Sync + 'static) -> Result<Node, NodeError> {
         start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: None, progress: Arc::new(progress) })).await
     }
 
-    /// The same where there may be no cluster yet: then one of the first `expect` peers makes it, when all of them are there and want the same.
+    /// Like [`Node::join`], but bootstraps a cluster if none exists. One of the first `expect` peers creates it once
+    /// all of them are up and agree on the settings.
     ///
     /// # Errors
-    /// [`NodeError`]; nothing runs on then.
+    /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn form(
         config: Config,
         (expect, peers): (usize, &[String]),
@@ -251,10 +262,10 @@ impl Node {
         start::node(config, Some(JoinTarget { peers: peers.to_vec(), expect: Some(expect), progress: Arc::new(progress) })).await
     }
 
-    /// Waits until a node that has joined holds all that it is to hold. For any other there is nothing to wait for.
+    /// Waits until a joining node has all its assigned replicas. Returns immediately for other nodes.
     ///
     /// # Errors
-    /// [`NodeError`], where it never will: then it is to be taken down with [`Node::give_up`].
+    /// Returns [`NodeError`] if the node can never catch up. Shut it down with [`Node::give_up`].
     pub async fn until_caught_up(&self) -> Result<(), NodeError> {
         match &self.catching_up {
             Some(catching_up) => catching_up.run(&self.inner.clustered, &self.config.node.data_dir).await,
@@ -262,62 +273,62 @@ impl Node {
         }
     }
 
-    /// The address under which other nodes reach it.
+    /// The bound address of the cluster port.
     #[must_use]
     pub fn cluster_address(&self) -> SocketAddr {
         self.cluster_address
     }
 
-    /// Its shards, for those who measure them without any socket.
+    /// The node's shards, for benchmarks that bypass the sockets.
     #[must_use]
     pub fn shards(&self) -> &Arc<Shards> {
         &self.inner.shards
     }
 
-    /// The address of the HTTP port; the real port, where the configured one was 0.
+    /// The bound address of the HTTP port, with the actual port if 0 was configured.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.server.address()
     }
 
-    /// Where clients on this machine reach it.
+    /// The node's URL for local clients.
     #[must_use]
     pub fn url(&self) -> String {
         format!("{}://{}", self.config.http.scheme(), self.address())
     }
 
-    /// The configuration, with the secrets that it runs with.
+    /// The configuration, including generated secrets.
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
     }
 
-    /// Where its secrets came from. [`secrets::Origin::Made`]: it is the first start here.
+    /// The source of the node's secrets. [`secrets::Origin::Made`] indicates a first start.
     #[must_use]
     pub fn secrets(&self) -> &secrets::Origin {
         &self.secrets
     }
 
-    /// Whether this start has made a cluster of this node alone, since nothing was there and nobody was named whom it could join.
+    /// Whether this start created a single-node cluster because the node had no data and no peers to join.
     #[must_use]
     pub fn has_made_cluster(&self) -> bool {
         self.has_made_cluster
     }
 
-    /// The id of its cluster.
+    /// The cluster ID.
     #[must_use]
     pub fn cluster_id(&self) -> &str {
         self.inner.shards.cluster_id()
     }
 
-    /// How many client connections it holds.
+    /// The number of open client connections.
     #[must_use]
     pub fn connection_count(&self) -> usize {
         self.inner.edge.connections.count()
     }
 
-    /// Serves until SIGTERM or SIGINT, then stops; a second signal ends it at once. Ends by itself where a part has failed for good: what has failed must not
-    /// answer any more, and a fresh start may mend it.
+    /// Serves until SIGTERM or SIGINT, then shuts down gracefully. A second signal aborts the shutdown. Also returns
+    /// after a fatal error, because a failed component must not keep responding and a restart may fix it.
     pub async fn run_until_signal(self, signals: &mut Signals) -> RunEnd {
         let (mut failed, mut has_ended, mut removed) = (self.failed.clone(), self.server.has_ended(), self.removed.clone());
         let mut unheard = self.inner.unheard();
@@ -326,26 +337,26 @@ impl Node {
         tokio::select! {
             signal = signals.next() => info!(signal, "stopping"),
             Ok(_) = removed.wait_for(|removed| *removed) => {
-                info!("this node was taken out of its cluster; stopping");
+                info!("this node was removed from its cluster; stopping");
                 ended = RunEnd::Removed;
             }
             Ok(_) = failed.wait_for(|failed| *failed) => {
-                error!("a part of this node has failed for good; the process ends, so that a restart may mend it");
+                error!("a component failed permanently; exiting so that the node can be restarted");
                 return RunEnd::Failed;
             }
             Ok(why) = unheard.wait_for(Option::is_some) => {
-                error!(why = why.as_ref().map(ToString::to_string), "the other members do not hear this process any more; it ends");
+                error!(why = why.as_ref().map(ToString::to_string), "the other members have rejected this process; exiting");
                 return RunEnd::Failed;
             }
             _ = has_ended.wait_for(|has_ended| *has_ended) => {
-                error!("the http server has ended by itself; the process ends");
+                error!("http server stopped unexpectedly; exiting");
                 return RunEnd::Failed;
             }
         }
         self.stop_unless_cut_short(signals, ended).await
     }
 
-    /// Stops after a signal that has been heard; a second one ends it at once.
+    /// Shuts down after the caller has received a signal. A second signal aborts the shutdown.
     pub async fn stop_at_signal(self, signals: &mut Signals) -> RunEnd {
         self.stop_unless_cut_short(signals, RunEnd::Stopped).await
     }
@@ -355,33 +366,38 @@ impl Node {
         tokio::select! {
             () = self.stop() => ended,
             signal = signals.next() => {
-                error!(signal, "stopping was cut short by a second signal");
+                error!(signal, "shutdown interrupted by a second signal");
                 RunEnd::CutShort
             }
         }
     }
 
-    /// Takes a node down that can't go on with what it has: nobody waits for it.
+    /// Stops a node that cannot continue, without handing over shards or draining clients.
     pub async fn give_up(self) {
         self.server.stop().await;
         self.inner.end().await;
     }
 
-    /// Takes the node down: not ready; its shards are handed to other nodes; after `http.shutdown_grace` no new connections; every client gets `bye` and a Close; what is under way is answered; the
-    /// shards sync and end.
+    /// Shuts the node down gracefully:
+    ///
+    /// 1. Report not ready and hand the shards over to other nodes.
+    /// 2. Stop accepting connections after `http.shutdown_grace`.
+    /// 3. Send `bye` and a Close frame to every client.
+    /// 4. Finish the requests in flight.
+    /// 5. Sync and stop the shards.
     pub async fn stop(self) {
         let Node { config, threads, inner, server, .. } = self;
         let started = clock::monotonic();
         let took_ms = || u64::try_from(clock::monotonic().saturating_duration_since(started).as_millis()).unwrap_or(u64::MAX);
         let left_count = inner.give_away().await;
         info!(left_count, took_ms = took_ms(), "shards handed over");
-        // A load balancer goes on sending until it has asked `/readyz` again.
+        // A load balancer keeps sending traffic until its next `/readyz` check.
         let grace = config.http.shutdown_grace().saturating_sub(clock::monotonic().saturating_duration_since(started));
         tokio::time::sleep(grace).await;
         server.pause().await;
         let connection_count = inner.edge.connections.count();
         let cut_count = inner.send_away(&config.limits).await;
-        info!(connection_count, cut_count, took_ms = took_ms(), "clients have been sent away");
+        info!(connection_count, cut_count, took_ms = took_ms(), "clients disconnected");
         server.stop().await;
         info!(took_ms = took_ms(), "http server stopped");
         inner.end().await;

@@ -1,4 +1,4 @@
-//! The verbs, and how one is run.
+//! The top-level parser and command dispatch.
 
 use std::process::ExitCode;
 
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::history::HistoryError;
 
-/// A delivery node for live engagements: the first confirmed showing wins, on every device, through every failover.
+/// Deliver surveys, tours and banners once per user, across devices and failovers
 #[derive(Debug, Parser)]
 #[command(name = "engage", version = VERSION, arg_required_else_help = true)]
 struct Arguments {
@@ -18,7 +18,7 @@ struct Arguments {
     verb: Verb,
 }
 
-/// With the commit that `build.rs` found. Of a build that must serve nobody, it says so.
+/// The version and the commit that `build.rs` found. Mutant builds are marked because they must never be deployed.
 const VERSION: &str = if cfg!(feature = "mutants") {
     concat!(env!("CARGO_PKG_VERSION"), "+mutants (", env!("ENGAGE_COMMIT"), ")")
 } else {
@@ -27,60 +27,61 @@ const VERSION: &str = if cfg!(feature = "mutants") {
 
 #[derive(Debug, Subcommand)]
 enum Verb {
-    /// Start a node; the first one bootstraps a cluster of one
+    /// Start a node, creating a single-node cluster on first start
     Serve(serve::Serve),
-    /// Start a node that joins the cluster of a peer, and goes on serving
+    /// Start a node and join an existing cluster
     Join(join::Join),
-    /// Show nodes and shards
+    /// Show the state of nodes and shards
     Status(status::Status),
-    /// Move leaders and connections off a node
+    /// Move shard leaders and connections off a node
     Drain(drain::Drain),
-    /// Take a node, dead or drained, out for good
+    /// Permanently remove a dead or drained node
     Remove(remove::Remove),
-    /// Copy all that the cluster holds into a file
+    /// Back up the cluster to a file
     Backup(backup::Backup),
-    /// Make the data directory of a new cluster from a backup
+    /// Restore a backup into the data directory of a new cluster
     Restore(restore::Restore),
-    /// Make a token that a device connects with
+    /// Create a client token
     Token(token::Token),
     /// Publish an engagement to a user
     Publish(publish::Publish),
-    /// Begin, show, edit and take back what goes to many
+    /// Manage campaigns
     Campaign(campaign::Campaigns),
-    /// Be a device: print what the node sends, and ack it with --ack
+    /// Connect as a device and print server messages
     Connect(connect::Connect),
-    /// Try it: three nodes on this machine, and a page with a phone and a laptop
+    /// Run a local three-node cluster with a demo page
     ///
-    /// Starts three real nodes, joined to one cluster, and a page with a phone and a laptop that connect to them. Publish a survey, answer half of it on the phone, cut the
-    /// phone's network or kill the node that owns the user, and go on where you were on the laptop.
+    /// The page shows a phone and a laptop connected to the cluster. Publish a survey, answer half of it on the phone,
+    /// then cut the phone's network or kill the user's owner node, and continue on the laptop.
     ///
-    /// It needs no configuration, and takes none: a file or environment variables for nodes of yours don't matter to it. Everything listens on 127.0.0.1, keeps its data in a
-    /// temporary folder, and is gone when the demo ends (ctrl-c).
+    /// The demo ignores configuration files and environment settings. It listens on 127.0.0.1 and stores its data in a
+    /// temporary directory, which is deleted when you press Ctrl-C.
     Demo(demo::Demo),
-    /// Put load on nodes of its own or on a cluster, and tell the figures that matter
+    /// Measure throughput, latency and memory use
     ///
-    /// Without `--url` it starts nodes of its own on this machine, and ends them afterwards: then it also tells the CPU and the memory that they took. With `--url`, and `--also`
-    /// for each further node, `idle`, `deliver` and `recover` load a cluster that runs on this machine; loads go to loopback only.
+    /// Without `--url`, the benchmark starts its own nodes, reports their CPU and memory use, and stops them
+    /// afterwards. With `--url` (and `--also` for each further node), the `idle`, `deliver` and `recover` jobs run
+    /// against an existing cluster. Only loopback addresses are accepted.
     ///
-    /// Waits are counted from when they should have begun, so a generator or a node that was held up hides nothing. What is offered again after its confirm is counted in every
-    /// job; where it is not 0, the exit code is 1.
+    /// Latency is measured from each operation's scheduled start, so a stalled generator or node cannot hide delays.
+    /// Every job counts deliveries that are offered again after their confirm, and exits with 1 if there are any.
     Bench(bench::Bench),
-    /// Say what is wrong with a configuration
+    /// Validate a configuration file
     Check(check::Check),
-    /// Judge what clients saw by the guarantees: exits with 0 when they were kept, 1 when not
+    /// Check a recorded history against the delivery guarantees; exits with 1 on a violation
     CheckHistory(check_history::CheckHistory),
-    /// Print what a shell needs to complete commands and options
+    /// Print a shell completion script
     Completions(completions::Completions),
-    /// Write the manual, as man pages
+    /// Generate man pages
     Manual(manual::Manual),
 }
 
-/// What the options ask for together can't be done; each of them may be right.
+/// A usage error that clap cannot detect: the options are valid individually but not together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct WrongCall(pub &'static str);
+pub struct UsageError(pub &'static str);
 
-/// Runs what the command line asks for. Called wrongly, it says how to call it and exits with 2.
+/// Parses the command line and runs the command. On a usage error, prints the usage and exits with 2.
 #[must_use]
 pub fn run() -> ExitCode {
     let done = match Arguments::parse().verb {
@@ -104,17 +105,17 @@ pub fn run() -> ExitCode {
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        // Nobody reads any more what it prints: it is done, not failed.
+        // A closed stdout, as in `engage … | head`, is not a failure.
         Err(error) if output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             output::note(format_args!("engage: {error:#}"));
-            // Of a history, nothing was judged: neither kept nor broken.
-            if error.is::<HistoryError>() || error.is::<WrongCall>() { ExitCode::from(2) } else { ExitCode::FAILURE }
+            // An unreadable history exits with 2, because 1 would mean that a guarantee was violated.
+            if error.is::<HistoryError>() || error.is::<UsageError>() { ExitCode::from(2) } else { ExitCode::FAILURE }
         }
     }
 }
 
-/// Commands need one thread; a node has threads of its own.
+/// Runs a command on a single-threaded runtime. A node starts its own threads.
 fn in_runtime(command: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(command)
 }
@@ -124,14 +125,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_well_formed() {
+    fn command_line_is_well_formed() {
         Arguments::command().debug_assert();
     }
 
     #[test]
     fn readme_names_every_command() {
         let readme = include_str!("../../README.md");
-        let table = readme.split("\n## Commands\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("it has a table of them");
+        let table = readme.split("\n## Commands\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the README has a Commands section");
         let named: Vec<&str> = table.split('`').skip(1).step_by(2).flat_map(str::split_whitespace).collect();
         let arguments = Arguments::command();
         let missing: Vec<&str> = arguments.get_subcommands().map(clap::Command::get_name).filter(|name| !named.contains(name)).collect();
@@ -139,22 +140,22 @@ mod tests {
     }
 
     #[test]
-    fn the_help_of_bench_says_what_it_loads() {
+    fn bench_help_describes_its_target() {
         let mut arguments = Arguments::command();
-        let help = arguments.find_subcommand_mut("bench").expect("there is one").render_long_help().to_string();
-        assert!(help.contains("it starts nodes of its own") && !help.contains("http.listen"), "{help}");
+        let help = arguments.find_subcommand_mut("bench").expect("bench is a subcommand").render_long_help().to_string();
+        assert!(help.contains("starts its own nodes") && !help.contains("http.listen"), "{help}");
     }
 
     #[test]
-    fn what_is_given_as_key_or_token_is_not_shown() {
+    fn key_and_token_are_redacted() {
         let call = ["engage", "connect", "--user", "u", "--device", "d", "--token", "planted-token", "--key", "planted-key"];
-        let arguments = Arguments::try_parse_from(call).expect("it is a call");
+        let arguments = Arguments::try_parse_from(call).expect("the arguments are valid");
         assert!(!format!("{arguments:?}").contains("planted"), "{arguments:?}");
     }
 
-    /// A node of before drew one key in 64 that begins with a hyphen.
+    /// Keys generated by earlier builds can start with a hyphen (1 in 64).
     #[test]
-    fn what_people_paste_may_begin_with_a_hyphen() {
+    fn values_may_start_with_a_hyphen() {
         let options = ["--user", "-ann", "--key", "-pY3kd_0", "--json"];
         let publish = ["--id", "-x", "--payload", "-5"];
         assert!(Arguments::try_parse_from(["engage", "publish"].iter().chain(&options).chain(&publish)).is_ok());
@@ -164,14 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn an_option_is_not_taken_for_the_value_that_is_missing_before_it() {
-        let called = Arguments::try_parse_from(["engage", "status", "--key", "--json"]).expect_err("there is no key").to_string();
-        assert!(called.contains("value before it is missing"), "{called}");
+    fn option_is_not_parsed_as_a_missing_value() {
+        let called = Arguments::try_parse_from(["engage", "status", "--key", "--json"]).expect_err("the key is missing").to_string();
+        assert!(called.contains("expected a value, found an option"), "{called}");
     }
 
     #[test]
-    fn a_payload_that_is_not_json_is_a_wrong_call() {
+    fn invalid_payload_is_a_usage_error() {
         let called = Arguments::try_parse_from(["engage", "publish", "--user", "u", "--id", "x", "--payload", "{"]);
-        assert_eq!(called.expect_err("the payload is no JSON").exit_code(), 2);
+        assert_eq!(called.expect_err("the payload is not JSON").exit_code(), 2);
     }
 }

@@ -1,4 +1,4 @@
-//! `engage bench`: what is asked for, and how it is shown. What is measured, and how, stands in [`crate::bench`].
+//! `engage bench`: options and output. The measurements are in [`crate::bench`].
 
 use std::cell::RefCell;
 use std::net::{SocketAddr, ToSocketAddrs as _};
@@ -19,72 +19,73 @@ use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
 use crate::fleet::Progress;
 
 #[derive(Debug, Args)]
-#[command(mut_arg("url", |url| url.help("A node of the cluster to load, on this machine, like http://127.0.0.1:7400 [default: nodes are started]")))]
+#[command(mut_arg("url", |url| url.help("URL of a node in an existing local cluster, such as http://127.0.0.1:7400 [default: start new nodes]")))]
 pub(super) struct Bench {
-    /// What is measured
+    /// Benchmark to run
     #[arg(value_enum)]
     job: JobName,
-    /// Users, each with one device [default: 1000; idle, recover, commit and failover 10000; absent and answers 100000, growth up to 1000000]
+    /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
+    /// and answers 100000; growth up to 1000000]
     #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=10_000_000))]
     users: Option<usize>,
-    /// Nodes that are started [default: 3; absent and answers 1, growth up to 5]
+    /// Number of nodes to start [default: 3; absent and answers 1; growth up to 5]
     #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=9))]
     nodes: Option<usize>,
-    /// Shards of the nodes that are started [default: 16; growth up to 64]
+    /// Number of shards in the started cluster [default: 16; growth up to 64]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1024))]
     shards: Option<u16>,
-    /// Threads of each started node for connections, and as many for its shards; 0: as a node has by default
+    /// Threads per started node for connections, and the same number for shards; 0 uses the node's defaults
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u16).range(0..=64))]
     node_threads: u16,
-    /// Keep the logs of the nodes that are started in memory, rather than synced to disk
+    /// Keep the Raft logs of started nodes in memory instead of syncing them to disk
     #[arg(long)]
     memory: bool,
-    /// A folder for the data of each node that is started, such as on a disk of its own: `--data /a,/b,/c` [default: all where temporary files are]
+    /// One data directory per started node, such as `--data /a,/b,/c` [default: temporary directories]
     #[arg(long, value_name = "DIR", value_delimiter = ',', conflicts_with_all = ["memory", "url"])]
     data: Vec<PathBuf>,
-    /// Let each sync of the second node take so much longer, and tell the waits of `deliver` for the shards that it leads apart from the others
+    /// Add this delay to each sync on the second node, and report `deliver` latency separately for its shards
     #[arg(long, value_name = "SPAN", conflicts_with_all = ["memory", "url"])]
     slow_disk: Option<Span>,
-    /// The `cluster.commit_delay` of the nodes that are started: so long a publish or an ack may wait for others
+    /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url")]
     commit_delay: Span,
-    /// How long is measured
+    /// Duration of the measurement
     #[arg(long, default_value = "10s")]
     span: Span,
-    /// How long the load runs before that
+    /// Duration of the warm-up before the measurement
     #[arg(long, default_value = "3s")]
     warm_up: Span,
-    /// Deliveries per second, whatever the nodes do (open loop) [default: a closed loop; failover 1000]
+    /// Fixed rate in deliveries per second (open loop) [default: closed loop; failover 1000]
     #[arg(long)]
     rate: Option<f64>,
-    /// Bytes of each payload
+    /// Payload size in bytes
     #[arg(long, default_value_t = 200, value_parser = RangedU64ValueParser::<usize>::new().range(12..=16_384))]
     payload: usize,
-    /// Publishes that go in one request at most, where so many wait
+    /// Maximum number of pending publishes to send in one request
     #[arg(long, default_value_t = 1, value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_000))]
     batch: usize,
-    /// What waits for each user of `recover` and `absent`
+    /// Pending deliveries per user in `recover` and `absent`
     #[arg(long, default_value_t = 20, value_parser = RangedU64ValueParser::<usize>::new().range(1..=64))]
     waiting: usize,
-    /// Deliveries that each user of `absent` has settled
+    /// Settled deliveries per user in `absent`
     #[arg(long, default_value_t = 20, value_parser = RangedU64ValueParser::<usize>::new().range(0..=4_000))]
     settled: usize,
-    /// Kills of `failover`
+    /// Number of times that `failover` kills a node
     #[arg(long, default_value_t = 6, value_parser = RangedU64ValueParser::<usize>::new().range(1..=100))]
     kills: usize,
-    /// Commands under way at once in `commit`; in `growth`, for each shard
+    /// Concurrent commands in `commit`, or per shard in `growth`
     #[arg(long, default_value_t = 1_024, value_parser = RangedU64ValueParser::<usize>::new().range(1..=100_000))]
     writers: usize,
-    /// Threads of the generator
+    /// Load generator threads
     #[arg(long, default_value_t = 1, value_parser = RangedU64ValueParser::<usize>::new().range(1..=64))]
     threads: usize,
-    /// More nodes of the cluster that `--url` names, for clients to connect to
+    /// URL of a further node in the `--url` cluster for clients to connect to; can be repeated
     #[arg(long, value_name = "URL", requires = "url")]
     also: Vec<String>,
-    /// Print the figures as JSON
+    /// Print the results as JSON
     #[arg(long)]
     json: bool,
-    /// Draw latency over time into this SVG file
+    /// Plot latency over time to this SVG file
     #[arg(long, value_name = "FILE")]
     plot: Option<PathBuf>,
     #[command(flatten)]
@@ -93,28 +94,28 @@ pub(super) struct Bench {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum JobName {
-    /// Connections that said hello and have nothing to do: the memory of each
+    /// Memory per idle connection
     Idle,
-    /// publish → offer → ack → confirm
+    /// Throughput and latency of publish → offer → ack → confirm
     Deliver,
-    /// Much waits for each user, and all connect at once; again when all is confirmed: nothing may come
+    /// Mass reconnect with pending deliveries, then a second reconnect that must deliver nothing
     Recover,
-    /// Commits of the ledger, without sockets of clients
+    /// Ledger commit throughput, without client sockets
     Commit,
-    /// Users who are not connected: the memory of each, and what is left when they are forgotten
+    /// Memory per offline user, before and after erasing the users
     Absent,
-    /// A campaign that one in five people answers: what its outcomes take, and how fast they are read
+    /// Storage size and read speed of the outcomes of a campaign that one user in five answers
     Answers,
-    /// What a command costs in CPU as users, shards and nodes become more: runs of `commit`, one after the other
+    /// CPU per command as users, shards and nodes increase (a series of `commit` runs)
     Growth,
-    /// Owners are killed under load
+    /// Recovery time when owners are killed under load
     Failover,
 }
 
-/// Nodes of the jobs whose nodes are processes.
+/// The default node count for jobs that run nodes as separate processes.
 const NODES: usize = 3;
 const FAILOVER_RATE: f64 = 1_000.0;
-/// With a slower disk a node can't follow its cluster at all.
+/// With slower syncs than this, a node cannot keep up with its cluster.
 const SLOWER_SYNCS_MAX: Duration = Duration::from_secs(1);
 
 impl Bench {
@@ -127,11 +128,11 @@ impl Bench {
         let report = bench::run(&options, &|stage| show(&mut shown.borrow_mut(), stage)).await?;
         shown.borrow().end();
         let figures = || output::data(&report.title).and_then(|()| output::data(output::table(&report.rows())));
-        output::read_or_not(if self.json { output::json(&report.json()) } else { figures() })?;
+        output::ignore_broken_pipe(if self.json { output::json(&report.json()) } else { figures() })?;
         if let Some(path) = &self.plot {
             match bench::draw(&report, path)? {
-                true => output::note(format_args!("latency over time is drawn in {}", path.display())),
-                false => output::note(format_args!("this job has no latency over time; {} is not written", path.display())),
+                true => output::note(format_args!("wrote the latency plot to {}", path.display())),
+                false => output::note(format_args!("this job has no latency plot; {} was not written", path.display())),
             }
         }
         verdict(&report)
@@ -196,7 +197,7 @@ impl Bench {
         Ok(LoadTarget::Given {
             addresses,
             key: Secret::new(self.target.key(Need::Admin)?),
-            jwt_secret: Secret::new(self.target.local.jwt_secret("give --data-dir of the node")?),
+            jwt_secret: Secret::new(self.target.local.jwt_secret("set auth.jwt_secret")?),
         })
     }
 }
@@ -206,10 +207,10 @@ impl Bench {
         let node_count = self.nodes.unwrap_or(NODES);
         let has_processes = matches!(job, Job::Idle | Job::Deliver | Job::Recover | Job::Failover);
         if !self.data.is_empty() && !has_processes {
-            bail!("{} has no folders for its nodes; hint: --data is for idle, deliver, recover and failover", job.name());
+            bail!("{} does not support --data; hint: use --data with idle, deliver, recover or failover", job.name());
         }
         if !self.data.is_empty() && self.data.len() != node_count {
-            bail!("--data names {} for {node_count} nodes; hint: one for each, as in --data /a,/b,/c", self.data.len());
+            bail!("--data has {} entries for {node_count} nodes; hint: give one directory per node, as in --data /a,/b,/c", self.data.len());
         }
         Ok(self.data.clone())
     }
@@ -217,7 +218,7 @@ impl Bench {
     fn slower_syncs(&self, job: Job) -> anyhow::Result<Option<Duration>> {
         let Some(delay) = self.slow_disk.map(Span::duration) else { return Ok(None) };
         if job != Job::Deliver || self.nodes.is_some_and(|count| count < 2) {
-            bail!("--slow-disk is for `deliver` with two nodes or more: it slows down the second");
+            bail!("--slow-disk requires `deliver` with at least two nodes, because it slows down the second node");
         }
         if !(Duration::from_millis(1)..=SLOWER_SYNCS_MAX).contains(&delay) {
             bail!("--slow-disk is out of range; hint: 1ms to {} s", SLOWER_SYNCS_MAX.as_secs());
@@ -226,17 +227,17 @@ impl Bench {
     }
 }
 
-/// Where a node of this machine listens.
+/// Resolves a URL to a loopback socket address.
 fn address(url: &str) -> anyhow::Result<SocketAddr> {
     let host = url
         .strip_prefix("http://")
-        .ok_or_else(|| anyhow!("{url} is not http; hint: a bench speaks plain http to nodes of this machine"))?;
+        .ok_or_else(|| anyhow!("{url} is not an http URL; hint: bench uses plain HTTP to nodes on this machine"))?;
     let address = host.trim_end_matches('/').to_socket_addrs().ok().and_then(|mut addresses| addresses.next());
     let address = address.filter(|address| address.ip().is_loopback());
     Ok(address.ok_or_else(|| BenchError::NotLoopback { url: url.to_owned() })?)
 }
 
-/// What is now true.
+/// Fails if the run violated a guarantee.
 fn verdict(report: &Report) -> anyhow::Result<()> {
     if report.broken.is_empty() {
         output::note(format_args!("nothing was lost, and nothing was offered again after its confirm"));
@@ -247,10 +248,10 @@ fn verdict(report: &Report) -> anyhow::Result<()> {
 
 fn show(shown: &mut ProgressDisplay, stage: Stage) {
     match stage {
-        Stage::Nodes(Progress::First) => shown.say("n1 starts"),
-        Stage::Nodes(Progress::Joining) => shown.say("the others, if any, join it"),
+        Stage::Nodes(Progress::First) => shown.say("starting n1"),
+        Stage::Nodes(Progress::Joining) => shown.say("joining any other nodes"),
         Stage::Nodes(Progress::Spreading { done, all }) => {
-            shown.count(u64::try_from(done).unwrap_or(0), u64::try_from(all).unwrap_or(0), "shards are where they belong");
+            shown.count(u64::try_from(done).unwrap_or(0), u64::try_from(all).unwrap_or(0), "shards placed");
         }
         Stage::Count { done, all, what } => shown.count(done, all, what),
         Stage::Say(line) => shown.say(line),

@@ -1,4 +1,4 @@
-//! `engage campaign`: begins, shows, edits and takes back what goes to many.
+//! `engage campaign`: creates, shows, edits and ends campaigns.
 
 use std::cell::Cell;
 use std::io::{Read as _, Write as _};
@@ -10,17 +10,17 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
-use super::arguments::WrongCall;
+use super::arguments::UsageError;
 use super::target::{Need, Target};
-use super::waiting::{WaitLimit, may_pass};
+use super::waiting::{WaitLimit, is_transient};
 use super::{output, pasted, people};
 use crate::client::{Api, ApiError, Campaign, ManyItem};
 use crate::config::Span;
 
-/// Most people of one call.
-const PEOPLE_MAX: usize = 10_000;
-/// How long a node may be away while people are named.
-const AWAY_MAX: Span = Span::from_secs(60);
+/// The maximum number of users per request.
+const BATCH_USERS_MAX: usize = 10_000;
+/// How long to retry an unavailable node while adding users.
+const RETRY_TIMEOUT: Span = Span::from_secs(60);
 
 #[derive(Debug, Args)]
 pub(super) struct Campaigns {
@@ -30,78 +30,78 @@ pub(super) struct Campaigns {
 
 #[derive(Debug, Subcommand)]
 enum CampaignVerb {
-    /// Begin a campaign, or edit one: who has it on the screen gets the new payload
+    /// Create or edit a campaign; devices that are showing it receive the new payload
     Put(Box<Put>),
-    /// Show all campaigns
-    List(Seen),
-    /// Show one, and how far it is
-    Show(One),
-    /// Name people for a campaign that is for those who are listed
+    /// List all campaigns
+    List(OutputOptions),
+    /// Show a campaign and its totals
+    Show(CampaignArgs),
+    /// Add users to a campaign created with --listed
     Add(Add),
-    /// Offer it to nobody for a while
-    Pause(One),
-    /// Go on with one that is paused
-    Resume(One),
-    /// Take it back: nobody is offered it any more, and it goes from all screens
-    End(One),
-    /// Print what people have answered, a line for each
+    /// Pause a campaign, stopping all offers
+    Pause(CampaignArgs),
+    /// Resume a paused campaign
+    Resume(CampaignArgs),
+    /// End a campaign and withdraw it from all devices
+    End(CampaignArgs),
+    /// Print survey answers, one line per user
     Answers(Answers),
 }
 
 #[derive(Debug, Args)]
 struct Put {
-    /// Your name for it
+    /// Campaign ID of your choice
     #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
     id: String,
-    /// All of it as the API takes it: a file of JSON, or - for standard input
+    /// Read the whole campaign from a JSON file in the HTTP API's format; - reads stdin
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "starts_at", "ends_at", "stop_after", "again",
     ])]
     file: Option<PathBuf>,
-    /// What to show, any JSON
+    /// Content to show, as any JSON value
     #[arg(long, allow_hyphen_values = true, required_unless_present = "file", value_parser = pasted::payload)]
     payload: Option<Box<RawValue>>,
-    /// For everyone who is connected, or connects
+    /// Target every user who is connected or connects later
     #[arg(long, group = "audience")]
     everyone: bool,
-    /// For those whom `engage campaign add` names
+    /// Target the users added with `engage campaign add`
     #[arg(long, group = "audience")]
     listed: bool,
-    /// For those whose token has this tag; several values of a key: any of them, several keys: all
+    /// Target users whose token has this tag; can be repeated. Every key must match one of its values
     #[arg(long, group = "audience", value_name = "KEY=VALUE", value_parser = tag)]
     tag: Vec<(String, String)>,
-    /// How many steps it has [default: 1]
+    /// Number of steps [default: 1]
     #[arg(long, value_parser = value_parser!(u8).range(1..=100))]
     steps: Option<u8>,
-    /// Each person gets it once in this time, like 7d [default: once for ever]
+    /// Deliver once per user in each window of this length, such as 7d [default: once ever]
     #[arg(long, value_name = "DURATION")]
     window: Option<String>,
-    /// -100 to 100; higher is offered first [default: 0]
+    /// Priority from -100 to 100; higher is offered first [default: 0]
     #[arg(long, allow_negative_numbers = true, value_parser = value_parser!(i8).range(-100..=100))]
     priority: Option<i8>,
-    /// One of a group is on a person's screens at a time
+    /// Group name; a user sees only one engagement of a group at a time
     #[arg(long)]
     group: Option<String>,
-    /// Not before so much time has passed since another one of its group was shown
+    /// Minimum time since another engagement of the group was shown
     #[arg(long, value_name = "DURATION", requires = "group")]
     spacing: Option<String>,
-    /// Nobody is offered it before; in ms since the epoch, or like 2026-12-24T18:00:00Z
+    /// Start time, in ms since the epoch or like 2026-12-24T18:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
     starts_at: Option<u64>,
-    /// Nobody new is offered it from then on
+    /// Time after which no further users are offered the campaign
     #[arg(long, value_name = "TIME", value_parser = time)]
     ends_at: Option<u64>,
-    /// Nobody new is offered it once so many have completed it
+    /// Stop offering to further users after this many completions
     #[arg(long, value_name = "COUNT")]
     stop_after: Option<u64>,
-    /// Ask those again who have settled it
+    /// Offer the campaign again to users who have already settled it
     #[arg(long)]
     again: bool,
     #[command(flatten)]
-    seen: Seen,
+    options: OutputOptions,
 }
 
-/// What is put. Typed, since a `Value` would sort the payload's fields.
+/// The body of the PUT request. A struct, because a `Value` would sort the payload's fields.
 #[derive(Serialize)]
 struct CampaignBody<'a> {
     engagement: Engagement<'a>,
@@ -123,23 +123,23 @@ struct Engagement<'a> {
 }
 
 #[derive(Debug, Args)]
-struct One {
-    /// The campaign
+struct CampaignArgs {
+    /// Campaign ID
     #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
     id: String,
     #[command(flatten)]
-    seen: Seen,
+    options: OutputOptions,
 }
 
 #[derive(Debug, Args)]
 struct Add {
-    /// The campaign
+    /// Campaign ID
     #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
     id: String,
-    /// The people
+    /// User IDs to add
     #[arg(value_parser = pasted::text)]
     users: Vec<String>,
-    /// A list of people, one a line or the first column of a CSV; - for standard input
+    /// File of user IDs, one per line or in the first column of a CSV; - reads stdin
     #[arg(long, value_name = "FILE", required_unless_present = "users")]
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -148,10 +148,10 @@ struct Add {
 
 #[derive(Debug, Args)]
 struct Answers {
-    /// The campaign
+    /// Campaign ID
     #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
     id: String,
-    /// As a table, for a spreadsheet
+    /// Print CSV instead of JSON lines
     #[arg(long)]
     csv: bool,
     #[command(flatten)]
@@ -159,8 +159,8 @@ struct Answers {
 }
 
 #[derive(Debug, Args)]
-struct Seen {
-    /// Print the answer as JSON
+struct OutputOptions {
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -171,30 +171,30 @@ impl Campaigns {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         match &self.verb {
             CampaignVerb::Put(put) => {
-                let campaign = put.seen.target.api(Need::Publish)?.put_campaign(&put.id, &put.body()?).await?;
-                put.seen.show(&campaign)
+                let campaign = put.options.target.api(Need::Publish)?.put_campaign(&put.id, &put.body()?).await?;
+                put.options.show(&campaign)
             }
-            CampaignVerb::List(seen) => {
-                let all = seen.target.api(Need::SeeCampaigns)?.campaigns().await?;
-                if seen.json { output::json(&all) } else { output::data(output::table(&rows(&all))) }
+            CampaignVerb::List(options) => {
+                let all = options.target.api(Need::SeeCampaigns)?.campaigns().await?;
+                if options.json { output::json(&all) } else { output::data(output::table(&rows(&all))) }
             }
-            CampaignVerb::Show(one) => one.seen.show(&one.seen.target.api(Need::SeeCampaigns)?.campaign(&one.id).await?),
-            CampaignVerb::Pause(one) => one.seen.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": true})).await?),
-            CampaignVerb::Resume(one) => one.seen.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": false})).await?),
-            CampaignVerb::End(one) => one.seen.show(&one.api()?.end_campaign(&one.id).await?),
+            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::SeeCampaigns)?.campaign(&one.id).await?),
+            CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": true})).await?),
+            CampaignVerb::Resume(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": false})).await?),
+            CampaignVerb::End(one) => one.options.show(&one.api()?.end_campaign(&one.id).await?),
             CampaignVerb::Add(add) => add.run().await,
             CampaignVerb::Answers(answers) => answers.run().await,
         }
     }
 }
 
-impl One {
+impl CampaignArgs {
     fn api(&self) -> anyhow::Result<Api> {
-        self.seen.target.api(Need::Publish)
+        self.options.target.api(Need::Publish)
     }
 }
 
-impl Seen {
+impl OutputOptions {
     fn show(&self, campaign: &Campaign) -> anyhow::Result<()> {
         campaign.warnings.iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
         if self.json { output::json(campaign) } else { output::data(sentences(campaign)) }
@@ -204,14 +204,14 @@ impl Seen {
 impl Put {
     fn body(&self) -> anyhow::Result<Box<RawValue>> {
         if let Some(file) = &self.file {
-            let text = people::decoded(&contents(file)?).with_context(|| format!("{} can't be read", file.display()))?;
+            let text = people::decoded(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
             let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
             return pasted::as_written(text).with_context(|| format!("{} is not JSON", file.display()));
         }
         let audience = match (self.everyone, self.listed) {
             (true, _) => json!("everyone"),
             (_, true) => json!("listed"),
-            _ if self.tag.is_empty() => return Err(WrongCall("nobody is named; hint: --everyone, --listed or --tag plan=pro").into()),
+            _ if self.tag.is_empty() => return Err(UsageError("no audience given; hint: use --everyone, --listed or --tag plan=pro").into()),
             _ => {
                 let mut tags = Map::new();
                 for (key, value) in &self.tag {
@@ -242,58 +242,58 @@ impl Add {
         if let Some(file) = &self.file {
             let (listed, heading) = people::read(&contents(file)?)?;
             if let Some(heading) = heading {
-                output::note(format_args!("the first line, {heading:?}, is taken for a heading"));
+                output::note(format_args!("skipping the first line, {heading:?}, as a heading"));
             }
             if let Some(name) = listed.iter().find(|name| people::is_shortened(name)) {
                 output::note(format_args!(
-                    "warning: a spreadsheet has shortened some ids for good, such as {name}; hint: format that column as text, and save it again"
+                    "warning: a spreadsheet has rounded some IDs, such as {name}; hint: format the column as text and export the original IDs again"
                 ));
             }
             users.extend(listed);
         }
         if users.is_empty() {
-            bail!("the list names nobody");
+            bail!("the list contains no users");
         }
         let api = self.target.api(Need::Publish)?;
-        let (mut listed, mut known, mut refused) = (0, 0, 0);
-        for part in users.chunks(PEOPLE_MAX) {
+        let (mut listed, mut known, mut rejected) = (0, 0, 0);
+        for part in users.chunks(BATCH_USERS_MAX) {
             let results = match self.list(&api, part).await {
                 Err(error) if listed + known > 0 => {
-                    let so_far = format!("{} of {} are listed so far, and it may be run again", listed + known, users.len());
+                    let so_far = format!("{} of {} users added so far; it is safe to run the command again", listed + known, users.len());
                     return Err(error).context(so_far);
                 }
                 results => results?,
             };
-            // The node names nobody whose id it can't read.
+            // Match results by position: the node omits the user ID from a result if the ID is invalid.
             for (user, item) in part.iter().zip(results) {
                 match item.status.as_str() {
                     "listed" => listed += 1,
                     "duplicate" => known += 1,
                     _ => {
-                        refused += 1;
-                        output::note(format_args!("not listed: {user:?}: {}", item.detail.unwrap_or_default()));
+                        rejected += 1;
+                        output::note(format_args!("cannot add {user:?}: {}", item.detail.unwrap_or_default()));
                     }
                 }
             }
         }
-        output::read_or_not(output::data(format!("{} listed for {}, {known} were before", output::count(listed, "person"), self.id)))?;
-        if refused > 0 {
-            Err(anyhow::anyhow!("{refused} could not be listed; hint: run it again, those who are listed stay"))
+        output::ignore_broken_pipe(output::data(format!("{} added to {}, {known} already listed", output::count(listed, "user"), self.id)))?;
+        if rejected > 0 {
+            Err(anyhow::anyhow!("{rejected} could not be added; hint: run the command again, users who were added stay listed"))
         } else {
             Ok(())
         }
     }
 
-    /// Names some of them, again while the node is away.
+    /// Adds one batch of users, retrying while the node is unavailable.
     async fn list(&self, api: &Api, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
         let is_told = Cell::new(false);
         let again = |error: &ApiError| {
-            if may_pass(error) && !is_told.replace(true) {
-                output::note(format_args!("trying again for up to {AWAY_MAX}: {error}"));
+            if is_transient(error) && !is_told.replace(true) {
+                output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
             }
-            may_pass(error)
+            is_transient(error)
         };
-        WaitLimit::new(AWAY_MAX).call(async || api.list_people(&self.id, users).await, again).await
+        WaitLimit::new(RETRY_TIMEOUT).call(async || api.list_people(&self.id, users).await, again).await
     }
 }
 
@@ -303,10 +303,10 @@ impl Answers {
         let mut answers = self.target.api(Need::Read)?.campaign_answers(&self.id, form).await?;
         let mut out = std::io::stdout().lock();
         if self.csv {
-            // Without this mark, Excel misreads every letter beyond ASCII.
+            // Without a byte order mark, Excel misreads non-ASCII characters.
             out.write_all("\u{feff}".as_bytes())?;
         }
-        while let Some(chunk) = answers.next().await.context("the answers broke off; hint: run it again")? {
+        while let Some(chunk) = answers.next().await.context("the download was interrupted; hint: run the command again")? {
             out.write_all(&chunk)?;
         }
         out.flush()?;
@@ -320,26 +320,26 @@ fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {
         std::io::stdin().lock().read_to_end(&mut all)?;
         return Ok(all);
     }
-    std::fs::read(file).with_context(|| format!("{} can't be read", file.display()))
+    std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))
 }
 
 pub(super) fn tag(text: &str) -> Result<(String, String), String> {
     text.split_once('=')
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .ok_or_else(|| "it is a key and a value, like plan=pro".to_owned())
+        .ok_or_else(|| "expected KEY=VALUE, such as plan=pro".to_owned())
 }
 
-/// Ms since the epoch, or a time as people write it.
+/// Parses milliseconds since the epoch or an RFC 3339 timestamp.
 pub(super) fn time(text: &str) -> Result<u64, String> {
     if let Ok(ms) = text.parse() {
         return Ok(ms);
     }
-    let at = humantime::parse_rfc3339_weak(text).map_err(|_| "it is ms since the epoch, or like 2026-12-24T18:00:00Z".to_owned())?;
-    let since = at.duration_since(std::time::UNIX_EPOCH).map_err(|_| "it lies before 1970".to_owned())?;
-    u64::try_from(since.as_millis()).map_err(|_| "it lies too far ahead".to_owned())
+    let at = humantime::parse_rfc3339_weak(text).map_err(|_| "expected ms since the epoch, or a time like 2026-12-24T18:00:00Z".to_owned())?;
+    let since = at.duration_since(std::time::UNIX_EPOCH).map_err(|_| "the time is before 1970".to_owned())?;
+    u64::try_from(since.as_millis()).map_err(|_| "the time is too far in the future".to_owned())
 }
 
-/// Whom it is for, in a word or two.
+/// Formats the audience for display.
 fn audience(campaign: &Campaign) -> String {
     match &campaign.audience {
         Value::String(word) => word.clone(),
@@ -386,7 +386,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_may_be_written_as_people_write_it() {
+    fn time_accepts_epoch_ms_and_rfc3339() {
         assert_eq!(
             [time("1700000000000"), time("2023-11-14T22:13:20Z"), time("2023-11-14 22:13:20")],
             [const { Ok(1_700_000_000_000) }; 3]

@@ -1,4 +1,4 @@
-//! `engage check`: says everything that is wrong with a configuration, as `serve` would, and with the folder and the certificates that it names. Starts nothing.
+//! `engage check`: validates a configuration, its data directory and its certificates without starting a node.
 
 use std::path::PathBuf;
 
@@ -13,9 +13,9 @@ use crate::telemetry::{self, LOG_VARIABLE};
 
 #[derive(Debug, Args)]
 pub(super) struct Check {
-    /// The configuration file
+    /// Configuration file to validate
     config: PathBuf,
-    /// Print what is wrong as JSON
+    /// Print the problems as JSON
     #[arg(long)]
     json: bool,
 }
@@ -33,7 +33,7 @@ impl Check {
         };
         if self.json {
             let problems = checked.as_ref().err().map(problems).unwrap_or_default();
-            output::read_or_not(output::json(&json!({ "valid": checked.is_ok(), "problems": problems })))?;
+            output::ignore_broken_pipe(output::json(&json!({ "valid": checked.is_ok(), "problems": problems })))?;
         }
         match checked {
             Ok(config) => {
@@ -41,7 +41,7 @@ impl Check {
                     output::note(format_args!("advice: {advice}"));
                 }
                 let file = self.config.display();
-                output::note(format_args!("{file} is valid for this user, in this folder, with the environment of this shell"));
+                output::note(format_args!("{file} is valid for the current user, working directory and environment"));
                 Ok(())
             }
             Err(error) if self.json && !matches!(error, ConfigError::File { .. }) => {
@@ -53,7 +53,7 @@ impl Check {
     }
 }
 
-/// What is wrong with `ENGAGE_LOG`: it is no key of the configuration, and no node starts with a bad one.
+/// Validates `ENGAGE_LOG`. It is not a configuration key, but an invalid value stops a node from starting.
 fn log_variable() -> Option<Problem> {
     let filter = std::env::var(LOG_VARIABLE).ok().filter(|filter| !filter.is_empty())?;
     let reason = telemetry::judge_filter(&filter).err()?;

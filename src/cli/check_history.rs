@@ -1,4 +1,4 @@
-//! `engage check-history`: judges what clients saw and publishers were answered by the guarantees of the contract. Asks no node: a history is all that it needs.
+//! `engage check-history`: checks a recorded history against the delivery guarantees. Contacts no node.
 
 use std::path::PathBuf;
 
@@ -10,17 +10,17 @@ use super::output;
 use crate::history::record::Entry;
 use crate::history::{self, Verdict, Violation};
 
-/// Violations that are shown with all that is known of their key.
+/// How many violations are printed with their related entries.
 const EXPLAINED_MAX: usize = 5;
-/// Entries that are shown of one.
+/// How many related entries are printed per violation.
 const SHOWN_MAX: usize = 200;
 
 #[derive(Debug, Args)]
 pub(super) struct CheckHistory {
-    /// The files of one run, one for each process that took something down
+    /// History files of one run, one per recording process
     #[arg(required = true)]
     files: Vec<PathBuf>,
-    /// Print the verdict as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -29,13 +29,13 @@ impl CheckHistory {
     pub(super) fn run(&self) -> anyhow::Result<()> {
         let entries = history::read_files(&self.files)?;
         let verdict = history::judge(&entries);
-        output::read_or_not(if self.json { output::json(&as_json(&entries, &verdict)) } else { print(&entries, &verdict) })?;
+        output::ignore_broken_pipe(if self.json { output::json(&as_json(&entries, &verdict)) } else { print(&entries, &verdict) })?;
         match verdict.violations.len() {
             0 => {
-                output::note(format_args!("every promise was kept, as far as these entries show ({} of them)", entries.len()));
+                output::note(format_args!("no violations found in {} entries", entries.len()));
                 Ok(())
             }
-            count => bail!("the promises were not kept: {}", output::count(count as u64, "violation")),
+            count => bail!("guarantees violated: {}", output::count(count as u64, "violation")),
         }
     }
 }
@@ -62,7 +62,7 @@ fn print(entries: &[Entry], verdict: &Verdict) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What is known of a violation's key or connection.
+/// Returns the entries related to a violation's key or connection.
 fn shown<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> {
     history::about(entries, violation).into_iter().take(SHOWN_MAX).collect()
 }

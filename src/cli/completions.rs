@@ -1,4 +1,4 @@
-//! `engage completions`: what a shell needs to complete this command line.
+//! `engage completions`: generates shell completion scripts.
 
 use clap::{Arg, Args, Command};
 use clap_complete::{Shell, generate};
@@ -7,30 +7,31 @@ use super::output;
 
 #[derive(Debug, Args)]
 pub(super) struct Completions {
-    /// The shell
+    /// Shell to generate the script for
     shell: Shell,
 }
 
 impl Completions {
-    /// `arguments` is the whole command line.
+    /// `arguments` is the top-level command.
     pub(super) fn run(&self, arguments: Command) -> anyhow::Result<()> {
         output::data(self.script(arguments)?.trim_end())
     }
 
     fn script(&self, arguments: Command) -> anyhow::Result<String> {
         let mut script = Vec::new();
-        generate(self.shell, &mut for_people(arguments), "engage", &mut script);
+        generate(self.shell, &mut without_hidden_options(arguments), "engage", &mut script);
         Ok(String::from_utf8(script)?)
     }
 }
 
-/// The same without hidden options, which a shell would offer, too. Nothing can be taken out of a command: one that has any is made anew.
-fn for_people(command: Command) -> Command {
-    let command = command.mut_subcommands(for_people);
+/// Removes hidden options, which shells would otherwise complete. clap cannot remove an argument, so a command with
+/// hidden options is rebuilt.
+fn without_hidden_options(command: Command) -> Command {
+    let command = command.mut_subcommands(without_hidden_options);
     if !command.get_arguments().any(Arg::is_hide_set) {
         return command;
     }
-    // A command wants a name that lives for ever; this process ends with the script.
+    // clap needs a `'static` name. The leak is harmless because the process exits after printing.
     let name: &'static str = command.get_name().to_owned().leak();
     Command::new(name)
         .about(command.get_about().cloned().unwrap_or_default())
@@ -45,11 +46,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_shell_has_its_script_and_offers_what_is_for_people() {
+    fn completions_omit_hidden_options() {
         for shell in Shell::value_variants() {
-            let options = [Arg::new("config").long("config"), Arg::new("leash").long("until-stdin-closes").hide(true)];
+            let options = [Arg::new("config").long("config"), Arg::new("hidden").long("until-stdin-closes").hide(true)];
             let command = Command::new("engage").subcommand(Command::new("serve").about("Start a node").args(options));
-            let script = Completions { shell: *shell }.script(command).expect("it is made");
+            let script = Completions { shell: *shell }.script(command).expect("the script is generated");
             assert!(script.contains("serve") && script.contains("config") && !script.contains("until-stdin-closes"), "{script}");
         }
     }

@@ -1,40 +1,39 @@
-//! What a device remembers and does: what is on its screen, and the acks that it has no confirm for. Both go into its next hello (CONTRACT §8, G9).
+//! Device state for `engage connect`: open offers and unconfirmed acks. Both are sent in the next hello.
 
 use crate::client::{Ack, ClientMessage, Connection, Credential, Hello, Key, Left, Offer, Outbox, ServerMessage};
 
-/// What a device does with what it is offered.
+/// How the device handles offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OfferPolicy {
-    /// Nothing: it stays on the screen.
-    Looks,
-    /// Acks every step that is left, and answers notices.
-    Acks,
+    /// Leaves offers open without acking them.
+    Hold,
+    /// Acks all remaining steps and marks notices as seen.
+    Ack,
 }
 
-/// A device of a user.
+/// One device of a user.
 pub(super) struct Device {
-    /// Without a token; `open` is what is on the screen.
+    /// The hello, without a token. `open` lists the offers on the screen.
     pub(super) hello: Hello,
     pub(super) outbox: Outbox,
-    /// Invariant: none while it is not connected.
+    /// `None` while disconnected.
     pub(super) connection: Option<Connection>,
-    habit: OfferPolicy,
+    policy: OfferPolicy,
 }
 
 impl Device {
-    /// A device that has seen nothing yet.
-    pub(super) fn new(name: &str, habit: OfferPolicy) -> Device {
+    pub(super) fn new(name: &str, policy: OfferPolicy) -> Device {
         let client = Some(format!("engage-cli/{}", env!("CARGO_PKG_VERSION")));
         let hello = Hello { device: name.to_owned(), client, ..Hello::default() };
-        Device { hello, outbox: Outbox::default(), connection: None, habit }
+        Device { hello, outbox: Outbox::default(), connection: None, policy }
     }
 
-    /// What to say on the next connection.
+    /// Builds the hello for the next connection.
     pub(super) fn next_hello(&self, token: String) -> Hello {
         Hello { token: Some(Credential::new(token)), acks: self.outbox.unconfirmed().to_vec(), ..self.hello.clone() }
     }
 
-    /// Takes note of a message, and answers it.
+    /// Handles a server message and sends any replies.
     pub(super) async fn react(&mut self, message: &ServerMessage) -> Result<(), Left> {
         let answers = self.note(message);
         match &mut self.connection {
@@ -43,7 +42,7 @@ impl Device {
         }
     }
 
-    /// What a message changes, and what to answer.
+    /// Updates the state for a server message and returns the replies.
     fn note(&mut self, message: &ServerMessage) -> Vec<ClientMessage> {
         self.outbox.answered(message);
         match message {
@@ -56,7 +55,7 @@ impl Device {
             ServerMessage::Offer(offer) => self.offered(offer),
             ServerMessage::Confirm(confirm) if confirm.is_settled() => self.gone(&confirm.id, &confirm.window),
             ServerMessage::Withdraw(withdraw) => self.gone(&withdraw.id, &withdraw.window),
-            ServerMessage::Notice(notice) if self.habit == OfferPolicy::Acks => vec![ClientMessage::Seen { id: notice.id.clone() }],
+            ServerMessage::Notice(notice) if self.policy == OfferPolicy::Ack => vec![ClientMessage::Seen { id: notice.id.clone() }],
             _ => Vec::new(),
         }
     }
@@ -66,11 +65,11 @@ impl Device {
         if !self.hello.open.contains(&key) {
             self.hello.open.push(key);
         }
-        if self.habit == OfferPolicy::Looks {
+        if self.policy == OfferPolicy::Hold {
             return Vec::new();
         }
         let acks: Vec<Ack> = (offer.step..=offer.steps).map(|step| Ack::new(&offer.id, &offer.window, step)).collect();
-        // What the outbox has no room for is neither kept nor sent: the offer comes again.
+        // An ack that does not fit in the outbox is not sent. The server will repeat the offer.
         acks.into_iter().filter(|ack| self.outbox.keep(ack.clone()).is_ok()).map(ClientMessage::Ack).collect()
     }
 
@@ -87,7 +86,7 @@ mod tests {
     use crate::client::message::parse_frame;
 
     fn message(json: &str) -> ServerMessage {
-        let Received { message, .. } = parse_frame(json).expect("it is a message").remove(0);
+        let Received { message, .. } = parse_frame(json).expect("the frame is valid").remove(0);
         message
     }
 
@@ -102,22 +101,22 @@ mod tests {
     }
 
     #[test]
-    fn an_offer_is_acked_from_its_step_to_the_last() {
-        let mut device = Device::new("phone", OfferPolicy::Acks);
+    fn offer_is_acked_from_its_current_step() {
+        let mut device = Device::new("phone", OfferPolicy::Ack);
         let steps: Vec<u32> = device
             .note(&offer(2))
             .iter()
             .map(|answer| match answer {
                 ClientMessage::Ack(ack) => ack.step,
-                other => panic!("an ack was due, not {other:?}"),
+                other => panic!("expected an ack, got {other:?}"),
             })
             .collect();
         assert_eq!(steps, [2, 3]);
     }
 
     #[test]
-    fn what_has_no_confirm_goes_into_the_next_hello() {
-        let mut device = Device::new("phone", OfferPolicy::Acks);
+    fn unconfirmed_acks_go_into_the_next_hello() {
+        let mut device = Device::new("phone", OfferPolicy::Ack);
         device.note(&offer(1));
         device.note(&confirm(2, "in_progress"));
         let hello = device.next_hello("t".to_owned());
@@ -129,8 +128,8 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_only_looks_keeps_offers_on_its_screen_until_they_are_withdrawn() {
-        let mut device = Device::new("phone", OfferPolicy::Looks);
+    fn unacked_offer_stays_open_until_withdrawn() {
+        let mut device = Device::new("phone", OfferPolicy::Hold);
         assert!(device.note(&offer(1)).is_empty());
         assert_eq!(device.hello.open.len(), 1);
         device.note(&message(r#"{"type":"withdraw","id":"tour","window":"w","reason":"moved","at":2}"#));

@@ -1,22 +1,22 @@
-//! `engage drain`: has a node lead nothing, and waits until that is so.
+//! `engage drain`: drains a node and waits until it leads no shards.
 
 use clap::Args;
 use serde_json::json;
 
 use super::output;
 use super::target::{Need, Target};
-use super::waiting::{PollResult, WaitLimit, may_pass};
+use super::waiting::{PollResult, WaitLimit, is_transient};
 use crate::client::{Cluster, ClusterNode};
 use crate::config::Span;
 
 #[derive(Debug, Args)]
 pub(super) struct Drain {
-    /// The node's name, as `engage status` shows it
+    /// Node name, as shown by `engage status`
     node: String,
-    /// How long to wait until it leads nothing
+    /// How long to wait for the node to hand over its shards
     #[arg(long, default_value = "1m")]
     timeout: Span,
-    /// Print what is now true as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -26,16 +26,16 @@ pub(super) struct Drain {
 impl Drain {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let patience = WaitLimit::new(self.timeout);
-        output::note(format_args!("draining {}: its leaders move to other nodes; ctrl-c ends the waiting, not the moving", self.node));
-        patience.call(async || api.drain(&self.node).await, may_pass).await?;
-        let node = patience.until(&api, |cluster| self.look(cluster)).await?;
+        let wait_limit = WaitLimit::new(self.timeout);
+        output::note(format_args!("draining {}: moving its leaders to other nodes; Ctrl-C stops waiting but does not cancel the drain", self.node));
+        wait_limit.call(async || api.drain(&self.node).await, is_transient).await?;
+        let node = wait_limit.until(&api, |cluster| self.poll(cluster)).await?;
         if self.json {
             output::json(&json!({ "node": node.name, "state": node.state, "leaders": node.leaders, "replicas": node.replicas }))?;
         }
         let replicas = output::count(node.replicas, "replica");
         output::note(format_args!(
-            "{} leads nothing and is given nothing new; it holds {replicas}{}\nstop it for maintenance: once started again it takes part as before; or take it out for good: engage remove {}",
+            "{} is drained and leads no shards; it holds {replicas}{}\nstop it for maintenance (it resumes work after a restart), or remove it permanently: engage remove {}",
             node.name,
             connections(&node),
             node.name
@@ -43,12 +43,12 @@ impl Drain {
         Ok(())
     }
 
-    fn look(&self, cluster: &Cluster) -> PollResult<ClusterNode> {
+    fn poll(&self, cluster: &Cluster) -> PollResult<ClusterNode> {
         match cluster.nodes.iter().find(|node| node.name == self.node) {
-            // Another node, asked a moment later, may not have heard of the drain yet.
+            // Also check the state, because the responding node may not have learned of the drain yet.
             Some(node) if node.leaders == 0 && node.state != "ready" => PollResult::Done(node.clone()),
-            Some(node) => PollResult::GoesOn(format!("{} leads {}{}", node.name, output::count(node.leaders, "shard"), connections(node))),
-            None => PollResult::GoesOn(format!("{} is not shown yet", self.node)),
+            Some(node) => PollResult::Pending(format!("{} leads {}{}", node.name, output::count(node.leaders, "shard"), connections(node))),
+            None => PollResult::Pending(format!("{} is not listed yet", self.node)),
         }
     }
 }

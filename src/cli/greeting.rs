@@ -1,42 +1,43 @@
-//! What a node says to the person who started it: where it serves, and on its first start where its secrets are and what to try. Words only; no secret is in them.
+//! The messages that a node prints at startup: its address and, on first start, next steps. They contain no secrets.
 
 use std::path::{Path, PathBuf};
 
 use super::target::url_of;
 use crate::config::{Config, secrets};
 
-/// That there is one cluster more, and the way back: to publishers and clients it looks like the one that they know.
-pub(super) const NEW_CLUSTER: &str = "new cluster: this node had no data, and has made one of itself alone; if it is a member of another one, end it, and start it with `engage join …`, with an empty data_dir or once with --set-aside";
+/// Warns that a new cluster was created. After data loss, publishers and clients cannot tell it from the old cluster.
+pub(super) const NEW_CLUSTER: &str = "new cluster: this node had no data and created a single-node cluster; if it belongs to an existing cluster, stop it and run `engage join …` with an empty data_dir or once with --set-aside";
 
-/// That the program is of the profile `quick`, if it is: nobody is to go live with it unawares, or to take its figures for ours. Who builds to debug knows it.
+/// Returns a warning for builds of the `quick` profile, so that they are not deployed or benchmarked by accident. Debug
+/// builds get no warning.
 pub(super) fn not_optimised() -> Option<&'static str> {
     (env!("ENGAGE_OPT_LEVEL") == "0" && !cfg!(debug_assertions))
-        .then_some("this build is not optimised: good to try everything, and several times slower than that of `cargo build --release`")
+        .then_some("this build is not optimised: it is fully functional, but several times slower than `cargo build --release`")
 }
 
-/// What the words are made of.
+/// The inputs of the startup messages.
 pub(super) struct Greeting<'a> {
     pub(super) config: &'a Config,
-    /// Where the node serves.
+    /// The node's URL.
     pub(super) url: String,
     /// The configuration file, if one was given on the command line.
     pub(super) file: Option<&'a Path>,
-    /// How this program is called from here.
+    /// The command that runs this program from the current directory.
     pub(super) program: String,
 }
 
 impl Greeting<'_> {
-    /// What is now true.
+    /// The line that announces the node. Scripts match on it.
     pub(super) fn serves(&self) -> String {
         let node = &self.config.node;
         format!("engage serves {} as node {}; pid {}", self.url, node.name, std::process::id())
     }
 
-    /// Where the secrets are that were just made, three commands to try, and two pages.
+    /// The first-start message: the location of the generated secrets, example commands and console URLs.
     pub(super) fn first_start(&self) -> String {
         let secrets = self.config.node.data_dir.join(secrets::FILE_NAME);
         let mut text = format!(
-            "first start: this node's secrets are in {}, readable by you alone; commands on this machine find them there.\nnow try, in other terminals:\n",
+            "first start: generated secrets are in {}, readable only by you; commands on this machine use them automatically.\ntry these in other terminals:\n",
             secrets.display()
         );
         let (node, local) = self.options();
@@ -47,20 +48,21 @@ impl Greeting<'_> {
         ] {
             text += &format!("\n  {} {command}", self.program);
         }
-        let key = if self.has_made_key() { "the key that is kept there" } else { "an API key of yours" };
+        let key = if self.has_made_key() { "the API key from that file" } else { "one of your API keys" };
         text + &format!(
-            "\n\nand in a browser, with {key}:\n\n  {0}/console\n  {0}/console#campaigns   to write a survey, and read its answers",
+            "\n\nor open the console with {key}:\n\n  {0}/console\n  {0}/console#campaigns   create a survey and read its answers",
             self.url
         )
     }
 
-    /// Whether the API key in force is the one that the node has made.
+    /// Whether the node uses the API key that it generated.
     fn has_made_key(&self) -> bool {
         let made = secrets::read(&self.config.node.data_dir).ok().flatten();
         made.is_none_or(|made| made.auth.api_keys == self.config.auth.api_keys)
     }
 
-    /// What a command in another terminal must be told, since it has the same folder but not this one's environment: where the node is, and its files.
+    /// Returns the options that select this node and its files. Another terminal has the same working directory, but
+    /// not this process's environment.
     fn options(&self) -> (String, String) {
         let nothing: [(&str, &str); 0] = [];
         let seen = Config::load_from(self.file, nothing).unwrap_or_default();
@@ -73,7 +75,7 @@ impl Greeting<'_> {
     }
 }
 
-/// How to call this program from the current folder.
+/// Returns the command that runs this program from the current directory.
 pub(super) fn program() -> String {
     let own = std::env::current_exe().and_then(|path| path.canonicalize());
     let Ok(own) = own else { return "engage".to_owned() };
@@ -86,7 +88,7 @@ pub(super) fn program() -> String {
     quoted(&inside.unwrap_or(own))
 }
 
-/// A path as one word of a shell.
+/// Quotes a path for the shell, if necessary.
 fn quoted(path: &Path) -> String {
     let text = path.display().to_string();
     let is_plain = text.chars().all(|c| c.is_alphanumeric() || "/._-".contains(c));
@@ -98,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn with_the_defaults_the_commands_need_no_options() {
+    fn default_config_needs_no_options() {
         let config = Config::default();
         let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
         assert_eq!(greeting.options(), (String::new(), String::new()));
@@ -106,9 +108,9 @@ mod tests {
     }
 
     #[test]
-    fn what_only_this_environment_says_is_said_to_the_commands() {
+    fn environment_settings_become_options() {
         let mut config = Config::default();
-        config.http.listen = "127.0.0.1:7500".parse().expect("it is an address");
+        config.http.listen = "127.0.0.1:7500".parse().expect("the address is valid");
         config.node.data_dir = "/srv/it's mine".into();
         let greeting = Greeting { config: &config, url: url_of(&config), file: None, program: "engage".to_owned() };
         let (node, local) = greeting.options();

@@ -1,4 +1,4 @@
-//! `engage manual`: the command line as man pages, for those who make packages.
+//! `engage manual`: generates man pages for packagers.
 
 use std::path::PathBuf;
 
@@ -9,18 +9,18 @@ use super::output;
 
 #[derive(Debug, Args)]
 pub(super) struct Manual {
-    /// Where the pages go: engage.1, and one for each command
+    /// Output directory for engage.1 and one page per command
     folder: PathBuf,
 }
 
 impl Manual {
-    /// `arguments` is the whole command line.
+    /// `arguments` is the top-level command.
     pub(super) fn run(&self, arguments: Command) -> anyhow::Result<()> {
         std::fs::create_dir_all(&self.folder)
             .and_then(|()| clap_mangen::generate_to(arguments, &self.folder))
-            .with_context(|| format!("the pages can't be written to {}", self.folder.display()))?;
+            .with_context(|| format!("cannot write the man pages to {}", self.folder.display()))?;
         output::note(format_args!(
-            "the pages are in {}; to read them: man -l {}",
+            "wrote the man pages to {}; read them with: man -l {}",
             self.folder.display(),
             self.folder.join("engage.1").display()
         ));
@@ -34,9 +34,9 @@ mod tests {
 
     #[test]
     fn each_command_has_a_page() {
-        let folder = tempfile::tempdir().expect("there is room");
+        let folder = tempfile::tempdir().expect("a temporary directory");
         let command = Command::new("engage").subcommand(Command::new("serve"));
-        Manual { folder: folder.path().join("man1") }.run(command).expect("they are written");
+        Manual { folder: folder.path().join("man1") }.run(command).expect("the pages are written");
         for page in ["engage.1", "engage-serve.1"] {
             assert!(folder.path().join("man1").join(page).exists(), "{page}");
         }

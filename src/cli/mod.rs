@@ -1,8 +1,13 @@
-//! The command line (CONTRACT §10): a file for each verb.
+//! The command line, with one file per command. Start at [`run`] in `arguments.rs`.
 //!
-//! The rules of the room: data goes to stdout, everything else to stderr; whatever prints data has `--json`; every command says what it will do and ends with
-//! what is now true; it exits with 0 when it's done, 1 when it failed, 2 when it was called wrongly (or, of `check-history`, with what is no history). No command decides anything that the contract speaks of:
-//! they call [`crate::client`], `serve` starts [`crate::node`], `demo` starts [`crate::demo`], and `bench` runs [`crate::bench`].
+//! All commands follow these conventions:
+//!
+//! - Data goes to stdout and everything else to stderr. Commands that print data accept `--json`.
+//! - A command reports what it is about to do and ends with the result.
+//! - The exit code is 0 on success, 1 on failure and 2 on a usage error or an unreadable history.
+//!
+//! Commands contain no delivery logic. Most call [`crate::client`]. `serve` and `join` start a [`crate::node`], `demo`
+//! runs [`crate::demo`], and `bench` runs [`crate::bench`].
 
 mod arguments;
 mod output;

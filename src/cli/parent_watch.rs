@@ -1,11 +1,11 @@
-//! How a node that another program started ends with that program, however that one ends: the node is given a pipe as its stdin, and goes when the pipe closes. The system
-//! closes it with its writer, also when that was killed and could do nothing itself.
+//! Makes a child node exit with its parent process. The parent passes a pipe as stdin, and the node exits when the pipe
+//! closes. The kernel closes the pipe even if the parent is killed.
 
 use std::io::{self, Read as _};
 
 use clap::Args;
 
-/// See the file's comment. No option for people: `engage demo` starts its nodes with it.
+/// A hidden option that `engage demo` passes to the nodes that it starts.
 #[derive(Debug, Args)]
 pub(super) struct ParentWatch {
     #[arg(long, hide = true)]
@@ -13,20 +13,20 @@ pub(super) struct ParentWatch {
 }
 
 impl ParentWatch {
-    /// From now on this process ends when its stdin does, if it was started so.
-    pub(super) fn put_on(&self) -> io::Result<()> {
+    /// If the option is set, starts a thread that exits the process when stdin closes.
+    pub(super) fn start(&self) -> io::Result<()> {
         if !self.until_stdin_closes {
             return Ok(());
         }
-        std::thread::Builder::new().name("leash".to_owned()).spawn(wait_for_the_end).map(drop)
+        std::thread::Builder::new().name("leash".to_owned()).spawn(exit_on_eof).map(drop)
     }
 }
 
-fn wait_for_the_end() {
+fn exit_on_eof() {
     let mut stdin = io::stdin().lock();
     let mut ignored = [0_u8; 64];
-    // What comes means nothing; only its end does. A read that can't go on is an end too.
+    // Discard the input until EOF or a read error.
     while stdin.read(&mut ignored).is_ok_and(|count| count > 0) {}
-    // Nobody is left to be told and nothing to be kept in order for: whoever held the pipe is gone. What was confirmed is on disk, as after any crash.
+    // The parent is gone, so skip the graceful shutdown. Confirmed state is already on disk.
     std::process::exit(0);
 }

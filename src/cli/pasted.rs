@@ -1,17 +1,18 @@
-//! Values that people paste or take from variables: keys, tokens, ids, payloads. They may begin with a hyphen, which would otherwise begin an option.
+//! Value parsers for keys, tokens, IDs and payloads. These values may start with a hyphen, so the parsers must tell
+//! them apart from options.
 
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::config::Secret;
 
-/// A key or a token, without the end of the line that it was taken from; empty, as an empty variable is.
+/// Parses a key or token and trims whitespace. An empty value is allowed, because a variable may be empty.
 pub(super) fn secret(text: &str) -> Result<Secret, String> {
     let text = text.trim();
     if is_option(text) { Err(missing()) } else { Ok(Secret::new(text)) }
 }
 
-/// An id, or another text that must be there.
+/// Parses an ID or another non-empty string.
 pub(super) fn text(text: &str) -> Result<String, String> {
     match text {
         "" => Err("a value is required".to_owned()),
@@ -20,22 +21,22 @@ pub(super) fn text(text: &str) -> Result<String, String> {
     }
 }
 
-/// What to show, any JSON.
+/// Parses a JSON payload.
 pub(super) fn payload(text: &str) -> Result<Box<RawValue>, String> {
     as_written(text).map_err(|error| format!("not JSON: {error}; hint: quote it, like '{{\"title\":\"Hello\"}}'"))
 }
 
-/// JSON with its fields in their order, since the first language of a payload may be the default one, and with all digits of its numbers. What is only another way to write it would
-/// count against the payload's bound: the white space between, and letters as numbers, which many programs write beyond ASCII.
+/// Minifies JSON while keeping field order and the digits of numbers. Order matters because a payload's first language
+/// may be its default. Whitespace and `\u` escapes are removed because they would count against the payload size limit.
 pub(super) fn as_written(text: &str) -> serde_json::Result<Box<RawValue>> {
-    // Finds what a reader of mere text lets pass.
+    // Parsing into a `Value` catches errors that `RawValue` accepts.
     serde_json::from_str::<Value>(text)?;
     let (mut written, mut rest) = (String::with_capacity(text.len()), text);
     let is_kept = |sign: &char| !sign.is_ascii_whitespace();
     while let Some(begin) = rest.find('"') {
         written.extend(rest[..begin].chars().filter(is_kept));
         let mut strings = serde_json::Deserializer::from_str(&rest[begin..]).into_iter::<String>();
-        written += &serde_json::to_string(&strings.next().expect("a string begins there")?)?;
+        written += &serde_json::to_string(&strings.next().expect("a string starts at the quote")?)?;
         rest = &rest[begin + strings.byte_offset()..];
     }
     written.extend(rest.chars().filter(is_kept));
@@ -43,10 +44,10 @@ pub(super) fn as_written(text: &str) -> serde_json::Result<Box<RawValue>> {
 }
 
 fn missing() -> String {
-    "this is an option, and the value before it is missing; hint: is a variable empty?".to_owned()
+    "expected a value, found an option; hint: check for an empty shell variable".to_owned()
 }
 
-/// Options are two hyphens and small letters, in words. A key that a node drew never looks like that.
+/// Whether the text looks like `--some-option`. Generated keys never do.
 fn is_option(text: &str) -> bool {
     text.strip_prefix("--").is_some_and(|name| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'))
 }
@@ -56,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn json_stays_as_it_was_written_but_for_the_white_space_between() {
+    fn minified_json_keeps_order_and_digits() {
         let text = "{ \"b\" : \"a \\\" \\\\\" ,\n\t\"a\": [ 123456789012345678901, 1.0 ] }\r\n";
         assert_eq!(as_written(text).unwrap().get(), r#"{"b":"a \" \\","a":[123456789012345678901,1.0]}"#);
         assert_eq!(as_written(r#"{"b":"\u0436\n","a":1.0}"#).unwrap().get(), r#"{"b":"ж\n","a":1.0}"#);

@@ -1,18 +1,18 @@
-//! How far something is: a bar on a terminal, a line for each change elsewhere. Goes to stderr, as all that is no data.
+//! Progress output on stderr: a bar on a terminal, otherwise one line per change.
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::output;
 
-/// What is shown while something goes on.
+/// A spinner or progress bar.
 pub(super) struct ProgressDisplay {
     bar: ProgressBar,
-    /// Where there is no terminal: the line before, which is not said twice.
+    /// The last line printed, used to suppress repeats when stderr is not a terminal.
     said: String,
 }
 
 impl ProgressDisplay {
-    /// Shows nothing yet. Works without colour.
+    /// Creates an empty display. It uses no colour.
     pub(super) fn new() -> ProgressDisplay {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr_with_hz(10));
         if let Ok(style) = ProgressStyle::with_template("{spinner} {msg}") {
@@ -21,7 +21,7 @@ impl ProgressDisplay {
         ProgressDisplay { bar, said: String::new() }
     }
 
-    /// Something goes on whose end isn't known.
+    /// Shows a status line for work of unknown length.
     pub(super) fn say(&mut self, line: impl Into<String>) {
         let line = line.into();
         if self.bar.is_hidden() && self.said != line {
@@ -32,7 +32,7 @@ impl ProgressDisplay {
         self.said = line;
     }
 
-    /// So many of all are done; `what` is what is counted.
+    /// Shows `done` of `all`, labelled with `what`.
     pub(super) fn count(&mut self, done: u64, all: u64, what: &str) {
         if self.bar.is_hidden() {
             return self.say(format!("{done} of {all} {what}"));
@@ -47,7 +47,7 @@ impl ProgressDisplay {
         self.bar.set_position(done);
     }
 
-    /// Takes the bar away; what is now true is said by whoever showed it.
+    /// Clears the bar. The caller prints the result.
     pub(super) fn end(&self) {
         self.bar.finish_and_clear();
     }

@@ -1,4 +1,4 @@
-//! `engage publish`: publishes one engagement to one user, and says what became of it. Sends it once.
+//! `engage publish`: publishes one engagement to one user and prints the result. Does not retry.
 
 use anyhow::Context as _;
 use clap::{Args, ValueEnum, value_parser};
@@ -10,61 +10,61 @@ use crate::client::{self, Published};
 
 #[derive(Debug, Args)]
 pub(super) struct Publish {
-    /// The person to show it to
+    /// User ID
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
     user: String,
-    /// Your name for it: published again within its time, it is a duplicate
+    /// Engagement ID of your choice; publishing it again within its window is a duplicate
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
     id: String,
-    /// What to show, any JSON
+    /// Content to show, as any JSON value
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::payload)]
     payload: Box<RawValue>,
-    /// How many steps it has [default: 1]
+    /// Number of steps [default: 1]
     #[arg(long, value_parser = value_parser!(u8).range(1..=100))]
     steps: Option<u8>,
-    /// Which ack is the end of it [default: shown with one step, completed with more]
+    /// Ack that settles the delivery [default: shown for one step, completed for several]
     #[arg(long, value_enum)]
     settle_on: Option<SettleOn>,
-    /// One delivery for the person, or one for each device [default: user]
+    /// Deliver once per user or once per device [default: user]
     #[arg(long, value_enum)]
     scope: Option<Scope>,
-    /// One device at a time, or all at once [default: active]
+    /// Offer to the active device only, or to all devices [default: active]
     #[arg(long, value_enum)]
     targets: Option<Targets>,
-    /// Recorded and repeated until confirmed, or sent once [default: standard]
+    /// Store and repeat until confirmed, or send only once [default: standard]
     #[arg(long, value_enum)]
     mode: Option<Mode>,
-    /// How long it can be delivered, like 2m, 180d or forever [default: what window.length of the nodes says, 24h by itself]
+    /// Length of the delivery window, such as 2m, 180d or forever [default: the nodes' window.length, normally 24h]
     #[arg(long, value_name = "DURATION")]
     window: Option<String>,
-    /// It ends after this time, also on a screen [default: at the end of its window, and on no visible screen]
+    /// Expire after this time, even while on screen [default: when the window closes, unless it is on screen]
     #[arg(long, value_name = "DURATION")]
     ttl: Option<String>,
-    /// Not offered earlier; in ms since the epoch, or like 2026-12-24T18:00:00Z
+    /// Earliest offer time, in ms since the epoch or like 2026-12-24T18:00:00Z
     #[arg(long, value_name = "TIME", value_parser = super::campaign::time)]
     not_before: Option<u64>,
-    /// -100 to 100; higher is offered first [default: 0]
+    /// Priority from -100 to 100; higher is offered first [default: 0]
     #[arg(long, allow_negative_numbers = true, value_parser = value_parser!(i8).range(-100..=100))]
     priority: Option<i8>,
-    /// It expires when it would be offered more often; 0 is no limit [default: 0]
+    /// Expire instead of offering more than this many times; 0 means no limit [default: 0]
     #[arg(long)]
     max_offers: Option<u32>,
-    /// A dismiss puts it off for this time [default: a dismiss is the end of it]
+    /// Snooze for this time when dismissed [default: a dismiss ends the delivery]
     #[arg(long, value_name = "DURATION")]
     snooze: Option<String>,
-    /// Published again with a higher one, the payload takes the place of the one that is open
+    /// Payload revision; a higher revision replaces the payload of an open delivery
     #[arg(long)]
     revision: Option<u64>,
-    /// One of a group is on a person's screens at a time
+    /// Group name; a user sees only one engagement of a group at a time
     #[arg(long)]
     group: Option<String>,
-    /// Not before so much time has passed since another one of its group was shown
+    /// Minimum time since another engagement of the group was shown
     #[arg(long, value_name = "DURATION", requires = "group")]
     spacing: Option<String>,
-    /// Report it when nobody was shown it so long after it could be offered
+    /// Report an `unseen` outcome if it is not shown within this time of becoming available
     #[arg(long, value_name = "DURATION")]
     unseen_after: Option<String>,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -100,7 +100,7 @@ impl Publish {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Publish)?;
         let published =
-            api.publish(&self.user, &self.body()).await.with_context(|| format!("{} was not published to {}", self.id, self.user))?;
+            api.publish(&self.user, &self.body()).await.with_context(|| format!("cannot publish {} to {}", self.id, self.user))?;
         published.warnings().iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
         if self.json { output::json(&published) } else { output::data(sentence(&published, &self.id, &self.user)) }
     }
@@ -134,7 +134,7 @@ fn sentence(published: &Published, id: &str, user: &str) -> String {
             format!("queued: {id} for {user}, in window {window}, {state}, until {}", output::time(*closes_at))
         }
         Published::Duplicate { window, state, step, closes_at, .. } => {
-            let until = closes_at.map_or_else(|| "for ever".to_owned(), |at| format!("until {}", output::time(at)));
+            let until = closes_at.map_or_else(|| "forever".to_owned(), |at| format!("until {}", output::time(at)));
             format!("duplicate: {id} for {user} is in window {window}, {state}, step {step}, {until}")
         }
         Published::Updated { window, state, step, .. } => format!("updated: {id} for {user} in window {window}, {state}, step {step}"),
@@ -142,7 +142,7 @@ fn sentence(published: &Published, id: &str, user: &str) -> String {
     }
 }
 
-/// The contract's word for a choice.
+/// Returns the API name of an option value.
 fn word<T: ValueEnum>(choice: Option<T>) -> Option<String> {
     choice.and_then(|choice| choice.to_possible_value()).map(|value| value.get_name().to_owned())
 }
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn choices_go_out_in_the_words_of_the_contract() {
+    fn option_values_use_api_names() {
         assert_eq!(word(Some(Mode::FireAndForget)).as_deref(), Some("fire_and_forget"));
         assert_eq!(word(Some(SettleOn::Completed)).as_deref(), Some("completed"));
         assert_eq!(word::<Scope>(None), None);

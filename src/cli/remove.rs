@@ -1,22 +1,22 @@
-//! `engage remove`: takes a node, dead or drained, out for good, and waits until it is gone.
+//! `engage remove`: permanently removes a dead or drained node and waits for the removal to finish.
 
 use clap::Args;
 use serde_json::json;
 
 use super::output;
 use super::target::{Need, Target};
-use super::waiting::{PollResult, WaitLimit, may_pass};
+use super::waiting::{PollResult, WaitLimit, is_transient};
 use crate::client::Cluster;
 use crate::config::Span;
 
 #[derive(Debug, Args)]
 pub(super) struct Remove {
-    /// The node's name, as `engage status` shows it
+    /// Node name, as shown by `engage status`
     node: String,
-    /// How long to wait until it is gone
+    /// How long to wait for the removal to finish
     #[arg(long, default_value = "10m")]
     timeout: Span,
-    /// Print what is now true as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -26,30 +26,30 @@ pub(super) struct Remove {
 impl Remove {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let patience = WaitLimit::new(self.timeout);
+        let wait_limit = WaitLimit::new(self.timeout);
         output::note(format_args!(
-            "taking {} out for good: what it holds moves to other nodes first; ctrl-c ends the waiting, not the moving",
+            "removing {}: moving its replicas to other nodes; Ctrl-C stops waiting but does not cancel the removal",
             self.node
         ));
-        patience.call(async || api.remove(&self.node).await, may_pass).await?;
-        let left = patience.until(&api, |cluster| self.look(cluster)).await?;
+        wait_limit.call(async || api.remove(&self.node).await, is_transient).await?;
+        let left = wait_limit.until(&api, |cluster| self.poll(cluster)).await?;
         if self.json {
             output::json(&json!({ "node": self.node, "nodes": left }))?;
         }
         output::note(format_args!(
-            "{} is no member any more; {} left. its data is of no use to this cluster: to let it in again as a new node, engage join … --set-aside",
+            "{} is no longer a member; {} left. Its data is now obsolete; to add it back as a new node, run: engage join … --set-aside",
             self.node,
             output::count(left.len() as u64, "node")
         ));
         Ok(())
     }
 
-    /// Done when it is no member, and no shard has a replica on it.
-    fn look(&self, cluster: &Cluster) -> PollResult<Vec<String>> {
+    /// The removal is done when the node is not a member and holds no replicas.
+    fn poll(&self, cluster: &Cluster) -> PollResult<Vec<String>> {
         let holding =
             cluster.shards.iter().filter(|shard| shard.voters.contains(&self.node) || shard.learners.contains(&self.node)).count();
         if cluster.nodes.iter().any(|node| node.name == self.node) || holding > 0 {
-            return PollResult::GoesOn(format!("{} holds {}", self.node, output::count(holding as u64, "replica")));
+            return PollResult::Pending(format!("{} holds {}", self.node, output::count(holding as u64, "replica")));
         }
         PollResult::Done(cluster.nodes.iter().map(|node| node.name.clone()).collect())
     }

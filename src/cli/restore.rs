@@ -1,4 +1,4 @@
-//! `engage restore`: makes the data directory of a new cluster of one from a backup. Starts nothing.
+//! `engage restore`: creates the data directory of a new single-node cluster from a backup. Does not start the node.
 
 use std::path::{Path, PathBuf};
 
@@ -13,15 +13,15 @@ use crate::node::backup;
 
 #[derive(Debug, Args)]
 pub(super) struct Restore {
-    /// The backup
+    /// Backup file to restore
     file: PathBuf,
-    /// The configuration file of the node that is to serve it [default: what `ENGAGE_CONFIG` names; without it, none]
+    /// Configuration file of the node that will serve the data [default: `ENGAGE_CONFIG`, if set]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Where the data directory holds the data of a node, keep that in its folder set-aside
+    /// Move any existing node data to the set-aside folder in the data directory
     #[arg(long)]
     set_aside: bool,
-    /// Print what was restored as JSON
+    /// Print the summary as JSON
     #[arg(long)]
     json: bool,
 }
@@ -30,7 +30,7 @@ impl Restore {
     pub(super) fn run(&self) -> anyhow::Result<()> {
         let config = Config::load(self.config.as_deref())?;
         if config.node.storage == Storage::Memory {
-            bail!("node.storage = \"memory\" keeps nothing that could be restored into; hint: set it to \"disk\"");
+            bail!("cannot restore with node.storage = \"memory\"; hint: set it to \"disk\"");
         }
         let data_dir = config.node.data_dir.display();
         if self.set_aside {
@@ -50,7 +50,7 @@ impl Restore {
             )?;
         }
         output::note(format_args!(
-            "{data_dir} holds {} of cluster {}, as it was at {}, for a new cluster of one\n{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
@@ -59,20 +59,21 @@ impl Restore {
         Ok(())
     }
 
-    /// Only for a backup that is whole and fits: else the old data is the best there is.
+    /// Sets the existing data aside, but only after verifying the backup. If the backup is unusable, the existing data
+    /// is the best copy.
     fn make_room(&self, config: &Config) -> anyhow::Result<()> {
         let mut shown = ProgressDisplay::new();
         let all = config.cluster.shards;
         backup::check_for(&self.file, all, |done| shown.count(done.into(), all.into(), "shards read"))?;
         drop(shown);
         if let Some(place) = backup::make_room(&config.node.data_dir)? {
-            output::note(format_args!("what {} held is kept in {}", config.node.data_dir.display(), place.display()));
+            output::note(format_args!("moved the old data from {} to {}", config.node.data_dir.display(), place.display()));
         }
         Ok(())
     }
 }
 
-/// What is to be done next, here and where the other nodes are, each of which has a configuration of its own.
+/// Returns the commands to run next, on this machine and on the other nodes.
 fn next(file: Option<&Path>, address: &str) -> String {
     let own = file.map(|file| format!(" --config {}", file.display())).unwrap_or_default();
     let others = file.map_or("", |_| " --config <its configuration>");
@@ -84,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_commands_name_a_configuration_where_this_one_did() {
+    fn next_steps_repeat_the_config_option() {
         let told = next(Some(Path::new("node1.toml")), "n1:7401");
         assert!(told.contains("engage serve --config node1.toml\n"), "{told}");
         assert!(told.ends_with("engage join n1:7401 --config <its configuration> --set-aside"), "{told}");

@@ -1,4 +1,4 @@
-//! `engage serve`: runs a node until it is told to stop. Reads the configuration and greets; the rest is the node's.
+//! `engage serve`: loads the configuration, starts a node and runs it until a signal arrives.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -18,11 +18,11 @@ use crate::telemetry;
 
 #[derive(Debug, Args)]
 pub(super) struct Serve {
-    /// The configuration file [default: what `ENGAGE_CONFIG` names; without it, none]
+    /// Configuration file [default: `ENGAGE_CONFIG`, if set]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     #[command(flatten)]
-    leash: ParentWatch,
+    parent_watch: ParentWatch,
     #[command(flatten)]
     slow_disk: SlowDisk,
 }
@@ -30,8 +30,8 @@ pub(super) struct Serve {
 impl Serve {
     pub(super) async fn run(self) -> anyhow::Result<()> {
         let mut signals = Signals::listen()?;
-        self.leash.put_on()?;
-        self.slow_disk.put_in();
+        self.parent_watch.start()?;
+        self.slow_disk.apply();
         let config = load(self.config.as_deref())?;
         telemetry::install_logs(&config.log.level, config.log.format)?;
         let data_dir = config.node.data_dir.clone();
@@ -39,7 +39,7 @@ impl Serve {
             let node = tokio::select! {
                 biased;
                 started = Node::start(config) => started?,
-                signal = signals.next() => bail!("{signal} came before the node served; hint: the same command goes on where it was"),
+                signal = signals.next() => bail!("received {signal} during startup; hint: run the same command again to resume"),
             };
             Started { node, file: file_of(self.config), signals }.serve().await
         };
@@ -49,7 +49,7 @@ impl Serve {
     }
 }
 
-/// The configuration of a node that is to start, with a word on what is unwise in it.
+/// Loads the configuration of a starting node and prints any warnings.
 pub(super) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
     if let Some(warning) = mutant::warning()? {
         output::note(format_args!("WARNING: {warning}"));
@@ -67,27 +67,27 @@ pub(super) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
     Ok(config)
 }
 
-/// The configuration file that was given, or named by the environment.
+/// Returns the configuration file from the command line or the environment.
 pub(super) fn file_of(given: Option<PathBuf>) -> Option<PathBuf> {
     given.or_else(|| named_by(std::env::var_os(config::FILE_VARIABLE)))
 }
 
-/// An empty variable names no file, as for [`Config::load`].
+/// An empty variable counts as unset, as in [`Config::load`].
 fn named_by(variable: Option<OsString>) -> Option<PathBuf> {
     variable.filter(|name| !name.is_empty()).map(PathBuf::from)
 }
 
-/// A node that runs.
+/// A running node.
 pub(super) struct Started {
     pub(super) node: Node,
-    /// Its configuration file, if there is one.
+    /// The configuration file, if any.
     pub(super) file: Option<PathBuf>,
-    /// Listened for since before it started.
+    /// Registered before the node started.
     pub(super) signals: Signals,
 }
 
 impl Started {
-    /// Greets, serves until a signal, and says what is then true.
+    /// Prints the startup messages, serves until a signal arrives and reports how the node stopped.
     pub(super) async fn serve(self) -> anyhow::Result<()> {
         let Started { node, file, mut signals } = self;
         let greeting = Greeting { config: node.config(), url: node.url(), file: file.as_deref(), program: program() };
@@ -99,8 +99,8 @@ impl Started {
             output::note(format_args!("{}", greeting.first_start()));
         }
         let kept = match node.config().node.storage {
-            Storage::Disk => format!("what it confirmed and accepted is kept in {}", node.config().node.data_dir.display()),
-            Storage::Memory => "with storage = \"memory\" it starts empty next time".to_owned(),
+            Storage::Disk => format!("its data is stored in {}", node.config().node.data_dir.display()),
+            Storage::Memory => "with storage = \"memory\", it will restart empty".to_owned(),
         };
         let node_data_dir = node.config().node.data_dir.clone();
         let _pid_file = PidFile::write(&node.config().node.data_dir);
@@ -111,27 +111,27 @@ impl Started {
             }
             RunEnd::Removed => {
                 output::note(format_args!(
-                    "this node was taken out of its cluster for good; engage join … --set-aside lets it in as a new one, and keeps what {} holds",
+                    "this node was removed from its cluster; to add it back as a new node, run engage join … --set-aside, which keeps the old data in {}",
                     node_data_dir.display()
                 ));
                 Ok(())
             }
-            RunEnd::CutShort => bail!("stopping was cut short by a second signal; {kept}"),
-            RunEnd::Failed => bail!("a part of the node has failed for good; hint: the log says which, and a restart may mend it"),
+            RunEnd::CutShort => bail!("shutdown was interrupted by a second signal; {kept}"),
+            RunEnd::Failed => bail!("a component of the node failed permanently; hint: see the log for the cause, a restart may fix it"),
         }
     }
 }
 
-/// `<data_dir>/pid`: which process serves from there, for people and scripts. What guards the directory against a second node is the node's own lock.
+/// `<data_dir>/pid`, for operators and scripts. It is not a lock; the node locks the directory separately.
 struct PidFile(PathBuf);
 
 impl PidFile {
     fn write(data_dir: &Path) -> PidFile {
         let path = data_dir.join("pid");
         match std::fs::write(&path, format!("{}\n", std::process::id())) {
-            // A node in memory whose secrets are configured has no folder.
+            // An in-memory node with configured secrets has no data directory.
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                output::note(format_args!("{} can't be written: {error}", path.display()))
+                output::note(format_args!("cannot write {}: {error}", path.display()))
             }
             _ => {}
         }
@@ -141,7 +141,7 @@ impl PidFile {
 
 impl Drop for PidFile {
     fn drop(&mut self) {
-        // Where it isn't, there is nothing to take away.
+        // The file may never have been written.
         let _ = std::fs::remove_file(&self.0);
     }
 }
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_empty_variable_names_no_file_for_the_commands_that_are_shown() {
+    fn empty_config_variable_is_unset() {
         assert_eq!(named_by(Some("".into())), None);
         assert_eq!(named_by(Some("engage.toml".into())), Some("engage.toml".into()));
     }

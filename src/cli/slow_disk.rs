@@ -1,11 +1,11 @@
-//! How `engage bench deliver --slow-disk` tells one of its nodes to sync more slowly.
+//! Simulates a slow disk on one node for `engage bench deliver --slow-disk`.
 
 use clap::Args;
 
 use crate::config::Span;
 use crate::node;
 
-/// See the file's comment. No option for people.
+/// A hidden option that the benchmark passes to the slow node.
 #[derive(Debug, Args)]
 pub(super) struct SlowDisk {
     #[arg(long, hide = true, value_name = "SPAN")]
@@ -13,8 +13,8 @@ pub(super) struct SlowDisk {
 }
 
 impl SlowDisk {
-    /// From now on the syncs of this process take so much longer.
-    pub(super) fn put_in(&self) {
+    /// If the option is set, adds its delay to every sync in this process.
+    pub(super) fn apply(&self) {
         if let Some(delay) = self.slower_syncs {
             node::slow_down_disk(delay.duration());
         }

@@ -1,4 +1,4 @@
-//! `engage status`: nodes and shards, as the node that is asked sees them.
+//! `engage status`: shows nodes and shards as the contacted node sees them.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use super::target::{Need, Target};
 use crate::client::{Api, Cluster, ClusterNode, Reader, Shard, Webhook};
 use crate::config::Span;
 
-/// Trouble that is over within two seconds is none to tell of.
-const LOOKS_MAX: u32 = 8;
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// Poll for up to two seconds so that transient problems are not reported.
+const POLLS_MAX: u32 = 8;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Args)]
 pub(super) struct Status {
-    /// Print it as JSON
+    /// Print the status as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -29,17 +29,17 @@ impl Status {
         if self.json {
             return output::json(&cluster);
         }
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..POLLS_MAX {
             if !may_settle(&cluster) {
                 break;
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             cluster = api.cluster().await?;
         }
         output::data(nodes(&cluster))?;
         output::data("")?;
         output::data(shards(&cluster))?;
-        // Outcomes are read from every shard.
+        // Listing outcome readers needs a leader on every shard.
         let has_leaders = cluster.shards.iter().all(|shard| shard.leader.is_some());
         let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
         output::note(format_args!("{}", verdict(&cluster, troubles)));
@@ -47,25 +47,26 @@ impl Status {
     }
 }
 
-/// Whether it shows what is mostly over within moments: a shard between two leaders, or a node that has just started and has not heard of all the others.
+/// Whether the status is probably transient: a shard is between leaders, or a node has just started.
 fn may_settle(cluster: &Cluster) -> bool {
     let is_settled = |node: &ClusterNode| node.state != "not_ready";
     cluster.nodes.is_empty() || !cluster.nodes.iter().all(is_settled) || cluster.shards.iter().any(|shard| shard.leader.is_none())
 }
 
-/// What is the matter with those who read outcomes. That it can't be seen now is no reason to fail: all else was shown.
+/// Lists problems with outcome readers and webhooks. A failed request becomes one more problem, because the rest of the
+/// status has already been printed.
 async fn troubles(api: &Api) -> Vec<String> {
     match (api.readers().await, api.webhooks().await) {
         (Ok(readers), Ok(webhooks)) => troubles_of(&readers, &webhooks),
-        (Err(error), _) | (_, Err(error)) => vec![format!("readers of outcomes and webhooks can't be seen now: {error}")],
+        (Err(error), _) | (_, Err(error)) => vec![format!("cannot check outcome readers and webhooks: {error}")],
     }
 }
 
-/// Who does not get what became of deliveries, or soon won't.
+/// Describes readers that are about to lose outcomes and webhooks that are not active.
 fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
     let losing = readers.iter().filter(|reader| reader.at_risk);
     let losing =
-        losing.map(|reader| format!("{} is about to lose outcomes, {} behind; hint: read on, or end it", reader.name, reader.behind));
+        losing.map(|reader| format!("{} is about to lose outcomes, {} behind; hint: resume reading, or delete the reader", reader.name, reader.behind));
     let failing = webhooks.iter().filter(|hook| hook.state != "active");
     let failing = failing.map(|hook| {
         let why = hook.error.as_deref().map(|error| format!(": {error}")).unwrap_or_default();
@@ -74,7 +75,7 @@ fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
     losing.chain(failing).collect()
 }
 
-/// What is now true, and what to do about it.
+/// Summarises the cluster's health in one line.
 fn verdict(cluster: &Cluster, troubles: Vec<String>) -> String {
     let mut wrong = Vec::new();
     for state in ["unreachable", "not_ready", "joining", "draining", "leaving"] {
@@ -86,7 +87,7 @@ fn verdict(cluster: &Cluster, troubles: Vec<String>) -> String {
     let shards = output::count(cluster.shards.len() as u64, "shard");
     let leaderless = cluster.shards.iter().filter(|shard| shard.leader.is_none()).count();
     if leaderless > 0 {
-        wrong.push(format!("{leaderless} of {shards} have no leader, and refuse writes until a majority of their voters is back"));
+        wrong.push(format!("{leaderless} of {shards} have no leader and reject writes until a quorum is back"));
     }
     let behind: Vec<String> = cluster.shards.iter().filter(|shard| is_behind(shard)).map(|shard| shard.shard.to_string()).collect();
     if !behind.is_empty() {
@@ -102,7 +103,7 @@ fn verdict(cluster: &Cluster, troubles: Vec<String>) -> String {
     }
 }
 
-/// Of a node whose clock is off, by how much.
+/// Describes a node's clock offset if it is one second or more.
 fn off(node: &ClusterNode) -> Option<String> {
     const OFF_MS: u64 = 1_000;
     let offset_ms = node.clock_offset_ms.filter(|offset_ms| offset_ms.unsigned_abs() >= OFF_MS)?;
@@ -110,7 +111,7 @@ fn off(node: &ClusterNode) -> Option<String> {
     Some(format!("the clock of {} is {} {side} the others'", node.name, Span::from_ms(offset_ms.unsigned_abs())))
 }
 
-/// A replica that is this far behind would take a while to be of use.
+/// Whether a replica lags enough that catching up would take noticeable time.
 fn is_behind(shard: &Shard) -> bool {
     const ENTRIES_MAX: u64 = 1_000;
     shard.lag.is_some_and(|lag| lag > ENTRIES_MAX)
@@ -170,11 +171,11 @@ mod tests {
         let node =
             json!({"name": "n1", "id": 1, "state": state, "leaders": 1, "replicas": 1, "connections": null, "clock_offset_ms": lag * 720});
         let shard = json!({"shard": 0, "leader": leader, "term": 3, "voters": ["n1", "n2"], "applied_index": 9, "users": 2, "lag": lag});
-        serde_json::from_value(json!({"cluster_id": "c1", "nodes": [node], "shards": [shard]})).expect("it is a cluster")
+        serde_json::from_value(json!({"cluster_id": "c1", "nodes": [node], "shards": [shard]})).expect("the JSON is valid")
     }
 
     #[test]
-    fn the_verdict_names_all_that_is_not_as_it_should_be() {
+    fn summary_lists_every_problem() {
         assert_eq!(
             verdict(&cluster("ready", Some("n1"), 0), Vec::new()),
             "cluster c1: 1 node, 1 shard; all nodes are ready, and every shard has a leader"
@@ -186,7 +187,7 @@ mod tests {
             behind: 3,
             error: error.map(str::to_owned),
         };
-        let hooks = [hook("crm", "failing", Some("it answered 500")), hook("well", "active", None), hook("old", "ended", None)];
+        let hooks = [hook("crm", "failing", Some("status 500")), hook("well", "active", None), hook("old", "ended", None)];
         let all = verdict(&cluster("not_ready", None, 5_000), troubles_of(&[reader("etl", true), reader("bi", false)], &hooks));
         assert!(!all.contains("well") && !all.contains("bi "), "{all}");
         for part in [
@@ -195,7 +196,7 @@ mod tests {
             "replicas are behind in shard 0",
             "the clock of n1 is 1h ahead of the others'",
             "etl is about to lose outcomes, 7 behind",
-            "webhook crm is failing, 3 behind: it answered 500",
+            "webhook crm is failing, 3 behind: status 500",
             "webhook old is ended",
         ] {
             assert!(all.contains(part), "{all}");
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_a_dash() {
+    fn unknown_values_print_as_a_dash() {
         let table = nodes(&cluster("unreachable", None, 0));
         assert_eq!(table.lines().count(), 2);
         assert!(table.lines().nth(1).is_some_and(|row| row.contains("n1    unreachable") && row.contains('-')), "{table}");

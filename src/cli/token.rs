@@ -1,4 +1,4 @@
-//! `engage token`: makes a token with the node's secret. Calls no node.
+//! `engage token`: signs a client token with the node's secret. Contacts no node.
 
 use anyhow::bail;
 use clap::Args;
@@ -10,24 +10,24 @@ use crate::client::Claims;
 use crate::clock;
 use crate::config::Span;
 
-/// Its end, in seconds since the epoch.
+/// The end of the year 9999, in seconds since the epoch.
 const YEAR_9999_S: u64 = 253_402_300_799;
 
 #[derive(Debug, Args)]
 pub(super) struct Token {
-    /// Whom the token is for
+    /// User ID
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
     user: String,
     /// Bind the token to this device
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
     device: Option<String>,
-    /// How long it holds
+    /// Lifetime of the token
     #[arg(long, default_value = "1h")]
     ttl: Span,
-    /// Say this of the person, for campaigns that are for some; again for more, also of one key
+    /// Add a tag for campaign targeting; can be repeated, including for the same key
     #[arg(long, value_name = "KEY=VALUE", value_parser = super::campaign::tag)]
     tag: Vec<(String, String)>,
-    /// Print it with what it says, as JSON
+    /// Print the token, user, device and expiry as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -37,13 +37,13 @@ pub(super) struct Token {
 impl Token {
     pub(super) fn run(&self) -> anyhow::Result<()> {
         if self.ttl.ms() == 0 {
-            bail!("a token of --ttl 0s has expired before it is used; hint: 5m, 1h or 30d");
+            bail!("a token with --ttl 0s would already be expired; hint: use a value like 5m, 1h or 30d");
         }
         let claims = Claims::new(&self.user, self.device.as_deref(), clock::wall_ms(), self.ttl.ms()).with_tags(self.tag.iter().cloned());
         if claims.expires_at_s > YEAR_9999_S {
-            bail!("a token of --ttl {} would end after the year 9999; hint: 5m, 1h or 30d", self.ttl);
+            bail!("a token with --ttl {} would expire after the year 9999; hint: use a value like 5m, 1h or 30d", self.ttl);
         }
-        let token = self.local.sign(claims.clone(), "configure it")?;
+        let token = self.local.sign(claims.clone(), "set auth.jwt_secret")?;
         if self.json {
             output::json(
                 &json!({ "token": token, "user": claims.user, "device": claims.device, "expires_at": claims.expires_at_s * 1_000 }),
@@ -52,7 +52,7 @@ impl Token {
             output::data(&token)?;
         }
         let device = self.device.as_ref().map(|device| format!(" on device {device}")).unwrap_or_default();
-        output::note(format_args!("good for user {}{device} until {}", self.user, output::time(claims.expires_at_s * 1_000)));
+        output::note(format_args!("valid for user {}{device} until {}", self.user, output::time(claims.expires_at_s * 1_000)));
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Waits, with a bound, until the cluster is as a command wants it, and shows how far it is. A call that no node could answer right now is made again.
+//! Polls the cluster until a condition holds or a timeout expires, showing progress and retrying transient errors.
 
 use std::time::{Duration, Instant};
 
@@ -9,23 +9,22 @@ use crate::client::{Api, ApiError, Cluster};
 use crate::clock;
 use crate::config::Span;
 
-/// How often the cluster is looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// One look: it is done, or goes on, as the line says.
+/// The result of one poll: a final value, or a status line to show while waiting.
 pub(super) enum PollResult<T> {
     Done(T),
-    GoesOn(String),
+    Pending(String),
 }
 
-/// How long a command waits.
+/// The deadline of a command.
 pub(super) struct WaitLimit {
     until: Instant,
     timeout: Span,
 }
 
 impl WaitLimit {
-    /// Waits that long from now on.
+    /// Sets the deadline to `timeout` from now.
     pub(super) fn new(timeout: Span) -> WaitLimit {
         WaitLimit { until: clock::monotonic() + timeout.duration(), timeout }
     }
@@ -34,7 +33,7 @@ impl WaitLimit {
         clock::monotonic() >= self.until
     }
 
-    /// Makes a call again while it may be, and there is time. `again` says of an error whether it passes by itself.
+    /// Retries `call` until the deadline, as long as `again` classifies its error as transient.
     pub(super) async fn call<T>(
         &self,
         call: impl AsyncFn() -> Result<T, ApiError>,
@@ -42,34 +41,34 @@ impl WaitLimit {
     ) -> Result<T, ApiError> {
         loop {
             match call().await {
-                Err(error) if again(&error) && !self.is_over() => tokio::time::sleep(LOOK_EVERY).await,
+                Err(error) if again(&error) && !self.is_over() => tokio::time::sleep(POLL_INTERVAL).await,
                 answer => return answer,
             }
         }
     }
 
-    /// Looks at the cluster until it is as it should be. The last look is told where the time is over.
-    pub(super) async fn until<T>(&self, api: &Api, look: impl Fn(&Cluster) -> PollResult<T>) -> anyhow::Result<T> {
+    /// Polls the cluster until `poll` reports completion. The timeout error includes the last status line.
+    pub(super) async fn until<T>(&self, api: &Api, poll: impl Fn(&Cluster) -> PollResult<T>) -> anyhow::Result<T> {
         let mut shown = ProgressDisplay::new();
         loop {
             let line = match api.cluster().await {
-                Ok(cluster) => match look(&cluster) {
+                Ok(cluster) => match poll(&cluster) {
                     PollResult::Done(found) => return Ok(found),
-                    PollResult::GoesOn(line) => line,
+                    PollResult::Pending(line) => line,
                 },
-                Err(error) if may_pass(&error) => error.to_string(),
+                Err(error) if is_transient(&error) => error.to_string(),
                 Err(error) => return Err(error.into()),
             };
             if self.is_over() {
-                bail!("not done within {}: {line}; hint: it goes on by itself, and this command may be run again", self.timeout);
+                bail!("timed out after {}: {line}; hint: the operation continues in the background, and it is safe to run this command again", self.timeout);
             }
             shown.say(line);
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Whether the same call may do better in a moment.
-pub(super) fn may_pass(error: &ApiError) -> bool {
+/// Whether retrying the request may succeed.
+pub(super) fn is_transient(error: &ApiError) -> bool {
     (matches!(error, ApiError::NoAnswer { .. }) && !error.is_distrust()) || error.status() == Some(503) || error.status() == Some(429)
 }

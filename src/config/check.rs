@@ -1,5 +1,5 @@
-//! Checks a configuration as a whole: ranges, how values fit each other, files that must be there, and secrets that must be strong enough. Collects everything
-//! that is wrong, so that an operator mends it in one go.
+//! Validates a whole configuration: ranges, relations between values, referenced files and secret strength. Collects
+//! every problem so that the operator can fix them in one pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -13,13 +13,13 @@ use super::units::Span;
 use super::{Auth, Cluster, Config, relations};
 use crate::protocol::origin::Origin;
 
-/// A token key signs for every user: as long as the hash that it feeds.
+/// The token secret signs for every user, so it must be at least as long as the HS256 hash.
 const JWT_SECRET_MIN_BYTES: usize = 32;
 const CLUSTER_SECRET_MIN_BYTES: usize = 32;
 const API_KEY_MIN_BYTES: usize = 16;
 const SECRET_MAX_BYTES: usize = 4_096;
 
-/// Words by which our documentation marks a value as an example, or says how to make one. Such a value is known to everybody.
+/// Words that mark placeholder secrets in the documentation. Such values are public.
 const EXAMPLE_WORDS: [&str; 5] = ["example", "change-me", "changeme", "make one", "openssl rand"];
 
 const SHUTDOWN_GRACE_MAX: Span = Span::from_secs(600);
@@ -52,7 +52,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
     if !is_name(&config.node.name) {
         problems.push(Problem::of(
             "node.name",
-            format!("= {:?} is not a name; hint: 1 to 64 letters, digits, dots, hyphens or underscores", config.node.name),
+            format!("= {:?} is not a valid name; hint: 1 to 64 letters, digits, dots, hyphens or underscores", config.node.name),
         ));
     }
     if config.node.data_dir.as_os_str().is_empty() {
@@ -60,7 +60,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
     }
     for origin in &config.http.allowed_origins {
         if Origin::parse(origin).is_none() {
-            problems.push(Problem::of("http.allowed_origins", format!("holds {origin:?}, which is no origin; hint: scheme and host as a browser sends them, like https://app.example.com or capacitor://localhost, without a path or a wildcard; file:// for pages whose origin is null")));
+            problems.push(Problem::of("http.allowed_origins", format!("contains {origin:?}, which is not an origin; hint: use the scheme and host as a browser sends them, like https://app.example.com or capacitor://localhost, without a path or wildcard; use file:// for pages whose origin is null")));
         }
     }
     if let Some(advertise) = &config.cluster.advertise {
@@ -69,7 +69,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
     if let Some(url) = config.traces.otlp_url.as_ref().filter(|url| !is_web_address(url)) {
         problems.push(Problem::of(
             "traces.otlp_url",
-            format!("= {:?} is no address; hint: http://collector:4318, where OTLP is taken over HTTP", shown_address(url)),
+            format!("= {:?} is not an HTTP URL; hint: use an OTLP/HTTP endpoint, like http://collector:4318", shown_address(url)),
         ));
     }
     if let Err(reason) = crate::telemetry::judge_filter(&config.log.level) {
@@ -89,13 +89,13 @@ fn is_name(name: &str) -> bool {
     (1..=64).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_alphanumeric() || b".-_".contains(&b))
 }
 
-/// Other nodes connect to it: it must be a host of its own.
+/// Other nodes connect to this address, so it must name a specific host.
 fn advertised(advertise: &str, problems: &mut Vec<Problem>) {
     if !is_host_and_port(advertise) {
         problems.push(Problem::of("cluster.advertise", format!("= {advertise:?} is not host:port")));
     } else if advertise.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified()) {
         let message =
-            format!("= {advertise:?} is every address of whoever reads it; hint: the host under which the other nodes reach this one");
+            format!("= {advertise:?} is a wildcard address; hint: use the host at which other nodes reach this node");
         problems.push(Problem::of("cluster.advertise", message));
     }
 }
@@ -118,7 +118,7 @@ fn files(config: &Config, problems: &mut Vec<Problem>) {
     ];
     for (key, path) in named {
         if let Some(error) = path.as_deref().and_then(unreadable) {
-            problems.push(Problem::of(key, format!("= {:?} can't be read: {error}", path.as_deref().unwrap_or(Path::new("")))));
+            problems.push(Problem::of(key, format!("= {:?} cannot be read: {error}", path.as_deref().unwrap_or(Path::new("")))));
         }
     }
     let certificates = [("http.tls_cert", &http.tls_cert), ("cluster.tls_cert", &cluster.tls_cert), ("cluster.tls_ca", &cluster.tls_ca)];
@@ -145,21 +145,21 @@ fn unreadable(path: &Path) -> Option<std::io::Error> {
     }
 }
 
-/// A readable file that is no PEM of the right kind is likely another one than was meant. Whether it can be used is seen at the start.
+/// Catches a path that points at the wrong kind of file. The contents are fully validated at startup.
 fn holds_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), problems: &mut Vec<Problem>) {
     let Some((path, bytes)) = path.and_then(|path| std::fs::read(path).ok().map(|bytes| (path, bytes))) else { return };
     let text = String::from_utf8_lossy(&bytes);
     let is_one = |line: &str| line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{label}-----"));
     if !text.lines().any(is_one) {
-        problems.push(Problem::of(key, format!("= {path:?} holds no {what}; hint: a PEM file, with a line -----BEGIN {label}-----")));
+        problems.push(Problem::of(key, format!("= {path:?} contains no {what}; hint: expected a PEM file with a -----BEGIN {label}----- line")));
     }
 }
 
-/// Keys that make sense only all together.
+/// Checks that either all or none of the keys are set.
 fn together(problems: &mut Vec<Problem>, keys: &[(&str, bool)]) {
     let Some((set, _)) = keys.iter().find(|(_, is_set)| *is_set) else { return };
     for (key, _) in keys.iter().filter(|(_, is_set)| !is_set) {
-        problems.push(Problem::of(key, format!("is missing: {set} is set; hint: set both, or neither")));
+        problems.push(Problem::of(key, format!("is missing: {set} is set; hint: set both or neither")));
     }
 }
 
@@ -173,21 +173,21 @@ fn secrets(config: &Config, problems: &mut Vec<Problem>) {
     ];
     let set: Vec<&str> = ways.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| *key).collect();
     if set.len() > 1 {
-        problems.push(Problem::of(set[1], format!("is set besides {}; hint: tokens are checked in one way, keep one of them", set[0])));
+        problems.push(Problem::of(set[1], format!("conflicts with {}; hint: configure only one way to verify tokens", set[0])));
     }
     for secret in auth.token_secrets().unwrap_or_default() {
         strong(auth.token_secrets_key(), &secret, JWT_SECRET_MIN_BYTES, problems);
     }
     if let Some(url) = auth.jwks_url.as_ref().filter(|url| !is_web_address(url)) {
-        let message = format!("= {:?} is no address; hint: https://…/.well-known/jwks.json", shown_address(url));
+        let message = format!("= {:?} is not an HTTP URL; hint: https://…/.well-known/jwks.json", shown_address(url));
         problems.push(Problem::of("auth.jwks_url", message));
     }
-    // What is wrong with the file itself was said when it was read.
+    // Errors in reading the file were reported when it was loaded.
     cluster_secrets(cluster, &cluster.secrets().unwrap_or_default(), problems);
     api_keys(auth, problems);
 }
 
-/// What is wrong with the keys of the HTTP API.
+/// Validates the API keys.
 pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
     let (mut roles, mut keys) = (BTreeMap::new(), BTreeSet::new());
     let own_count = auth.api_keys.len() - auth.key_lines.len();
@@ -198,24 +198,24 @@ pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
         if !is_name(&key.name) {
             problems.push(Problem::of(&place, "has a name that is not 1 to 64 letters, digits, dots, hyphens or underscores"));
         } else if *roles.entry(&key.name).or_insert(key.role) != key.role {
-            // Two of one role are one caller's, whose old key gives way to a new one.
-            let message = format!("has the name of another key: {}; hint: two of one name need one role, too", key.name);
+            // Keys with the same name and role are allowed, so that a caller can rotate its key.
+            let message = format!("has the same name as another key: {}; hint: keys that share a name must have the same role", key.name);
             problems.push(Problem::of(&place, message));
         }
-        // A hash and its key are one secret.
+        // Compare digests, so that a key and its hash count as duplicates.
         if key.own_digest().is_some_and(|digest| !keys.insert(digest)) {
-            problems.push(Problem::of(&place, format!("({}) has the same key as another one", key.name)));
+            problems.push(Problem::of(&place, format!("({}) has the same key as another entry", key.name)));
         }
         if !key.key.expose().bytes().all(|b| b.is_ascii_graphic()) {
             problems.push(Problem::of(
                 &place,
-                format!("({}) has a key that can't stand in a header; hint: letters, digits and signs of ASCII, no spaces", key.name),
+                format!("({}) has a key that is not valid in an HTTP header; hint: use printable ASCII without spaces", key.name),
             ));
         }
         if key.is_hashed() && key.digest().is_none() {
             problems.push(Problem::of(
                 &place,
-                format!("({}) has no SHA-256 behind sha256:; hint: printf %s \"$KEY\" | sha256sum, which gives 64 digits", key.name),
+                format!("({}) has no valid SHA-256 hash after sha256:; hint: printf %s \"$KEY\" | sha256sum prints the 64 hex digits", key.name),
             ));
         }
         strong(&place, &key.key, API_KEY_MIN_BYTES, problems);
@@ -227,7 +227,7 @@ pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
     }
 }
 
-/// What is wrong with the secrets that prove a member.
+/// Validates the cluster secrets.
 pub(super) fn cluster_secrets(cluster: &Cluster, secrets: &[Secret], problems: &mut Vec<Problem>) {
     let key = if cluster.secret_file.is_some() { "cluster.secret_file" } else { "cluster.secret" };
     for secret in secrets {
@@ -240,16 +240,16 @@ fn strong(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Probl
     if EXAMPLE_WORDS.iter().any(|word| text.contains(word)) {
         problems.push(Problem::of(
             key,
-            "is an example from the documentation, known to everybody; hint: make one with: openssl rand -base64 32",
+            "is an example from the documentation and is not secret; hint: generate one with: openssl rand -base64 32",
         ));
     } else if !(min_bytes..=SECRET_MAX_BYTES).contains(&secret.len_bytes()) {
         let message =
-            format!("has {} bytes; hint: {min_bytes} to {SECRET_MAX_BYTES}; make one with: openssl rand -base64 32", secret.len_bytes());
+            format!("has {} bytes; hint: {min_bytes} to {SECRET_MAX_BYTES} are required; generate one with: openssl rand -base64 32", secret.len_bytes());
         problems.push(Problem::of(key, message));
     }
 }
 
-/// What a node on loopback makes for itself (`secrets`), one that others can reach must be given.
+/// Requires configured secrets on a node that listens beyond loopback. A loopback-only node generates its own.
 fn missing(config: &Config, problems: &mut Vec<Problem>) {
     let Config { auth, cluster, http, .. } = config;
     if !http.listen.ip().is_loopback() {
@@ -272,6 +272,6 @@ fn missing(config: &Config, problems: &mut Vec<Problem>) {
 }
 
 fn require(key: &str, listen_key: &str, listen: SocketAddr, or: &str, problems: &mut Vec<Problem>) {
-    let hint = format!("hint: set {}, or listen on 127.0.0.1, where a node makes its own", variable_of(key));
-    problems.push(Problem::of(key, format!("is missing{or}: {listen_key} = {listen} can be reached from elsewhere; {hint}")));
+    let hint = format!("hint: set {}, or listen on 127.0.0.1 to have the node generate it", variable_of(key));
+    problems.push(Problem::of(key, format!("is missing{or}: {listen_key} = {listen} is reachable from other machines; {hint}")));
 }

@@ -1,4 +1,4 @@
-//! The environment as a source of settings: `ENGAGE_<SECTION>__<KEY>`. A variable of ours that names no key is an error, as a misspelt key in the file is.
+//! Reads settings from `ENGAGE_<SECTION>__<KEY>` variables. An unknown key is an error, as it is in the file.
 
 use figment::value::{Dict, Value};
 use std::ffi::OsStr;
@@ -7,20 +7,19 @@ use super::error::Problem;
 use super::keys::{Keys, Kind, SECRET_KEYS};
 use super::secret::ApiKey;
 
-/// All our variables begin so.
 pub(super) const PREFIX: &str = "ENGAGE_";
 
-/// What the environment says.
+/// The settings found in the environment.
 #[derive(Default)]
 pub(super) struct Environment {
-    /// Section, key, value.
+    /// Values by section and key.
     pub(super) settings: Dict,
     /// The keys that are set.
     pub(super) keys: Vec<String>,
     pub(super) problems: Vec<Problem>,
 }
 
-/// Reads our variables out of an environment.
+/// Extracts the `ENGAGE_` variables from an environment.
 pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoIterator<Item = (N, V)>, keys: &Keys) -> Environment {
     let mut read = Environment::default();
     for (name, value) in environment {
@@ -35,7 +34,7 @@ pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoItera
             Err(problem) => read.problems.push(problem),
         }
     }
-    // The order of an environment is nobody's; that of the answer should stay the same.
+    // The order of the environment is unspecified, so sort for stable output.
     read.problems.sort_by(|a, b| (&a.key, &a.message).cmp(&(&b.key, &b.message)));
     read
 }
@@ -49,7 +48,7 @@ fn take(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Set
     let is_exact = super::keys::variable_of(&dotted) == name;
     let Some(kind) = keys.kind(&section, &key).filter(|_| is_exact) else {
         let meant = super::keys::variable_of(&keys.nearest(&dotted));
-        return Err(Problem::of(name, format!("(environment) names no key; hint: did you mean {meant}?")));
+        return Err(Problem::of(name, format!("(environment) is not a known key; hint: did you mean {meant}?")));
     };
     let value = value.to_str().ok_or_else(|| Problem::from(name, &dotted, "is not valid UTF-8"))?;
     let value = parse(value, kind).map_err(|message| {
@@ -59,15 +58,16 @@ fn take(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Set
     Ok(Some((section, key, value)))
 }
 
-/// `ENGAGE_HTTP_LISTEN` is a slip for `ENGAGE_HTTP__LISTEN`, and must not be passed over. Other variables with one underscore are not ours to judge: the client
-/// commands have some, and Kubernetes makes `ENGAGE_SERVICE_HOST` and the like for a service of that name.
+/// Reports typos like `ENGAGE_HTTP_LISTEN` for `ENGAGE_HTTP__LISTEN`. Other variables without a double underscore are
+/// ignored: client commands use some, and Kubernetes sets `ENGAGE_SERVICE_HOST` and similar for a service named
+/// `engage`.
 fn single_underscore(name: &str, rest: &str, keys: &Keys) -> Result<(), Problem> {
     let lower = rest.to_lowercase();
     let meant = keys.names().find(|key| key.replacen('.', "_", 1) == lower);
     match meant {
         Some(key) => {
             let meant = super::keys::variable_of(&key);
-            Err(Problem::of(name, format!("(environment) names no key; hint: two underscores follow the section: {meant}")))
+            Err(Problem::of(name, format!("(environment) is not a known key; hint: put two underscores after the section: {meant}")))
         }
         None => Ok(()),
     }

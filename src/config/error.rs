@@ -1,12 +1,13 @@
-//! What can be wrong with a configuration. Messages name the key, where its value came from, and what is allowed; a secret's value is never in them.
+//! Configuration errors. A message names the key, the source of its value and the allowed values. It never contains a
+//! secret.
 
 use std::fmt;
 use std::path::PathBuf;
 
-/// Why there is no configuration.
+/// An error in loading or validating the configuration.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    #[error("configuration file {} can't be read: {error}", path.display())]
+    #[error("configuration file {} cannot be read: {error}", path.display())]
     File { path: PathBuf, error: std::io::Error },
     #[error("configuration file {} is not valid TOML: {message}", path.display())]
     Syntax { path: PathBuf, message: String },
@@ -14,29 +15,29 @@ pub enum ConfigError {
     Invalid(Vec<Problem>),
 }
 
-/// One thing that is wrong.
+/// One validation problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
-    /// `http.listen`; of an environment variable that names no key, the variable.
+    /// The key, such as `http.listen`, or the name of an unrecognised environment variable.
     pub key: String,
-    /// Where the value came from: a file, a variable; none where it doesn't matter, or is a default.
+    /// The file or variable that set the value. `None` for defaults, or if the source is irrelevant.
     pub source: Option<String>,
-    /// What is wrong, in words that follow the key.
+    /// The description, phrased to follow the key.
     pub message: String,
 }
 
 impl Problem {
-    /// A problem of a key, wherever its value came from.
+    /// Creates a problem without a source.
     pub(super) fn of(key: &str, message: impl Into<String>) -> Problem {
         Problem { key: key.to_owned(), source: None, message: message.into() }
     }
 
-    /// A problem of a key's value in a file or variable.
+    /// Creates a problem for a value from the given file or variable.
     pub(super) fn from(source: impl Into<String>, key: &str, message: impl Into<String>) -> Problem {
         Problem { key: key.to_owned(), source: Some(source.into()), message: message.into() }
     }
 
-    /// The same, naming the place where the key was set.
+    /// Fills in the source from `origins` if it is missing.
     pub(super) fn found_in(mut self, origins: &super::load::Origins) -> Problem {
         let key = self.key.split('[').next().unwrap_or_default();
         self.source = self.source.or_else(|| origins.get(key).cloned());

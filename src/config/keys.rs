@@ -1,4 +1,4 @@
-//! Which keys there are, taken from the structs themselves, and which key was likely meant by one that does not exist.
+//! The set of valid keys, derived from the configuration structs, and suggestions for misspelt keys.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +15,14 @@ pub(super) enum Kind {
     ApiKeys,
 }
 
-/// All keys: section, key, kind.
+/// The kind of every key, by section and key name.
 pub(super) struct Keys(BTreeMap<String, BTreeMap<String, Kind>>);
 
 /// Keys whose values are never shown.
 pub(super) const SECRET_KEYS: [&str; 3] = ["auth.jwt_secret", "auth.api_keys", "cluster.secret"];
 
 impl Keys {
-    /// The keys of [`Config`]. A key that is unset by default is a text.
+    /// Lists the keys of [`Config`]. A key that is unset by default has the kind `Text`.
     pub(super) fn all() -> Keys {
         let defaults = serde_json::to_value(Config::default()).expect("a configuration is representable as JSON");
         let mut sections = BTreeMap::new();
@@ -33,12 +33,11 @@ impl Keys {
         Keys(sections)
     }
 
-    /// The kind of a key; none where there is no such key.
+    /// Returns the kind of a key, or `None` if the key does not exist.
     pub(super) fn kind(&self, section: &str, key: &str) -> Option<Kind> {
         self.0.get(section)?.get(key).copied()
     }
 
-    /// Whether there is such a section.
     pub(super) fn has_section(&self, section: &str) -> bool {
         self.0.contains_key(section)
     }
@@ -48,7 +47,8 @@ impl Keys {
         self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| format!("{section}.{key}")))
     }
 
-    /// The key that `wrong` (`section.key`) was most likely meant to be: the right key in the wrong section is a likelier slip than any misspelling.
+    /// Returns the key closest to `wrong` (`section.key`). The key name is compared first, because a correct key in the
+    /// wrong section is more likely than a misspelling.
     pub(super) fn nearest(&self, wrong: &str) -> String {
         let (wrong_section, wrong_key) = wrong.split_once('.').unwrap_or(("", wrong));
         let keys = self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| (section, key)));
@@ -56,7 +56,7 @@ impl Keys {
         nearest.map(|(section, key)| format!("{section}.{key}")).unwrap_or_default()
     }
 
-    /// The section that `wrong` was most likely meant to be.
+    /// Returns the section closest to `wrong`.
     pub(super) fn nearest_section(&self, wrong: &str) -> String {
         self.0.keys().min_by_key(|section| edits(wrong, section)).cloned().unwrap_or_default()
     }
@@ -76,7 +76,7 @@ fn kind_of(section: &str, key: &str, default: &serde_json::Value) -> Kind {
     }
 }
 
-/// How many letters must be changed, put in or left out to make one text the other (Levenshtein).
+/// The Levenshtein distance between two strings.
 fn edits(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_key_is_the_one_that_was_meant() {
+    fn nearest_key_corrects_typos() {
         let keys = Keys::all();
         assert_eq!(keys.nearest("http.lisen"), "http.listen");
         assert_eq!(keys.nearest("window.lenght"), "window.length");
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_variable_is_named_after_its_key() {
+    fn variable_name_follows_key() {
         assert_eq!(variable_of("limits.messages_per_second"), "ENGAGE_LIMITS__MESSAGES_PER_SECOND");
     }
 }

@@ -1,4 +1,5 @@
-//! Puts the sources together: finds keys that do not exist, says where a value came from, and turns what serde says about it into words for an operator.
+//! Merges the configuration sources, detects unknown keys, tracks where each value came from, and turns serde errors
+//! into messages for operators.
 
 use figment::Figment;
 use figment::error::Kind as ErrorKind;
@@ -14,10 +15,10 @@ use super::error::{ConfigError, Problem};
 use super::keys::{Keys, SECRET_KEYS, variable_of};
 use super::ranges::range_of;
 
-/// Where each key that is set was set: a file's path, or a variable.
+/// The file path or variable that set each key.
 pub(super) type Origins = BTreeMap<String, String>;
 
-/// Reads file and environment. The values have the right types, and are not checked otherwise.
+/// Merges the file and the environment. Checks only the types of values.
 pub(super) fn merge<N: AsRef<OsStr>, V: AsRef<OsStr>>(
     file: Option<&Path>,
     environment: impl IntoIterator<Item = (N, V)>,
@@ -28,7 +29,7 @@ pub(super) fn merge<N: AsRef<OsStr>, V: AsRef<OsStr>>(
     let mut figment = Figment::new();
     if let Some(path) = file {
         let settings = read_file(path)?;
-        judge_file(&settings, path, &keys, &mut origins, &mut problems);
+        check_file_keys(&settings, path, &keys, &mut origins, &mut problems);
         figment = figment.merge(Serialized::defaults(settings));
     }
     let environment = env::read(environment, &keys);
@@ -44,7 +45,7 @@ pub(super) fn merge<N: AsRef<OsStr>, V: AsRef<OsStr>>(
     }
 }
 
-/// What is wrong with the values. serde stops at the first that it can't take, so each key that is set is tried alone.
+/// Collects all invalid values. serde stops at the first error, so each configured key is deserialized separately.
 fn wrong_values(first: figment::Error, figment: &Figment, origins: &Origins) -> Vec<Problem> {
     let alone = |key: &String| {
         let value = figment.find_value(key).ok()?;
@@ -57,31 +58,31 @@ fn wrong_values(first: figment::Error, figment: &Figment, origins: &Origins) -> 
 fn read_file(path: &Path) -> Result<Dict, ConfigError> {
     let text = std::fs::read_to_string(path).map_err(|error| ConfigError::File { path: path.to_owned(), error })?;
     Toml::from_str(&text).map_err(|error| {
-        // As the library words the error, the whole line stands in it, and with that perhaps a secret.
+        // The library's full message quotes the offending line, which may contain a secret.
         let place = error.span().map(|span| place_of(&text, span.start)).unwrap_or_default();
         ConfigError::Syntax { path: path.to_owned(), message: format!("{place}{}", error.message().trim().replace('\n', ", ")) }
     })
 }
 
-/// The line and column of a byte.
+/// Formats the line and column of a byte offset.
 fn place_of(text: &str, at: usize) -> String {
-    // What is missing at the very end is missing in the last line.
+    // Report an error at the end of the file on the last line.
     let before = String::from_utf8_lossy(&text.as_bytes()[..at.min(text.len().saturating_sub(1))]);
     let column = before.chars().rev().take_while(|char| *char != '\n').count() + 1;
     format!("line {}, column {column}: ", before.matches('\n').count() + 1)
 }
 
-fn judge_file(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Origins, problems: &mut Vec<Problem>) {
+fn check_file_keys(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Origins, problems: &mut Vec<Problem>) {
     let source = path.display().to_string();
     for (section, value) in settings {
         let Value::Dict(_, entries) = value else {
             let meant = keys.names().find(|key| key.ends_with(&format!(".{section}")));
             let hint = meant.map_or_else(String::new, |key| format!("; hint: did you mean {key}?"));
-            problems.push(Problem::from(&source, section, format!("stands in no section{hint}")));
+            problems.push(Problem::from(&source, section, format!("is not in a section{hint}")));
             continue;
         };
         if !keys.has_section(section) {
-            let message = format!("is no section; hint: did you mean [{}]?", keys.nearest_section(section));
+            let message = format!("is not a known section; hint: did you mean [{}]?", keys.nearest_section(section));
             problems.push(Problem::from(&source, &format!("[{section}]"), message));
             continue;
         }
@@ -91,7 +92,7 @@ fn judge_file(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Origins, 
                 Some(_) => {
                     origins.insert(dotted, source.clone());
                 }
-                None => problems.push(Problem::from(&source, &dotted, format!("is no key; hint: did you mean {}?", keys.nearest(&dotted)))),
+                None => problems.push(Problem::from(&source, &dotted, format!("is not a known key; hint: did you mean {}?", keys.nearest(&dotted)))),
             }
         }
     }
@@ -116,10 +117,10 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
             let allowed = range_of(&key).map_or_else(|| expected.clone(), |range| range.to_string());
             format!("= {} is out of range; hint: {allowed}", value.unwrap_or_default())
         }
-        ErrorKind::UnknownVariant(_, allowed) if is_secret => format!("holds a value that is not one of {}", allowed.join(", ")),
+        ErrorKind::UnknownVariant(_, allowed) if is_secret => format!("contains a value that is not one of {}", allowed.join(", ")),
         ErrorKind::UnknownVariant(variant, allowed) => format!("= {variant:?} is not one of {}", allowed.join(", ")),
         ErrorKind::UnknownField(field, allowed) => format!("has an unknown field {field}; hint: the fields are {}", allowed.join(", ")),
-        ErrorKind::MissingField(field) => format!("lacks the field {field}"),
+        ErrorKind::MissingField(field) => format!("is missing the field {field}"),
         _ if is_secret => "is not valid".to_owned(),
         other if key.ends_with(".listen") => {
             format!("= {} is not valid: {other}; hint: an IP address and a port, like 127.0.0.1:7400", value.unwrap_or_default())
@@ -129,7 +130,8 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
     Problem { source: origins.get(&key).cloned(), key: if path.is_empty() { "configuration".to_owned() } else { path }, message }
 }
 
-/// The words that a key takes; none where it takes something else. serde tells them only when it is given another word.
+/// Returns the allowed values of an enum key, or an empty slice for other keys. serde lists the variants only in an
+/// unknown-variant error, so this provokes one.
 fn words_of(key: &str) -> &'static [&'static str] {
     match Figment::from((key, "")).extract::<Config>() {
         Err(figment::Error { kind: ErrorKind::UnknownVariant(_, words), .. }) => words,

@@ -1,11 +1,11 @@
-//! The range of every number, duration and size, in one table. A test sees to it that no such key is missing here.
+//! The allowed range of every number, duration and size. A test checks that the table is complete.
 
 use serde_json::Value;
 use std::fmt;
 
 use super::units::{Size, Span};
 
-/// What a value may be, both ends included.
+/// An inclusive range of allowed values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Range {
     Count(u64, u64),
@@ -30,18 +30,18 @@ const KIB: u64 = 1 << 10;
 const MIB: u64 = 1 << 20;
 const GIB: u64 = 1 << 30;
 
-/// The largest payload of an engagement, in bytes (CONTRACT §7).
+/// The maximum payload size of an engagement.
 pub const PAYLOAD_MAX_BYTES: u64 = 16 * KIB;
 
-/// The longest `cluster.commit_delay`.
+/// The maximum `cluster.commit_delay`.
 pub const COMMIT_DELAY_MAX_MS: u64 = 100;
 
-/// A payload, its data (4 KiB) and its ids: what the buffers below must hold at least, so that no valid publish is refused for good.
+/// The size of a payload, its data (4 KiB) and its IDs. A smaller buffer would permanently reject some valid publishes.
 const DELIVERY_MAX_BYTES: u64 = PAYLOAD_MAX_BYTES + 8 * KIB;
 
 pub(super) const RANGES: &[(&str, Range)] = &[
     ("http.request_timeout", ms(100, MINUTE)),
-    // The server takes no more.
+    // The HTTP server supports at most 512 workers.
     ("http.workers", Count(0, 512)),
     ("http.backlog", Count(16, 65_535)),
     ("http.header_timeout", ms(100, 5 * MINUTE)),
@@ -53,7 +53,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("cluster.heartbeat", ms(10, 10 * SECOND)),
     ("cluster.election_timeout_min", ms(50, MINUTE)),
     ("cluster.election_timeout_max", ms(100, 2 * MINUTE)),
-    // Less than any http.request_timeout that fits the elections.
+    // Always below `http.request_timeout`, which must exceed the election timeout.
     ("cluster.commit_delay", ms(0, COMMIT_DELAY_MAX_MS)),
     ("cluster.snapshot_log_bytes", bytes(MIB, 64 * GIB)),
     ("cluster.snapshot_interval", ms(SECOND, 7 * DAY)),
@@ -96,13 +96,13 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("limits.drain_spread", ms(0, 10 * MINUTE)),
 ];
 
-/// The range of a key; none for those that are no number, duration or size.
+/// Returns the range of a key, or `None` if the key is not a number, duration or size.
 pub(super) fn range_of(key: &str) -> Option<Range> {
     RANGES.iter().find(|(name, _)| *name == key).map(|(_, range)| *range)
 }
 
 impl Range {
-    /// Whether a value, as serde writes it, lies in the range.
+    /// Whether a serialized value is in the range.
     pub(super) fn holds(self, value: &Value) -> bool {
         match self {
             Range::Count(min, max) => value.as_u64().is_some_and(|count| (min..=max).contains(&count)),

@@ -1,18 +1,18 @@
-//! How the values of a configuration fit each other, and what is allowed but not advisable. Each value alone is judged in `check` and `ranges`.
+//! Checks relations between configuration values and produces warnings. `check` and `ranges` validate single values.
 
 use super::error::Problem;
 use super::{Auth, Config, Outcomes, Secret, Span, Storage};
 use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::protocol::origin::Origin;
 
-/// Everything that does not fit.
+/// Collects all conflicts between values.
 pub(super) fn check(config: &Config, problems: &mut Vec<Problem>) {
     times(config, problems);
     bounds(config, problems);
     addresses(config, problems);
 }
 
-/// Heartbeat, election, lease and request, each well within the next.
+/// Checks that the heartbeat is shorter than the election timeout, and that shorter than the lease and request timeout.
 fn times(config: &Config, problems: &mut Vec<Problem>) {
     let cluster = &config.cluster;
     let mut shorter = |key: &str, span: Span, than: &str, other: Span| {
@@ -20,7 +20,7 @@ fn times(config: &Config, problems: &mut Vec<Problem>) {
             problems.push(Problem::of(key, format!("= {span} must be shorter than {than} = {other}")));
         }
     };
-    // A single heartbeat that is late must not bring a new election.
+    // A single late heartbeat must not trigger an election.
     shorter(
         "twice cluster.heartbeat",
         Span::from_ms(2 * cluster.heartbeat.ms()),
@@ -32,7 +32,7 @@ fn times(config: &Config, problems: &mut Vec<Problem>) {
     shorter("cluster.election_timeout_max", cluster.election_timeout_max, "http.request_timeout", config.http.request_timeout);
 }
 
-/// What holds something must be at least as large as what it holds.
+/// Checks that each limit is at least as large as the limits nested within it.
 fn bounds(config: &Config, problems: &mut Vec<Problem>) {
     let limits = &config.limits;
     if limits.records_per_user < config.buffer.max_deliveries {
@@ -52,7 +52,7 @@ fn bounds(config: &Config, problems: &mut Vec<Problem>) {
     let hello_bytes = config.buffer.max_bytes.bytes().saturating_add(offers_bytes(config));
     if limits.outbox_bytes.bytes() < hello_bytes {
         let message = format!(
-            "= {} must be at least {} KiB, for the answer to a hello: buffer.max_bytes = {} of payloads, and the data and envelopes of the offers",
+            "= {} must be at least {} KiB to hold the response to a hello: buffer.max_bytes = {} of payloads, plus the data and envelopes of the offers",
             limits.outbox_bytes,
             hello_bytes.div_ceil(1024),
             config.buffer.max_bytes
@@ -64,77 +64,78 @@ fn bounds(config: &Config, problems: &mut Vec<Problem>) {
 fn addresses(config: &Config, problems: &mut Vec<Problem>) {
     let cluster = &config.cluster;
     if config.http.listen == cluster.listen && cluster.listen.port() != 0 {
-        problems.push(Problem::of("cluster.listen", format!("= {} is also http.listen; hint: give it a port of its own", cluster.listen)));
+        problems.push(Problem::of("cluster.listen", format!("= {} is the same as http.listen; hint: use a different port", cluster.listen)));
     }
     if cluster.listen.ip().is_unspecified() && cluster.advertise.is_none() {
         let message = format!(
-            "is missing: cluster.listen = {} is no address that other nodes could connect to; hint: host:port, as they reach this node",
+            "is missing: other nodes cannot connect to the wildcard address cluster.listen = {}; hint: set the host:port at which they reach this node",
             cluster.listen
         );
         problems.push(Problem::of("cluster.advertise", message));
     }
 }
 
-/// What the offers that answer one hello may take beside their payloads: without room for it, the answer would cut its own client, at every try.
+/// The maximum size of the offers sent after a hello, excluding payloads. If the outbox could not hold them, the client
+/// would be disconnected on every attempt.
 fn offers_bytes(config: &Config) -> u64 {
     const ENVELOPE_BYTES: u64 = 512;
     const OFFERS_MAX: u64 = 256;
     OFFERS_MAX.min(u64::from(config.buffer.max_deliveries)).saturating_mul(DATA_MAX_BYTES as u64 + ENVELOPE_BYTES)
 }
 
-/// Whether tokens of other apps are taken, too.
+/// Returns a warning if tokens issued for other applications would be accepted.
 pub(super) fn token_advice(auth: &Auth) -> Option<String> {
     let takes_all = auth.has_provider() && auth.issuer.is_empty() && auth.audience.is_empty();
-    takes_all.then(|| "tokens are taken whoever they were made for: an identity provider signs those of other apps with the same keys; hint: set auth.issuer and auth.audience".to_owned())
+    takes_all.then(|| "tokens are accepted from any issuer and for any audience, so tokens that the identity provider signs for other apps also work; hint: set auth.issuer and auth.audience".to_owned())
 }
 
-/// What is allowed, and likely not what was meant; a sentence each.
+/// Returns warnings about settings that are valid but probably unintended.
 pub(super) fn advice(config: &Config) -> Vec<String> {
     let mut advice = Vec::new();
     let cluster = &config.cluster;
     if cluster.replication.is_multiple_of(2) {
         let (even, odd) = (cluster.replication, cluster.replication - 1);
         advice.push(format!(
-            "cluster.replication = {even} outlives no more dead nodes than {odd} does, and commits slower; hint: an odd number"
+            "cluster.replication = {even} tolerates no more node failures than {odd} and commits more slowly; hint: use an odd number"
         ));
     }
-    // A shard that lost its leader has another one within about twice the longest election timeout.
+    // A shard elects a new leader within about twice the maximum election timeout.
     let failover = Span::from_ms(2 * cluster.election_timeout_max.ms());
     if cluster.lease < failover {
         let lease = cluster.lease;
         advice.push(format!(
-            "cluster.lease = {lease} is shorter than a failover may take ({failover}): devices would lose what they hold at each; hint: 10s"
+            "cluster.lease = {lease} is shorter than a failover may take ({failover}): devices would lose their deliveries on every failover; hint: use 10s"
         ));
     }
     if !cluster.listen.ip().is_loopback() && cluster.tls_cert.is_none() {
-        let what = "what nodes say to each other is proven by cluster.secret, and not encrypted";
-        advice.push(format!("{what}; hint: set cluster.tls_cert, tls_key and tls_ca unless the network is yours alone"));
+        let what = "traffic between nodes is authenticated with cluster.secret but not encrypted";
+        advice.push(format!("{what}; hint: set cluster.tls_cert, tls_key and tls_ca unless the network is private"));
     }
     if !config.http.listen.ip().is_loopback() && config.http.tls_cert.is_none() {
-        advice.push("http.listen can be reached from elsewhere without TLS: keys and tokens go over the wire as they are; hint: set http.tls_cert and tls_key, or put something before it that speaks TLS".to_owned());
+        advice.push("http.listen is reachable from other machines without TLS, so API keys and tokens are sent in plain text; hint: set http.tls_cert and tls_key, or use a proxy that terminates TLS".to_owned());
     }
-    // Those who sign with the same text may have it so: it is not for us to take it away.
+    // Warn instead of trimming, because the token issuer may sign with the same untrimmed value.
     for (key, secret) in [("auth.jwt_secret", &config.auth.jwt_secret), ("cluster.secret", &config.cluster.secret)] {
         if secret.as_ref().is_some_and(Secret::has_loose_ends) {
             advice.push(format!(
-                "{key} begins or ends with white space, a line end perhaps, which is a part of it here, and would not be in {key}_file; hint: take it out wherever the secret is used"
+                "{key} begins or ends with whitespace, such as a newline, which counts as part of the secret here but not in {key}_file; hint: remove it everywhere the secret is used"
             ));
         }
     }
     advice.extend(token_advice(&config.auth));
     if config.auth.jwks_url.as_ref().is_some_and(|url| url.starts_with("http://")) {
         advice.push(
-            "auth.jwks_url is asked without TLS: whoever sits on the way can have keys of their own believed; hint: https://".to_owned(),
+            "auth.jwks_url does not use TLS, so an attacker on the network path could substitute keys; hint: use https://".to_owned(),
         );
     }
     let (wanted, most) = (config.outcomes.max_bytes, Outcomes::IN_MEMORY_MAX);
-    // The default is more than that, too, and nobody's wish.
+    // The default also exceeds the limit, but the operator did not choose it.
     if config.node.storage == Storage::Memory && wanted > most && wanted != Outcomes::default().max_bytes {
         advice
-            .push(format!("outcomes.max_bytes = {wanted} is more than a node in memory keeps, which is {most}; hint: storage = \"disk\""));
+            .push(format!("outcomes.max_bytes = {wanted} exceeds the in-memory limit of {most}; hint: set storage = \"disk\""));
     }
     if config.http.allowed_origins.iter().any(|origin| origin == Origin::FILE) {
-        advice.push("http.allowed_origins holds file://, whose pages browsers call null, as they do the sandboxed frames of every site: those may connect too, with a user's token; hint: give the app's pages a scheme or a host of their own".to_owned());
+        advice.push("http.allowed_origins contains file://, which also admits sandboxed frames of any site that have a user's token, because browsers send the origin null for both; hint: serve the app's pages from their own scheme or host".to_owned());
     }
     advice
 }

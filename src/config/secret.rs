@@ -1,4 +1,4 @@
-//! A secret text, and the API keys: types that can be passed around, logged and shown without giving the secret away. And addresses, as they may be shown.
+//! Secrets, API keys and URL redaction. These types can be logged and serialized without revealing the secret.
 
 use reqwest::Url;
 use serde::{Deserialize, Serialize, Serializer};
@@ -7,7 +7,8 @@ use std::fmt;
 use std::str::FromStr;
 use subtle::ConstantTimeEq as _;
 
-/// A text that no log, error or `Debug` shows. Only [`Secret::expose`] gives it out. Two are compared in a time that tells their lengths alone.
+/// A string that is redacted in `Debug` and serialized output. Only [`Secret::expose`] reveals it. Comparison is
+/// constant-time and leaks only the length.
 #[derive(Clone, Eq, Deserialize)]
 #[serde(transparent)]
 pub struct Secret(String);
@@ -15,25 +16,25 @@ pub struct Secret(String);
 const REDACTED: &str = "[redacted]";
 
 impl Secret {
-    /// Takes a secret in.
+    /// Wraps a secret string.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Secret(text.into())
     }
 
-    /// The text itself: to check with, or to sign with; never to print.
+    /// Returns the secret for signing or verification. Never print it.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// Whether white space stands at one of its ends, as a line end does that came along.
+    /// Whether the secret starts or ends with whitespace, such as a copied newline.
     #[must_use]
     pub fn has_loose_ends(&self) -> bool {
         self.0.trim() != self.0
     }
 
-    /// Its length in bytes.
+    /// Returns the length in bytes.
     #[must_use]
     pub fn len_bytes(&self) -> usize {
         self.0.len()
@@ -64,21 +65,21 @@ impl Serialize for Secret {
     }
 }
 
-/// An address without what may be secret in it: user, password and query.
+/// Returns a URL without the parts that may be secret: user name, password, query and fragment.
 #[must_use]
 pub fn shown_address(address: &str) -> String {
     let Some(mut url) = Url::parse(address).ok().filter(Url::has_host) else {
-        // Nobody can say what is what there.
+        // The URL cannot be parsed, so redact all of it if it might contain credentials.
         return if address.contains(['@', '?']) { REDACTED.to_owned() } else { address.to_owned() };
     };
     url.set_query(None);
     url.set_fragment(None);
-    // Refused only where there can be neither.
+    // These calls fail only for URLs that cannot have credentials.
     let _ = url.set_username("").and_then(|()| url.set_password(None));
     url.into()
 }
 
-/// What a bearer of an API key may do.
+/// The permissions of an API key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
@@ -91,7 +92,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// The word of the configuration.
+    /// Returns the name used in the configuration.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -106,7 +107,7 @@ impl Role {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ApiKey {
-    /// Who has it; stands in logs.
+    /// The name of the caller. It appears in logs.
     pub name: String,
     /// The key, or `sha256:` and its hash.
     pub key: Secret,
@@ -116,7 +117,7 @@ pub struct ApiKey {
 const HASHED: &str = "sha256:";
 
 impl ApiKey {
-    /// Whether the configuration has the key's hash alone.
+    /// Whether only the key's hash is configured.
     #[must_use]
     pub fn is_hashed(&self) -> bool {
         self.hash().is_some()
@@ -127,7 +128,7 @@ impl ApiKey {
         word.eq_ignore_ascii_case(HASHED).then_some(hash)
     }
 
-    /// The hash that it has instead of the key; none where that is no hash.
+    /// Returns the configured hash, or `None` if the key is not hashed or the hash is malformed.
     #[must_use]
     pub fn digest(&self) -> Option<[u8; 32]> {
         let digits = self.hash()?;
@@ -141,25 +142,25 @@ impl ApiKey {
         Some(digest)
     }
 
-    /// The hash of the key, whichever of the two the configuration has; none where it has no hash in its place.
+    /// Returns the key's SHA-256 hash, computing it if necessary. `None` if a configured hash is malformed.
     pub(super) fn own_digest(&self) -> Option<[u8; 32]> {
         if self.is_hashed() { self.digest() } else { Some(Sha256::digest(self.key.expose()).into()) }
     }
 }
 
-/// Why a text is not `name:key:role`. Never holds the text: a secret may stand in it.
+/// An error in parsing `name:key:role`. It never includes the input, which may contain a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApiKeyError {
     #[error("is not a list of name:key:role; hint: name:key:publish,name:key:read,name:key:admin")]
     Form,
-    #[error("holds a role that does not exist; hint: it is one of publish, read, admin")]
+    #[error("has an unknown role; hint: the roles are publish, read, admin")]
     Role,
 }
 
 impl FromStr for ApiKey {
     type Err = ApiKeyError;
 
-    /// Reads `name:key:role`, as it stands in the environment. A key may hold colons; a name may not.
+    /// Parses `name:key:role`. The key may contain colons, but the name may not.
     fn from_str(text: &str) -> Result<Self, ApiKeyError> {
         let (name, rest) = text.split_once(':').ok_or(ApiKeyError::Form)?;
         let (key, role) = rest.rsplit_once(':').ok_or(ApiKeyError::Form)?;
@@ -178,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_is_not_shown() {
+    fn secret_is_redacted() {
         let key = ApiKey { name: "shop".to_owned(), key: Secret::new("planted-secret"), role: Role::Read };
         let shown = format!("{key:?} {}", serde_json::to_string(&key).unwrap());
         assert!(!shown.contains("planted"), "{shown}");
@@ -186,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_equal_when_all_of_them_is() {
+    fn secrets_compare_in_full() {
         let secret = Secret::new("planted-secret");
         assert_eq!(secret, Secret::from("planted-secret"));
         for other in ["planted-secre", "planted-secret1", "Planted-secret", ""] {
@@ -195,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_shown_without_user_password_and_query() {
+    fn address_omits_credentials_and_query() {
         for (address, shown) in [
             ("https://idp.example/.well-known/jwks.json", "https://idp.example/.well-known/jwks.json"),
             ("http://user:planted@127.0.0.1:8080/keys?key=planted#planted", "http://127.0.0.1:8080/keys"),
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn an_api_key_in_the_environment_is_name_key_role() {
+    fn api_key_parses_name_key_role() {
         let key: ApiKey = "shop:a:b:c:publish".parse().unwrap();
         assert_eq!((key.name.as_str(), key.key.expose(), key.role), ("shop", "a:b:c", Role::Publish));
         assert_eq!("shop:abc".parse::<ApiKey>(), Err(ApiKeyError::Form));

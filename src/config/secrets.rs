@@ -1,5 +1,5 @@
-//! The secrets that a loopback-only node makes for itself at its first start and keeps in `<data_dir>/secrets.toml`, readable by its owner alone. Never
-//! overwrites a file, and never uses one that others could have read.
+//! The secrets that a loopback-only node generates on first start and stores in `<data_dir>/secrets.toml`. The file is
+//! never overwritten, and it is rejected if other users have access to it.
 
 use rand::distr::{Alphanumeric, SampleString as _};
 use serde::Deserialize;
@@ -16,11 +16,11 @@ use super::secret::{ApiKey, Role, Secret};
 /// The file's name in the data directory.
 pub const FILE_NAME: &str = "secrets.toml";
 
-/// What the file holds; the sections and keys are those of the configuration.
+/// The contents of the secrets file. Sections and keys match the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Secrets {
-    /// Of the rest, so that a file with a flipped bit is not taken for one with other secrets. One that was made by hand needs none.
+    /// A checksum of the other fields, so that corruption is detected. Optional in a hand-written file.
     #[serde(default)]
     check: Option<String>,
     pub auth: AuthSecrets,
@@ -42,36 +42,36 @@ pub struct ClusterSecrets {
     pub secret: Secret,
 }
 
-/// Where the secrets that a node runs with came from.
+/// The source of a node's secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// All of them stand in the configuration.
+    /// All secrets are in the configuration.
     Configured,
-    /// Some were read from this file, which an earlier start made.
+    /// Some secrets were read from this existing file.
     Kept(PathBuf),
-    /// This start made the file: it is the first one here.
+    /// This file was just created, so this is the node's first start.
     Made(PathBuf),
 }
 
-/// Why the secrets can't be had.
+/// An error in reading or writing the secrets file.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretsError {
-    #[error("secrets file {} can't be {verb}: {error}; hint: node.data_dir names its folder, which must be this process's to read and write", path.display())]
+    #[error("secrets file {} cannot be {verb}: {error}; hint: this process needs read and write access to node.data_dir", path.display())]
     File { path: PathBuf, verb: &'static str, error: io::Error },
-    #[error("secrets file {} can be read by others (mode {mode:o}); hint: chmod 600 {}; who has read it has the keys", path.display(), path.display())]
+    #[error("secrets file {} can be read by others (mode {mode:o}); hint: chmod 600 {}; anyone who has read it has the keys", path.display(), path.display())]
     Mode { path: PathBuf, mode: u32 },
-    #[error("secrets file {} is not valid; hint: put back a copy of it, the nodes of a cluster have the same; without the file a lone node makes new keys, and every token and API key of before is refused", path.display())]
+    #[error("secrets file {} is not valid; hint: restore it from a copy or from another node of the cluster; if you delete it, a single node generates new keys and rejects all existing tokens and API keys", path.display())]
     Content { path: PathBuf },
-    #[error("there is no secrets file {}; hint: it lies in the data_dir of a node that made its own secrets", path.display())]
+    #[error("secrets file {} does not exist; hint: it is in the data_dir of a node that generated its own secrets", path.display())]
     Missing { path: PathBuf },
-    #[error("the secrets in {} are others than {place}; hint: nodes of one cluster have the same: is this the right file, and the right data_dir?", from.display())]
+    #[error("the secrets in {} differ from {place}; hint: all nodes of a cluster share the same secrets, check the file and data_dir", from.display())]
     Differ { from: PathBuf, place: String },
 }
 
-/// Reads the secrets that a node made for itself; none where there is no file.
+/// Reads a node's generated secrets. Returns `None` if the file does not exist.
 ///
 /// # Errors
-/// [`SecretsError`], when the file is there and can't be used.
+/// Returns [`SecretsError`] if the file exists but is unusable.
 pub fn read(data_dir: &Path) -> Result<Option<Secrets>, SecretsError> {
     read_file(data_dir.join(FILE_NAME))
 }
@@ -91,16 +91,17 @@ fn read_file(path: PathBuf) -> Result<Option<Secrets>, SecretsError> {
     parse(&text).map(Some).ok_or(SecretsError::Content { path })
 }
 
-/// Whether a configuration has all secrets, so that none is kept in the data directory.
+/// Whether all secrets are configured, so that none need to be stored in the data directory.
 #[must_use]
 pub fn are_configured(config: &Config) -> bool {
     config.auth.has_token_key() && !config.auth.api_keys.is_empty() && config.cluster.secret.is_some()
 }
 
-/// Fills in the secrets that a configuration lacks: from the file, which is made where there is none. Touches no disk where the configuration has them all.
+/// Fills in missing secrets from the secrets file, creating the file if necessary. Does no I/O if all secrets are
+/// configured.
 ///
 /// # Errors
-/// [`SecretsError`].
+/// Returns [`SecretsError`] if the file cannot be read or written.
 pub fn fill(config: &mut Config) -> Result<Origin, SecretsError> {
     if are_configured(config) {
         return Ok(Origin::Configured);
@@ -120,10 +121,11 @@ pub fn fill(config: &mut Config) -> Result<Origin, SecretsError> {
     Ok(origin)
 }
 
-/// Copies the secrets that another node on this machine made, so that the two agree. Done again, it changes nothing.
+/// Copies the secrets that another node on this machine generated. Idempotent.
 ///
 /// # Errors
-/// [`SecretsError`]; [`SecretsError::Differ`], when this node has others, in its file or its configuration.
+/// Returns [`SecretsError::Differ`] if this node's file or configuration has different secrets, or another
+/// [`SecretsError`] if a file is unusable.
 pub fn adopt(config: &Config, from: &Path) -> Result<Origin, SecretsError> {
     let theirs = read_file(from.to_owned())?.ok_or_else(|| SecretsError::Missing { path: from.to_owned() })?;
     let differ = |place: String| SecretsError::Differ { from: from.to_owned(), place };
@@ -146,11 +148,12 @@ fn make(data_dir: &Path, path: PathBuf) -> Result<(Secrets, Origin), SecretsErro
     write(data_dir, path, draw())
 }
 
-/// Writes the file, unless somebody else was faster: then theirs holds.
+/// Creates the file. If another process created it first, returns that process's secrets.
 fn write(data_dir: &Path, path: PathBuf, secrets: Secrets) -> Result<(Secrets, Origin), SecretsError> {
     let failed = |error| SecretsError::File { path: path.clone(), verb: "written", error };
     DirBuilder::new().recursive(true).mode(0o700).create(data_dir).map_err(failed)?;
-    // Whoever sees the file sees all of it, and a second start at the same moment can't replace what the first already uses: write aside, then link.
+    // Write a temporary file and hard-link it. Readers never see a partial file, and a concurrent start cannot replace
+    // secrets that are already in use.
     let aside = data_dir.join(format!(".{FILE_NAME}.{}", std::process::id()));
     let written = write_new(&aside, &text_of(&secrets)).and_then(|()| fs::hard_link(&aside, &path));
     let _ = fs::remove_file(&aside);
@@ -179,7 +182,7 @@ fn draw() -> Secrets {
     Secrets { check: None, auth: AuthSecrets { jwt_secret: random(), api_keys: vec![admin] }, cluster: ClusterSecrets { secret: random() } }
 }
 
-/// Letters and digits that hold 256 random bits. What people paste must not need quoting, nor begin with a hyphen, which begins an option.
+/// 43 alphanumeric characters hold 256 random bits. They need no shell quoting and never look like an option.
 const SECRET_CHARS: usize = 43;
 
 fn random() -> Secret {
@@ -188,7 +191,8 @@ fn random() -> Secret {
 
 fn text_of(secrets: &Secrets) -> String {
     let mut text = format!(
-        "# Made by a node at its first start, for use on this machine. Whoever has it can publish, read everything, be any user, and be a node of the cluster.\n\
+        "# Generated on first start for use on this machine. Keep this file private: it allows publishing, reading all\n\
+         # data, acting as any user and joining the cluster.\n\
          check = \"{}\"\n\n\
          [auth]\njwt_secret = \"{}\"\n",
         check_of(secrets),

@@ -1,4 +1,5 @@
-//! The sections of the configuration and their defaults. What a key means to an operator stands in `config/engage.toml`; the ranges stand in `check.rs`.
+//! The configuration sections and their defaults. `config/engage.toml` documents the keys, and `ranges.rs` has the
+//! allowed ranges.
 
 use serde::{Deserialize, Deserializer, Serialize};
 use std::net::SocketAddr;
@@ -21,20 +22,20 @@ pub struct Node {
 }
 
 impl Node {
-    /// Where the node writes; nowhere while it keeps all in memory.
+    /// Returns the data directory, or `None` with in-memory storage.
     #[must_use]
     pub fn written_dir(&self) -> Option<&Path> {
         (self.storage == Storage::Disk).then_some(self.data_dir.as_path())
     }
 }
 
-/// Where the ledger is kept.
+/// Where the ledger is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Storage {
-    /// In a log under `data_dir`: a restarted node goes on.
+    /// In a log under `data_dir`. The state survives a restart.
     Disk,
-    /// Nowhere: a restarted node starts empty. `data_dir` then holds the secrets only.
+    /// In memory. A restarted node starts empty, and `data_dir` holds only secrets.
     Memory,
 }
 
@@ -54,18 +55,19 @@ pub struct Http {
     pub header_timeout: Span,
     pub body_timeout: Span,
     pub keep_alive: Span,
-    /// None: as long as a load balancer needs to notice, and nothing where none can be.
+    /// `None` selects the default; see [`Http::shutdown_grace()`].
     pub shutdown_grace: Option<Span>,
 }
 
 impl Http {
-    /// What addresses of this port begin with.
+    /// Returns the URL scheme of the HTTP port.
     #[must_use]
     pub fn scheme(&self) -> &'static str {
         if self.tls_cert.is_some() { "https" } else { "http" }
     }
 
-    /// How long the port goes on serving after a node was told to stop.
+    /// How long the port keeps serving after a stop signal. Defaults to 5 s so that load balancers can react, or to 0
+    /// on loopback.
     #[must_use]
     pub fn shutdown_grace(&self) -> Duration {
         let by_default = if self.listen.ip().is_loopback() { Duration::ZERO } else { Duration::from_secs(5) };
@@ -73,12 +75,12 @@ impl Http {
     }
 }
 
-/// Which requests get a line in the log.
+/// Which requests are logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AccessLog {
     Off,
-    /// Those that are answered with a status of 400 or more.
+    /// Requests with a response status of 400 or higher.
     Errors,
     All,
 }
@@ -122,7 +124,7 @@ pub struct Auth {
     pub leeway: Span,
     pub api_keys: Vec<ApiKey>,
     pub api_keys_file: Option<PathBuf>,
-    /// In which lines of the file the last ones of `api_keys` stand, counted from 1.
+    /// The 1-based line numbers of the trailing `api_keys` entries that came from `api_keys_file`.
     #[serde(skip)]
     pub(super) key_lines: Vec<usize>,
 }
@@ -145,10 +147,10 @@ impl Default for Auth {
     }
 }
 
-/// A text, or a list of texts.
+/// Deserializes a string or a list of strings.
 fn one_or_several<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
-    #[serde(untagged, expecting = "is neither a text nor a list of texts")]
+    #[serde(untagged, expecting = "is not a string or a list of strings")]
     enum Texts {
         One(String),
         Several(Vec<String>),
@@ -157,19 +159,19 @@ fn one_or_several<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Stri
         Texts::One(text) => vec![text],
         Texts::Several(texts) => texts,
     };
-    // An empty one is how people say that there is none. Taken for one, it would fit nobody's token.
+    // An empty string means "unset". Taken literally, it would match no token.
     texts.retain(|text| !text.is_empty());
     Ok(texts)
 }
 
 impl Auth {
-    /// Whether one of the ways to check client tokens is configured.
+    /// Whether a way to verify client tokens is configured.
     #[must_use]
     pub fn has_token_key(&self) -> bool {
         self.jwt_secret.is_some() || self.has_provider()
     }
 
-    /// Whether somebody else signs the tokens: an identity provider, most likely.
+    /// Whether tokens are verified with public keys, typically those of an identity provider.
     #[must_use]
     pub fn has_provider(&self) -> bool {
         self.jwt_public_key_file.is_some() || self.jwks_file.is_some() || self.jwks_url.is_some()
@@ -193,7 +195,7 @@ pub struct Outcomes {
 }
 
 impl Outcomes {
-    /// The most that a node in memory keeps of them, whatever is configured.
+    /// The upper limit on `max_bytes` with in-memory storage.
     pub const IN_MEMORY_MAX: Size = Size::from_mib(128);
 }
 

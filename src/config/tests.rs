@@ -1,4 +1,4 @@
-//! Tests of the configuration as an operator meets it: files, variables, and the words in which mistakes are named.
+//! Tests for loading the configuration from files and variables, and for its error messages.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use super::*;
 const SHIPPED: &str = include_str!("../../config/engage.toml");
 const NONE: [(&str, &str); 0] = [];
 
-/// Loads a file of this text in this environment; the directory lives as long as the answer.
+/// Loads `text` as a configuration file with the given environment.
 fn load(text: &str, environment: &[(&str, &str)]) -> Result<Config, String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("engage.toml");
@@ -28,22 +28,22 @@ fn error_of(text: &str, environment: &[(&str, &str)]) -> String {
 fn assert_says(text: &str, environment: &[(&str, &str)], parts: &[&str]) {
     let error = error_of(text, environment);
     for part in parts {
-        assert!(error.contains(part), "{text:?} {environment:?} says\n  {error}\nwithout\n  {part}");
+        assert!(error.contains(part), "{text:?} {environment:?} gave\n  {error}\nwhich does not contain\n  {part}");
     }
 }
 
 #[test]
-fn without_file_and_variables_all_is_default() {
+fn empty_sources_give_defaults() {
     assert_eq!(Config::load_from(None, NONE).unwrap(), Config::default());
 }
 
 #[test]
-fn the_shipped_file_is_the_defaults() {
+fn shipped_file_matches_defaults() {
     assert_eq!(load(SHIPPED, &NONE).unwrap(), Config::default());
 }
 
 #[test]
-fn the_shipped_file_holds_every_key_and_a_word_on_it() {
+fn shipped_file_documents_every_key() {
     let mut found = BTreeSet::new();
     let (mut section, mut has_comment) = ("", false);
     for line in SHIPPED.lines() {
@@ -62,7 +62,7 @@ fn the_shipped_file_holds_every_key_and_a_word_on_it() {
 }
 
 #[test]
-fn the_ledger_has_the_same_defaults() {
+fn ledger_defaults_match() {
     let (config, ledger) = (Config::default(), crate::ledger::model::limits::Settings::default());
     assert_eq!(config.window.length.ms(), ledger.window_length.0);
     assert_eq!(config.window.carry.ms(), ledger.window_carry.0);
@@ -79,13 +79,13 @@ fn the_ledger_has_the_same_defaults() {
 }
 
 #[test]
-fn the_shipped_file_says_when_a_log_in_memory_is_cut() {
+fn shipped_file_states_in_memory_log_limit() {
     let mib = crate::shard::config::Tuning::in_memory().snapshot_log_bytes >> 20;
-    assert!(SHIPPED.contains(&format!("with storage \"memory\" at {mib}MiB at the latest")), "{mib}");
+    assert!(SHIPPED.contains(&format!("at most {mib}MiB with in-memory storage")), "{mib}");
 }
 
 #[test]
-fn every_number_duration_and_size_has_a_range_and_its_default_lies_in_it() {
+fn ranges_cover_every_numeric_key() {
     let values = serde_json::to_value(Config::default()).unwrap();
     for (section, keys) in values.as_object().unwrap() {
         for (key, value) in keys.as_object().unwrap() {
@@ -99,7 +99,7 @@ fn every_number_duration_and_size_has_a_range_and_its_default_lies_in_it() {
 }
 
 #[test]
-fn a_variable_wins_over_the_file_and_the_file_over_the_default() {
+fn environment_overrides_file_and_defaults() {
     let text = "[http]\nlisten = \"127.0.0.1:1000\"\nrequest_timeout = \"2s\"\n[limits]\nconnections = 7";
     let environment = [("ENGAGE_HTTP__LISTEN", "127.0.0.1:2000"), ("ENGAGE_LIMITS__CONNECTIONS", "9"), ("PATH", "/bin")];
     let config = load(text, &environment).unwrap();
@@ -139,15 +139,15 @@ fn lists_and_api_keys_are_comma_separated_in_the_environment() {
 }
 
 #[test]
-fn an_unknown_key_is_refused_with_the_one_that_was_meant() {
-    assert_says("[http]\nlisen = \"x\"", &NONE, &["http.lisen (engage.toml) is no key", "did you mean http.listen?"]);
+fn unknown_key_error_has_a_suggestion() {
+    assert_says("[http]\nlisen = \"x\"", &NONE, &["http.lisen (engage.toml) is not a known key", "did you mean http.listen?"]);
     assert_says("[cluster]\nlenght = \"1h\"", &NONE, &["cluster.lenght", "window.length"]);
-    assert_says("[htp]\nlisten = \"x\"", &NONE, &["[htp] (engage.toml) is no section", "did you mean [http]?"]);
-    assert_says("data_dir = \"x\"", &NONE, &["data_dir (engage.toml) stands in no section", "node.data_dir"]);
+    assert_says("[htp]\nlisten = \"x\"", &NONE, &["[htp] (engage.toml) is not a known section", "did you mean [http]?"]);
+    assert_says("data_dir = \"x\"", &NONE, &["data_dir (engage.toml) is not in a section", "node.data_dir"]);
     assert_says(
         "",
         &[("ENGAGE_HTTP__LISTENER", "x")],
-        &["ENGAGE_HTTP__LISTENER (environment) names no key", "did you mean ENGAGE_HTTP__LISTEN?"],
+        &["ENGAGE_HTTP__LISTENER (environment) is not a known key", "did you mean ENGAGE_HTTP__LISTEN?"],
     );
     assert_says("", &[("ENGAGE_HTTP_LISTEN", "x")], &["ENGAGE_HTTP_LISTEN (environment)", "two underscores", "ENGAGE_HTTP__LISTEN"]);
     assert_says(
@@ -158,12 +158,12 @@ fn an_unknown_key_is_refused_with_the_one_that_was_meant() {
 }
 
 #[test]
-fn all_unknown_keys_are_named_at_once() {
+fn unknown_keys_are_reported_together() {
     assert_says("[http]\na = 1\n[window]\nb = 2", &[("ENGAGE_NODE__C", "3")], &["http.a", "window.b", "ENGAGE_NODE__C"]);
 }
 
 #[test]
-fn variables_of_others_are_left_alone() {
+fn unrelated_variables_are_ignored() {
     let environment = [
         ("ENGAGE_SERVICE_HOST", "10.0.0.1"),
         ("ENGAGE_PORT_7400_TCP", "x"),
@@ -175,7 +175,7 @@ fn variables_of_others_are_left_alone() {
 }
 
 #[test]
-fn a_wrong_value_is_named_with_its_key_its_place_and_what_is_allowed() {
+fn value_error_names_key_source_and_range() {
     assert_says("[http]\nrequest_timeout = \"5\"", &NONE, &["http.request_timeout (engage.toml) = \"5\" is not a duration", "90s"]);
     assert_says("[http]\nrequest_timeout = 5", &NONE, &["http.request_timeout (engage.toml) = 5 is not a duration"]);
     assert_says(
@@ -195,18 +195,18 @@ fn a_wrong_value_is_named_with_its_key_its_place_and_what_is_allowed() {
     assert_says("[node]\nstorage = \"tape\"", &NONE, &["node.storage (engage.toml) = \"tape\" is not one of disk, memory"]);
     assert_says("[http]\naccess_log = true", &NONE, &["http.access_log (engage.toml) = true is not one of off, errors, all"]);
     assert_says("[buffer]\noverflow = \"x\"", &NONE, &["buffer.overflow", "reject, drop_oldest"]);
-    assert_says("[node]\nname = \"a b\"", &NONE, &["node.name (engage.toml) = \"a b\" is not a name"]);
-    assert_says("[http]\nallowed_origins = [\"*\"]", &NONE, &["http.allowed_origins (engage.toml) holds \"*\""]);
-    assert_says("[http]\nallowed_origins = [\"https://a.b/c\"]", &NONE, &["which is no origin"]);
+    assert_says("[node]\nname = \"a b\"", &NONE, &["node.name (engage.toml) = \"a b\" is not a valid name"]);
+    assert_says("[http]\nallowed_origins = [\"*\"]", &NONE, &["http.allowed_origins (engage.toml) contains \"*\""]);
+    assert_says("[http]\nallowed_origins = [\"https://a.b/c\"]", &NONE, &["which is not an origin"]);
     assert_says(
         "[http]\ntrusted_proxies = [\"10.0.0.0/99\"]",
         &NONE,
-        &["http.trusted_proxies", "\"10.0.0.0/99\"", "no network", "10.0.0.0/8"],
+        &["http.trusted_proxies", "\"10.0.0.0/99\"", "not a network", "10.0.0.0/8"],
     );
-    assert_says("", &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")], &["http.trusted_proxies", "\"proxy\"", "no network"]);
+    assert_says("", &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")], &["http.trusted_proxies", "\"proxy\"", "not a network"]);
     assert_says("[http]\naccess_log = \"yes\"", &NONE, &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"]);
     assert_says("[cluster]\nadvertise = \"n1\"", &NONE, &["cluster.advertise (engage.toml) = \"n1\" is not host:port"]);
-    assert_says("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "the other nodes reach this one"]);
+    assert_says("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "other nodes reach this node"]);
     assert_says("[log]\nlevel = \"loud=very\"", &NONE, &["log.level (engage.toml)", "debug"]);
     assert_says("[log]\nlevel = \"loud\"", &NONE, &["log.level (engage.toml) = \"loud\" is not a level", "debug"]);
     assert_says(
@@ -214,11 +214,11 @@ fn a_wrong_value_is_named_with_its_key_its_place_and_what_is_allowed() {
         &NONE,
         &["http.tls_cert", "/nowhere.pem", "http.tls_key"],
     );
-    assert_says("[auth]\njwks_file = \"/nowhere.json\"", &NONE, &["auth.jwks_file (engage.toml) = \"/nowhere.json\" can't be read"]);
+    assert_says("[auth]\njwks_file = \"/nowhere.json\"", &NONE, &["auth.jwks_file (engage.toml) = \"/nowhere.json\" cannot be read"]);
 }
 
 #[test]
-fn everything_that_is_wrong_is_named_at_once() {
+fn problems_are_reported_together() {
     assert_says(
         "[cluster]\nshards = 0\n[buffer]\nmax_bytes = \"1KiB\"\n[window]\nlength = \"0s\"",
         &NONE,
@@ -239,7 +239,7 @@ fn everything_that_is_wrong_is_named_at_once() {
 }
 
 #[test]
-fn values_that_do_not_fit_each_other_are_refused() {
+fn conflicting_values_are_rejected() {
     assert_says("[cluster]\nheartbeat = \"300ms\"", &NONE, &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"]);
     assert_says("[cluster]\nelection_timeout_min = \"500ms\"", &NONE, &["cluster.election_timeout_min", "cluster.election_timeout_max"]);
     assert_says("[cluster]\nelection_timeout_max = \"20s\"", &NONE, &["cluster.lease", "http.request_timeout"]);
@@ -256,7 +256,7 @@ fn values_that_do_not_fit_each_other_are_refused() {
 }
 
 #[test]
-fn a_node_that_listens_on_all_its_addresses_says_under_which_one_the_others_reach_it() {
+fn wildcard_listen_requires_advertise() {
     let secret = [("ENGAGE_CLUSTER__SECRET", "0123456789abcdef0123456789abcdef")];
     assert_says("[cluster]\nlisten = \"0.0.0.0:7401\"", &secret, &["cluster.advertise is missing", "cluster.listen = 0.0.0.0:7401"]);
     let config = load("[cluster]\nlisten = \"0.0.0.0:7401\"\nadvertise = \"n1.example.com:7401\"", &secret).unwrap();
@@ -268,7 +268,7 @@ fn a_node_that_listens_on_all_its_addresses_says_under_which_one_the_others_reac
 }
 
 #[test]
-fn a_tls_file_that_holds_something_else_is_named() {
+fn tls_file_of_wrong_kind_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let (cert, key) = (dir.path().join("cert.pem"), dir.path().join("key.pem"));
     fs::write(&cert, "-----BEGIN CERTIFICATE-----\nMII=\n-----END CERTIFICATE-----\n").unwrap();
@@ -278,18 +278,18 @@ fn a_tls_file_that_holds_something_else_is_named() {
     assert_says(
         &text(&key, &cert),
         &NONE,
-        &["cluster.tls_cert", "holds no certificate", "cluster.tls_key", "holds no private key", "cluster.tls_ca"],
+        &["cluster.tls_cert", "contains no certificate", "cluster.tls_key", "contains no private key", "cluster.tls_ca"],
     );
     assert_says("[cluster]\ntls_ca = \"/dev/null\"", &NONE, &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
 }
 
 #[test]
-fn what_is_allowed_and_unwise_is_advised_against() {
+fn risky_settings_produce_advice() {
     assert_eq!(Config::default().advice(), Vec::<String>::new());
     let config = load("[cluster]\nreplication = 4\nlease = \"2s\"\nelection_timeout_max = \"1500ms\"", &NONE).unwrap();
     let advice = config.advice().join("\n");
     for part in
-        ["cluster.replication = 4 outlives no more dead nodes than 3 does", "cluster.lease = 2s is shorter than a failover may take (3s)"]
+        ["cluster.replication = 4 tolerates no more node failures than 3", "cluster.lease = 2s is shorter than a failover may take (3s)"]
     {
         assert!(advice.contains(part), "{advice}");
     }
@@ -300,7 +300,7 @@ fn what_is_allowed_and_unwise_is_advised_against() {
 }
 
 #[test]
-fn a_secret_with_white_space_at_its_ends_is_taken_as_it_is_and_advised_against() {
+fn secret_whitespace_is_kept_with_advice() {
     let (plain, ended) = ("0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef\n");
     let of = |secret: &str| load("", &[("ENGAGE_AUTH__JWT_SECRET", secret), ("ENGAGE_CLUSTER__SECRET", secret)]).unwrap();
     assert_eq!(of(plain).advice(), Vec::<String>::new());
@@ -308,12 +308,12 @@ fn a_secret_with_white_space_at_its_ends_is_taken_as_it_is_and_advised_against()
     assert_eq!(config.auth.jwt_secret, Some(ended.into()));
     let advice = config.advice();
     let [token, cluster] = &advice[..] else { panic!("{advice:?}") };
-    assert!(token.starts_with("auth.jwt_secret begins or ends with white space") && cluster.starts_with("cluster.secret"), "{advice:?}");
+    assert!(token.starts_with("auth.jwt_secret begins or ends with whitespace") && cluster.starts_with("cluster.secret"), "{advice:?}");
     assert!(!advice.concat().contains(plain), "{advice:?}");
 }
 
 #[test]
-fn the_three_shipped_nodes_differ_from_the_defaults_in_name_data_and_addresses_alone() {
+fn example_nodes_set_only_name_data_and_addresses() {
     let shipped = [
         (include_str!("../../config/node1.toml"), ("n1", 7400)),
         (include_str!("../../config/node2.toml"), ("n2", 7410)),
@@ -333,7 +333,7 @@ fn the_three_shipped_nodes_differ_from_the_defaults_in_name_data_and_addresses_a
 }
 
 #[test]
-fn weak_and_documented_secrets_are_refused_and_no_secret_is_shown() {
+fn weak_secrets_are_rejected_and_redacted() {
     let cases = [
         ("[auth]\njwt_secret = \"planted\"", "auth.jwt_secret (engage.toml) has 7 bytes; hint: 32"),
         ("[auth]\njwt_secret = \"planted-change-me-change-me-change-me\"", "is an example from the documentation"),
@@ -343,7 +343,7 @@ fn weak_and_documented_secrets_are_refused_and_no_secret_is_shown() {
             "[auth]\napi_keys = [{ name = \"a\", key = \"planted\", role = \"read\" }]",
             "auth.api_keys[0] (engage.toml) has 7 bytes; hint: 16",
         ),
-        ("[auth]\napi_keys = [{ name = \"a\", key = \"planted planted planted\", role = \"read\" }]", "can't stand in a header"),
+        ("[auth]\napi_keys = [{ name = \"a\", key = \"planted planted planted\", role = \"read\" }]", "not valid in an HTTP header"),
         ("[auth]\napi_keys = [{ name = \"a\", key = \"planted\", role = \"planted\" }]", "not one of publish, read, admin"),
         ("[auth]\napi_keys = \"planted\"", "auth.api_keys"),
     ];
@@ -360,17 +360,17 @@ fn weak_and_documented_secrets_are_refused_and_no_secret_is_shown() {
 }
 
 #[test]
-fn no_two_api_keys_have_one_name_and_two_roles_or_one_key() {
+fn duplicate_api_keys_are_rejected() {
     let twice = |second: &str| format!("a:0123456789abcdef:read,{second}:publish");
-    assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice("a:fedcba9876543210"))], &["auth.api_keys[1]", "has the name of another key: a"]);
+    assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice("a:fedcba9876543210"))], &["auth.api_keys[1]", "has the same name as another key: a"]);
     let hashed = "b:sha256:9F9f5111f7b27a781f1f1ddde5ebc2dd2b796bfc7365c9c28b548e564176929f";
     for same in ["b:0123456789abcdef", hashed] {
-        assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice(same))], &["auth.api_keys[1]", "has the same key as another one"]);
+        assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice(same))], &["auth.api_keys[1]", "has the same key as another entry"]);
     }
 }
 
 #[test]
-fn beyond_loopback_a_node_needs_its_secrets_and_says_which_are_missing() {
+fn public_listen_requires_secrets() {
     let public = "[http]\nlisten = \"0.0.0.0:7400\"";
     assert_says(
         public,
@@ -385,14 +385,14 @@ fn beyond_loopback_a_node_needs_its_secrets_and_says_which_are_missing() {
 }
 
 #[test]
-fn a_file_that_is_missing_or_no_toml_is_named() {
+fn missing_or_invalid_file_is_reported() {
     let missing = Config::load_from(Some(&PathBuf::from("/nowhere/engage.toml")), NONE).unwrap_err().to_string();
-    assert!(missing.contains("configuration file /nowhere/engage.toml can't be read"), "{missing}");
+    assert!(missing.contains("configuration file /nowhere/engage.toml cannot be read"), "{missing}");
     assert_says("[http\nlisten", &NONE, &["configuration file engage.toml is not valid TOML", "line 1"]);
 }
 
 #[test]
-fn a_file_that_is_no_toml_is_told_by_line_and_reason_and_not_by_what_stands_there() {
+fn syntax_error_gives_line_but_not_contents() {
     let cases = [
         ("[auth]\njwt_secret = \"planted-planted-planted\n", "line 2, column "),
         ("[auth]\njwt_secret = \"planted-planted-planted", "line 2, column "),
@@ -408,16 +408,16 @@ fn a_file_that_is_no_toml_is_told_by_line_and_reason_and_not_by_what_stands_ther
 }
 
 #[test]
-fn an_empty_issuer_or_audience_is_none() {
+fn empty_issuer_or_audience_is_unset() {
     let config = load("[auth]\nissuer = \"\"\naudience = [\"\", \"app\"]", &NONE).unwrap();
     assert_eq!((config.auth.issuer, config.auth.audience), (Vec::new(), vec!["app".to_owned()]));
 }
 
 #[test]
-fn more_outcomes_than_a_node_in_memory_keeps_are_advised_against_where_somebody_wants_them() {
+fn outcome_limit_above_memory_cap_produces_advice() {
     let advice =
         |outcomes: &str| load(&format!("[node]\nstorage = \"memory\"\n[outcomes]\n{outcomes}"), &NONE).unwrap().advice().join("\n");
-    assert!(advice("max_bytes = \"2GiB\"").contains("outcomes.max_bytes = 2GiB is more than a node in memory keeps, which is 128MiB"));
+    assert!(advice("max_bytes = \"2GiB\"").contains("outcomes.max_bytes = 2GiB exceeds the in-memory limit of 128MiB"));
     assert_eq!((advice(""), advice("max_bytes = \"64MiB\"")), (String::new(), String::new()));
-    assert!(SHIPPED.contains(&format!("and at most {}", Outcomes::IN_MEMORY_MAX)));
+    assert!(SHIPPED.contains(&format!("in memory, up to {}", Outcomes::IN_MEMORY_MAX)));
 }

@@ -1,5 +1,5 @@
-//! Durations and sizes as people write them (`"90s"`, `"256KiB"`). Whole numbers only, and what is written is read back as the same text's meaning, to the ms
-//! and to the byte.
+//! Durations and sizes with units, such as `"90s"` and `"256KiB"`. Only whole numbers are allowed, and formatting
+//! round-trips exactly.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::time::Duration;
@@ -8,19 +8,19 @@ use std::{fmt, str::FromStr};
 const SPAN_UNITS: [(&str, u64); 5] = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
 const SIZE_UNITS: [(&str, u64); 4] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
 
-/// A duration: `"1500ms" "90s" "15m" "24h" "7d"` (CONTRACT §7).
+/// A duration, such as `"1500ms"`, `"90s"`, `"15m"`, `"24h"` or `"7d"`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Span {
     ms: u64,
 }
 
-/// A number of bytes: `"64KiB" "512MiB" "1GiB" "100B"`.
+/// A size in bytes, such as `"100B"`, `"64KiB"`, `"512MiB"` or `"1GiB"`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Size {
     bytes: u64,
 }
 
-/// A text that is no duration, or no size.
+/// An error in parsing a duration or size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnitError {
     #[error("is not a duration; hint: a whole number and a unit, like 1500ms, 90s, 15m, 24h or 7d")]
@@ -30,25 +30,25 @@ pub enum UnitError {
 }
 
 impl Span {
-    /// A span of so many ms.
+    /// Creates a span from milliseconds.
     #[must_use]
     pub const fn from_ms(ms: u64) -> Self {
         Span { ms }
     }
 
-    /// A span of so many seconds.
+    /// Creates a span from seconds.
     #[must_use]
     pub const fn from_secs(seconds: u64) -> Self {
         Span { ms: seconds * 1_000 }
     }
 
-    /// In ms.
+    /// Returns the span in milliseconds.
     #[must_use]
     pub const fn ms(self) -> u64 {
         self.ms
     }
 
-    /// As the standard library's type.
+    /// Converts the span to a [`Duration`].
     #[must_use]
     pub const fn duration(self) -> Duration {
         Duration::from_millis(self.ms)
@@ -56,31 +56,31 @@ impl Span {
 }
 
 impl Size {
-    /// So many bytes.
+    /// Creates a size from bytes.
     #[must_use]
     pub const fn from_bytes(bytes: u64) -> Self {
         Size { bytes }
     }
 
-    /// So many KiB.
+    /// Creates a size from KiB.
     #[must_use]
     pub const fn from_kib(kib: u64) -> Self {
         Size { bytes: kib << 10 }
     }
 
-    /// So many MiB.
+    /// Creates a size from MiB.
     #[must_use]
     pub const fn from_mib(mib: u64) -> Self {
         Size { bytes: mib << 20 }
     }
 
-    /// In bytes.
+    /// Returns the size in bytes.
     #[must_use]
     pub const fn bytes(self) -> u64 {
         self.bytes
     }
 
-    /// In bytes, for a length in memory; the largest length where it is more.
+    /// Returns the size in bytes, saturating at `usize::MAX`.
     #[must_use]
     pub fn as_usize(self) -> usize {
         usize::try_from(self.bytes).unwrap_or(usize::MAX)
@@ -94,7 +94,7 @@ fn parse(text: &str, units: &[(&str, u64)]) -> Option<u64> {
     digits.parse::<u64>().ok()?.checked_mul(*factor)
 }
 
-/// The number in the largest unit that holds it whole.
+/// Writes the number in the largest unit that divides it exactly.
 fn write(f: &mut fmt::Formatter<'_>, number: u64, units: &[(&str, u64)], unit_of_zero: &str) -> fmt::Result {
     match units.iter().find(|(_, factor)| number != 0 && number.is_multiple_of(*factor)) {
         Some((name, factor)) => write!(f, "{}{name}", number / factor),
@@ -145,7 +145,7 @@ macro_rules! serde_as_text {
                     type Value = $name;
 
                     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                        f.write_str("a text that")
+                        f.write_str("a string with a whole number and a unit")
                     }
 
                     fn visit_str<E: de::Error>(self, text: &str) -> Result<$name, E> {
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_is_a_whole_number_and_a_unit() {
+    fn duration_needs_whole_number_and_unit() {
         for (text, ms) in [("1500ms", 1_500), ("90s", 90_000), ("15m", 900_000), ("24h", 86_400_000), ("7d", 604_800_000), ("0s", 0)] {
             assert_eq!(text.parse(), Ok(Span::from_ms(ms)), "{text}");
         }
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_size_is_a_whole_number_and_a_unit() {
+    fn size_needs_whole_number_and_unit() {
         for (text, bytes) in [("100B", 100), ("64KiB", 65_536), ("512MiB", 536_870_912), ("2GiB", 2_147_483_648)] {
             assert_eq!(text.parse(), Ok(Size::from_bytes(bytes)), "{text}");
         }
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn units_round_trip() {
         for ms in [0, 1, 999, 1_000, 1_500, 60_000, 61_000, 86_400_000, 90_000_000, u64::MAX] {
             assert_eq!(Span::from_ms(ms).to_string().parse(), Ok(Span::from_ms(ms)));
         }

@@ -1,8 +1,10 @@
-//! Keeps nodes that have each served alone from serving side by side, when they are started together to be one cluster. Whoever looks at the others first would find
-//! nobody there: so each says who it is before it looks, and until its links do. Of any two, the one that looks later sees the other.
+//! Prevents several single-node clusters from serving side by side when their nodes are restarted together to form one
+//! cluster. The first node to probe would otherwise find no peer. Each node therefore announces its identity before it
+//! probes, and keeps doing so until its links listen. For any two nodes, the one that probes later sees the other.
 //!
-//! What the others' clusters hold, no node can tell. Of those that start together, the one whose cluster has the smallest id goes on, the same one each time. Whoever
-//! finds a cluster that runs gives way to it. Nobody gives its data up by that: it refuses to start.
+//! A node cannot tell what data the other clusters hold. Among nodes that start together, the one with the smallest
+//! cluster ID continues, so the choice is deterministic. A node that finds a running cluster yields to it. A node that
+//! yields keeps its data and fails to start.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -17,15 +19,16 @@ use crate::clock;
 use crate::cluster::links::Answering;
 use crate::shard::{Home, Identity};
 
-/// A node that gives way has looked at all its seeds by then, also where one of them is dead.
-const GIVES_WAY_WITHIN: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// Long enough for a yielding node to probe all its seeds, even if one of them is dead.
+const YIELD_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Waits until no other cluster starts at the seeds. What it gives back answers for this node, and is to be ended when its links listen.
+/// Waits until no other cluster is starting at the seeds. The returned responder announces this node and must be
+/// stopped once the links listen.
 ///
 /// # Errors
-/// As [`Seeds::meet`]: another cluster goes on, and this one must not.
-pub(super) async fn go_on(
+/// Fails like [`Seeds::meet`] if this node must yield to another cluster.
+pub(super) async fn wait_for_turn(
     seeds: &mut Seeds,
     (home, identity): (&Home, &Identity),
     (listener, runtime): (&TcpListener, &Handle),
@@ -35,7 +38,7 @@ pub(super) async fn go_on(
     match until_alone(seeds, (home, &identity.cluster_id), data_dir).await {
         Ok(()) => Ok(answering),
         Err(error) => {
-            // This process may start another node there.
+            // Release the port, because this process may start another node on it.
             answering.end().await;
             Err(error)
         }
@@ -50,10 +53,10 @@ async fn until_alone(seeds: &mut Seeds, (home, ours): (&Home, &str), data_dir: &
         let is_at_home = members.iter().any(|host| host.cluster_id == ours);
         seeds.meet(members, home, data_dir)?;
         starting.retain(|host| host.cluster_id != ours);
-        // The first is the one that is named.
+        // Sort so that an error names the cluster that continues.
         starting.sort_by(|one, other| one.cluster_id.cmp(&other.cluster_id));
         let Some(first) = starting.first().filter(|_| !is_at_home) else { return Ok(()) };
-        let is_late = clock::monotonic().saturating_duration_since(started) >= GIVES_WAY_WITHIN;
+        let is_late = clock::monotonic().saturating_duration_since(started) >= YIELD_TIMEOUT;
         if is_late || first.cluster_id.as_str() < ours {
             return seeds.meet(starting, home, data_dir);
         }
@@ -62,11 +65,11 @@ async fn until_alone(seeds: &mut Seeds, (home, ours): (&Home, &str), data_dir: &
                 peer = first.name,
                 its_cluster = first.cluster_id,
                 own_cluster = ours,
-                "another cluster starts at a peer, and is to give way"
+                "a peer is starting another cluster; waiting for it to yield"
             );
             is_told = true;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -80,7 +83,7 @@ mod tests {
     use crate::ports::peers::NodeId;
 
     #[tokio::test]
-    async fn of_nodes_that_have_each_served_alone_and_start_together_one_goes_on() {
+    async fn smallest_cluster_id_wins_concurrent_start() {
         let _time = clock::testing::SteppedTime::start(1);
         let mut config = Config::default();
         config.cluster.secret = Some(Secret::new("the-secret-of-nodes-0123456789-abcdef"));
@@ -93,15 +96,15 @@ mod tests {
                 let home = Home::open(None).unwrap();
                 home.prepare_join().unwrap();
                 let identity = home.joined(cluster_id, NodeId(1), 2).unwrap();
-                let started = go_on(&mut seeds, (&home, &identity), (&listener, &Handle::current()), Path::new("data")).await;
-                // Who gives way leaves the port, too.
+                let started = wait_for_turn(&mut seeds, (&home, &identity), (&listener, &Handle::current()), Path::new("data")).await;
+                // A node that yields also releases its port.
                 started.map(|answering| (answering, listener))
             }
         });
         let started = join_all(starts).await;
-        assert!(started[1].is_ok(), "the one with the smallest id goes on");
+        assert!(started[1].is_ok(), "the cluster with the smallest ID continues");
         for place in [0, 2] {
-            let refused = started[place].as_ref().err().expect("one cluster is enough");
+            let refused = started[place].as_ref().err().expect("only one cluster continues");
             assert!(matches!(refused, NodeError::OtherCluster { theirs, .. } if theirs == "a"), "{refused}");
         }
     }

@@ -1,4 +1,4 @@
-//! Backups, for the command line: the file that they are kept in, and the new cluster that is made of one. No node runs here.
+//! Backup and restore entry points for the command line. They work on files and start no node.
 
 use std::path::{Path, PathBuf};
 
@@ -12,29 +12,29 @@ use crate::shard::ShardError;
 use crate::shard::backup::restore::{self, NewNode};
 use crate::shard::data_dir::set_aside;
 
-/// Keeps what a node has left in a folder of its own, which it names if there was any, for a restore that is to follow: until that has succeeded, no node starts there. Blocks for
-/// a moment.
+/// Moves existing node data into a subdirectory before a restore. Returns the subdirectory, or `None` if there was no
+/// data. No node can start in `data_dir` until the restore succeeds. Blocks briefly.
 ///
 /// # Errors
-/// [`RestoreError`].
+/// Returns [`RestoreError`] if the data cannot be moved.
 pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError> {
     Ok(set_aside::make_room(data_dir)?)
 }
 
-/// Makes the data directory of a new cluster of one, which `engage serve` with this configuration then starts, also as the user to whom the directory belongs. `done` is told the
-/// number of shards so far. Blocks.
+/// Creates the data directory of a new single-node cluster from a backup. The directory's owner can then start it with
+/// `engage serve` and the same configuration. `done` receives the number of shards restored so far. Blocks.
 ///
 /// # Errors
-/// [`RestoreError`].
+/// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
     let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: hooks::restored_note };
     let restored = restore::restore(file, &node, done);
-    // Also where that failed: the lock may be new.
+    // Run this after a failure too, because the lock file may be new.
     let left = ownership::leave_to_owner(node.data_dir);
     let summary = restored?;
-    let not_left = |source| ShardError::Io { what: "giving to its owner what lies in", path: node.data_dir.to_owned(), source };
-    // All is restored by then: what is left to do is to start the node.
+    let not_left = |source| ShardError::Io { what: "changing the ownership of", path: node.data_dir.to_owned(), source };
+    // The restore itself is complete at this point.
     left.map_err(|source| RestoreError::Directory(not_left(source)))?;
     Ok(summary)
 }

@@ -1,4 +1,5 @@
-//! Plugs the shards, the links and the actors into what the cluster room asks for by traits. Nothing is decided here: words of one room become words of another.
+//! Adapters that implement the cluster module's traits on top of the shards, links and actors. They only translate
+//! between types and make no decisions.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -21,10 +22,10 @@ use crate::ports::network::{LinkUp, LinkWatch};
 use crate::ports::peers::NodeId;
 use crate::shard::{ChangeError, Leave, Members, MetaGroup, Shards};
 
-/// A command of the meta group is given up after that long; it may still be done.
+/// The timeout of a metadata group proposal. A proposal that times out may still be applied.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The meta group, as the cluster room proposes to it.
+/// Implements [`MetaLog`] for the metadata group.
 pub(super) struct GroupLog(pub Arc<MetaGroup>, pub NodeId);
 
 #[async_trait]
@@ -44,7 +45,7 @@ impl MetaLog for GroupLog {
     }
 }
 
-/// The replicas of this node, as the balancer has their leaders change members, and those that count for nobody go.
+/// This node's replicas. The balancer changes group membership through them, and unused replicas are wiped.
 pub(super) struct LocalReplicas {
     pub(super) shards: Arc<Shards>,
     pub(super) directory: Arc<Directory>,
@@ -58,7 +59,8 @@ impl ShardOps for LocalReplicas {
             Group::Shard(shard) => self.shards.members(shard),
         };
         let mut members = members.filter(|members| members.is_leader).ok_or(OpError::NotLeader)?;
-        // Of who has never answered nobody knows how far behind they are: a learner that has just come is waited for.
+        // The lag of a follower that has never responded is unknown. Omit it, so that the balancer waits for a new
+        // learner.
         members.followers.retain(|follower| follower.answered_ms_ago.is_some());
         Ok(told(&members))
     }
@@ -88,7 +90,7 @@ impl LocalReplicas {
             Step::AddLearner { node, name } => self.shards.add_learner(shard, node, &name).await,
             Step::SetVoters { voters } => {
                 self.shards.set_voters(shard, &voters).await?;
-                // Whoever votes now waits for this word to be ready.
+                // New voters need this update to become ready.
                 self.directory.spread_news();
                 Ok(())
             }
@@ -128,7 +130,7 @@ fn failed(error: ChangeError) -> OpError {
     }
 }
 
-/// What this node tells the others of itself.
+/// Supplies this node's state for heartbeats.
 pub(super) struct LocalReporter {
     pub(super) shards: Arc<Shards>,
     pub(super) connections: Arc<Connections>,
@@ -161,12 +163,12 @@ impl LocalReport for LocalReporter {
     }
 }
 
-/// Tells who must know that a link went up or down.
+/// Notifies the components that depend on link state.
 pub(super) struct LinkNotifier {
     pub(super) directory: Arc<Directory>,
     pub(super) registry: Arc<Registry>,
     pub(super) clocks: Arc<WallClocks>,
-    /// They hold the links, which hold this.
+    /// Weak to avoid a cycle: the shards hold the links, which hold this notifier.
     pub(super) shards: Weak<Shards>,
 }
 
@@ -178,7 +180,7 @@ impl LinkWatch for LinkNotifier {
 
     fn down(&self, node: NodeId, link: u64) {
         self.directory.link_down(node, link);
-        // What it said of its connections may be lost: they are attached anew when it is back.
+        // Session messages from that edge may have been lost. Its sessions attach again when the link returns.
         self.registry.edge_lost(node);
     }
 

@@ -1,5 +1,5 @@
-//! What is wrong with the folder, the keys and the certificates that a configuration names, judged as a start does, and as those do who connect; and with a token.
-//! Starts nothing.
+//! Validates the data directory, keys and certificates that a configuration refers to, in the same way as a starting
+//! node and its peers would. Also validates tokens. Starts no node.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -21,7 +21,7 @@ use crate::http::server::tls;
 use crate::protocol::token::{TokenError, Verifier, long_keys_of};
 use crate::traces;
 
-/// All that is wrong, by the keys of the configuration.
+/// Returns all problems, by configuration key.
 #[must_use]
 pub fn check(config: &Config) -> Vec<Problem> {
     let Config { auth, cluster, http, .. } = config;
@@ -34,14 +34,14 @@ pub fn check(config: &Config) -> Vec<Problem> {
             NodeError::TokenKey { key, .. } | NodeError::TokenKeyFile { key, .. } | NodeError::SecretFile { key, .. } => key,
             _ => "auth",
         };
-        // It begins with its key by itself.
+        // The error already starts with the key, so strip it.
         let message = error.to_string();
         problems.push(problem(key, message.strip_prefix(&format!("{key}: ")).unwrap_or(&message)));
     }
     if let Some(document) = auth.jwks_file.as_deref().and_then(|path| std::fs::read_to_string(path).ok()) {
         for kid in long_keys_of(&document) {
             let message =
-                format!("holds the RSA key {kid:?}, which is longer than 8192 bits: no token of it is taken; hint: 2048 to 8192 bits");
+                format!("contains the RSA key {kid:?}, which is longer than 8192 bits, so its tokens are rejected; hint: use 2048 to 8192 bits");
             problems.push(problem("auth.jwks_file", message));
         }
     }
@@ -51,7 +51,7 @@ pub fn check(config: &Config) -> Vec<Problem> {
         problems.push(problem("http.tls_cert", error.to_string()));
     }
     match parts::link_tls(cluster) {
-        Ok(_) => problems.extend(refused_by_nodes(config).into_iter().map(|message| problem("cluster.tls_cert", message))),
+        Ok(_) => problems.extend(peer_rejections(config).into_iter().map(|message| problem("cluster.tls_cert", message))),
         Err(error) => problems.push(problem("cluster.tls_cert", error.to_string())),
     }
     if let Some(Err(error)) = config.traces.otlp_url.as_deref().map(traces::judge) {
@@ -61,21 +61,22 @@ pub fn check(config: &Config) -> Vec<Problem> {
     problems
 }
 
-/// What a start by this user would fail of. Not wrong by itself: many look at a configuration as somebody else, or on another machine.
+/// Returns a warning if the current user cannot write to the data directory. This is not an error, because a
+/// configuration is often checked by another user or on another machine.
 #[must_use]
 pub fn advice(config: &Config) -> Option<String> {
     let data_dir = &config.node.data_dir;
     let is_written = config.node.written_dir().is_some() || !secrets::are_configured(config);
     let error = is_written.then(|| try_folder(data_dir).err()).flatten()?;
     Some(format!(
-        "node.data_dir = {data_dir:?} can't be used by this user: {error}; hint: a folder that the node's user may write to, or can make"
+        "node.data_dir = {data_dir:?} cannot be used by this user: {error}; hint: choose a directory that the node's user can write to or create"
     ))
 }
 
-/// Whether this user can write in a folder, or make it: that is tried where it is, or would be, and nothing stays there.
+/// Tests write access to a directory, or to its nearest existing ancestor. Leaves nothing behind.
 fn try_folder(folder: &Path) -> io::Result<()> {
     for place in folder.ancestors() {
-        // Above a relative path is the folder where this runs.
+        // The last ancestor of a relative path is the working directory.
         let place = if place.as_os_str().is_empty() { Path::new(".") } else { place };
         match fs::metadata(place) {
             Ok(found) if found.is_dir() => {
@@ -83,7 +84,7 @@ fn try_folder(folder: &Path) -> io::Result<()> {
                 return fs::create_dir(&trial).and_then(|()| fs::remove_dir(&trial));
             }
             Ok(_) => return Err(ErrorKind::NotADirectory.into()),
-            // A link that leads nowhere is there all the same, and no folder can be made in its place.
+            // A dangling symlink also prevents creating the directory.
             Err(error) if error.kind() != ErrorKind::NotFound || fs::symlink_metadata(place).is_ok() => return Err(error),
             Err(_) => {}
         }
@@ -91,21 +92,22 @@ fn try_folder(folder: &Path) -> io::Result<()> {
     Err(ErrorKind::NotFound.into())
 }
 
-/// Whether nodes that check tokens with this secret take one. By whom and for whom it was made is another matter.
+/// Checks that a node with this secret accepts the token, ignoring issuer and audience.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns the reason why the token would be rejected.
 pub fn token(token: &str, secret: &str) -> Result<(), TokenError> {
     let verifier = Verifier::from_secret(secret.as_bytes()).map_err(|_| TokenError::Invalid)?;
     verifier.verify(token, clock::wall_ms()).map(drop)
 }
 
-/// What the other nodes have against the certificate that this one shows them. It dials them as a client, and is dialed as a server, by the host of its address.
-fn refused_by_nodes(config: &Config) -> Vec<String> {
+/// Returns the reasons why peers would reject this node's certificate. It must be valid as a client certificate, and as
+/// a server certificate for the node's cluster host.
+fn peer_rejections(config: &Config) -> Vec<String> {
     let (Some(path), Some(authority)) = (&config.cluster.tls_cert, &config.cluster.tls_ca) else { return Vec::new() };
     let (chain, mut roots) = (certificates(path), RootCertStore::empty());
     roots.add_parsable_certificates(certificates(authority));
-    let Some((own, others)) = chain.split_first().filter(|_| untimely(path).is_none()) else { return Vec::new() };
+    let Some((own, others)) = chain.split_first().filter(|_| chain_validity_problem(path).is_none()) else { return Vec::new() };
     let Ok(parsed) = ParsedCertificate::try_from(own) else { return Vec::new() };
     let (now, provider) = (now(), Arc::new(aws_lc_rs::default_provider()));
     let as_server = verify_server_cert_signed_by_trust_anchor(&parsed, &roots, others, now, provider.signature_verification_algorithms.all);
@@ -115,26 +117,26 @@ fn refused_by_nodes(config: &Config) -> Vec<String> {
     if let Err(error) = as_server.and(as_client) {
         let why = match &error {
             rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-                "nobody in cluster.tls_ca has signed it".to_owned()
+                "it is not signed by a CA in cluster.tls_ca".to_owned()
             }
             rustls::Error::InvalidCertificate(CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. }) => {
-                "it must be good for servers and for clients (serverAuth and clientAuth)".to_owned()
+                "it must be valid for both servers and clients (serverAuth and clientAuth)".to_owned()
             }
             other => other.to_string(),
         };
-        wrong.push(format!("= {path:?} is refused by the other nodes: {why}"));
+        wrong.push(format!("= {path:?} will be rejected by the other nodes: {why}"));
     }
     let address = config.cluster_address(config.cluster.listen.port());
     let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']);
     if !ServerName::try_from(host).is_ok_and(|name| verify_server_name(&parsed, &name).is_ok()) {
         wrong.push(format!(
-            "= {path:?} is refused by the other nodes: it does not name {host}, where they reach this one; hint: one that does, or another host in cluster.advertise"
+            "= {path:?} will be rejected by the other nodes: it is not valid for {host}, the host that they connect to; hint: use a certificate for that host, or change cluster.advertise"
         ));
     }
     wrong
 }
 
-/// Those that can be read in a file.
+/// Returns the readable certificates in a PEM file.
 fn certificates(path: &Path) -> Vec<CertificateDer<'static>> {
     CertificateDer::pem_file_iter(path).into_iter().flatten().flatten().collect()
 }
@@ -143,48 +145,51 @@ fn now() -> UnixTime {
     UnixTime::since_unix_epoch(Duration::from_millis(clock::wall_ms()))
 }
 
-/// The certificates that those who connect don't take, since their time is over or has not come. A node starts with them all the same: it is a replica, too.
+/// Reports certificates that are expired or not yet valid. The node still starts with them, because it is also needed
+/// as a replica.
 #[must_use]
 pub fn expired(config: &Config) -> Vec<Problem> {
     let named = [("http.tls_cert", &config.http.tls_cert), ("cluster.tls_cert", &config.cluster.tls_cert)];
-    let untimely = |(key, path): (&str, &Option<_>)| Some(problem(key, untimely(Option::as_deref(path)?)?));
-    named.into_iter().filter_map(untimely).collect()
+    let chain_validity_problem = |(key, path): (&str, &Option<_>)| Some(problem(key, chain_validity_problem(Option::as_deref(path)?)?));
+    named.into_iter().filter_map(chain_validity_problem).collect()
 }
 
 fn problem(key: &str, message: impl Into<String>) -> Problem {
     Problem { key: key.to_owned(), source: None, message: message.into() }
 }
 
-/// Whether it is the time of a certificate that is to take the place of another one, the file of this key. Those of its chain don't count: clients may know others in their place.
+/// Checks the validity period of a replacement certificate. The rest of the chain is ignored, because clients may have
+/// other intermediates.
 ///
 /// # Errors
-/// What is wrong.
+/// Returns the problem, prefixed with `key`.
 pub(super) fn own_time(key: &str, path: Option<&Path>) -> Result<(), String> {
-    let wrong = path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|own| judge_time(path, &own)));
+    let wrong = path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|own| validity_problem(path, &own)));
     wrong.map_or(Ok(()), |what| Err(format!("{key} {what}")))
 }
 
-/// What is wrong with the time of a certificate, or of one in its chain. What can't be read is another problem.
-fn untimely(path: &Path) -> Option<String> {
-    CertificateDer::pem_file_iter(path).ok()?.flatten().find_map(|certificate| judge_time(path, &certificate))
+/// Describes the first certificate in the chain that is expired or not yet valid. Unreadable files are reported
+/// elsewhere.
+fn chain_validity_problem(path: &Path) -> Option<String> {
+    CertificateDer::pem_file_iter(path).ok()?.flatten().find_map(|certificate| validity_problem(path, &certificate))
 }
 
-fn judge_time(path: &Path, certificate: &CertificateDer<'_>) -> Option<String> {
+fn validity_problem(path: &Path, certificate: &CertificateDer<'_>) -> Option<String> {
     let now = now();
     let algorithms = aws_lc_rs::default_provider().signature_verification_algorithms.all;
-    let nobody = RootCertStore { roots: Vec::new() };
+    let no_roots = RootCertStore { roots: Vec::new() };
     let days = |from: UnixTime, to: UnixTime| to.as_secs().saturating_sub(from.as_secs()) / 86_400;
     let parsed = ParsedCertificate::try_from(certificate).ok()?;
-    // Its time is judged first; that nobody has signed it is no news here.
-    let judged = verify_server_cert_signed_by_trust_anchor(&parsed, &nobody, &[], now, algorithms);
+    // rustls checks the validity period before the issuer, so an empty root store is enough.
+    let judged = verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], now, algorithms);
     let Err(rustls::Error::InvalidCertificate(error)) = judged else { return None };
     let what = match error {
         CertificateError::ExpiredContext { not_after, .. } => format!("expired {} days ago", days(not_after, now)),
         CertificateError::NotValidYetContext { not_before, .. } => format!("is not valid for another {} days", days(now, not_before)),
-        CertificateError::Expired => "is never valid: it ends before it begins".to_owned(),
+        CertificateError::Expired => "is never valid because its end date precedes its start date".to_owned(),
         _ => return None,
     };
-    Some(format!("= {path:?} holds a certificate that {what}: who connects refuses it; hint: put a new one in its place"))
+    Some(format!("= {path:?} contains a certificate that {what}, so connecting peers reject it; hint: replace the certificate"))
 }
 
 #[cfg(test)]
@@ -203,7 +208,7 @@ mod tests {
         CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
     }
 
-    /// What is said of a node whose certificate this authority has signed for n1.example.com, where the others trust that one.
+    /// Checks a node whose certificate for n1.example.com is signed by `issuer` while peers trust `trusted`.
     fn said(issuer: &Authority, trusted: &Authority, purposes: &[ExtendedKeyUsagePurpose], advertise: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let mut params = CertificateParams::new(["n1.example.com".to_owned(), "::1".to_owned()]).unwrap();
@@ -224,13 +229,13 @@ mod tests {
     }
 
     #[test]
-    fn a_data_dir_that_cannot_be_used_is_told_and_nothing_stays_in_one_that_can() {
+    fn data_dir_check_warns_and_leaves_no_files() {
         let folder = tempfile::tempdir().unwrap();
         let inside = |name: &str| folder.path().join(name);
         let said = |data_dir: &Path| {
             let mut config = Config::default();
             config.node.data_dir = data_dir.to_owned();
-            assert_eq!(check(&config), [], "a configuration may be looked at by somebody else");
+            assert_eq!(check(&config), [], "an unusable data_dir is only a warning");
             advice(&config).unwrap_or_default()
         };
         for good in [folder.path(), &inside("new"), &inside("new/and/deep")] {
@@ -241,23 +246,23 @@ mod tests {
         std::os::unix::fs::symlink("nowhere", inside("link")).unwrap();
         for bad in [inside("file"), inside("file/data"), inside("link"), "/proc/engage".into()] {
             let told = said(&bad);
-            assert!(told.starts_with(&format!("node.data_dir = {bad:?} can't be used by this user: ")), "{told}");
+            assert!(told.starts_with(&format!("node.data_dir = {bad:?} cannot be used by this user: ")), "{told}");
         }
     }
 
     #[test]
-    fn a_certificate_that_the_other_nodes_would_refuse_is_told_with_the_reason() {
+    fn invalid_cluster_certificate_is_explained() {
         let (ours, theirs) = (authority(), authority());
         let both = [ServerAuth, ClientAuth];
         for (purposes, advertise) in [(&both[..], "n1.example.com:7401"), (&[], "n1.example.com:7401"), (&both, "[::1]:7401")] {
             assert_eq!(said(&ours, &ours, purposes, advertise), "", "{purposes:?} {advertise}");
         }
         let refused = |said: &str, why: &str| assert!(said.starts_with("cluster.tls_cert = ") && said.contains(why), "{said}");
-        refused(&said(&theirs, &ours, &both, "n1.example.com:7401"), "nobody in cluster.tls_ca has signed it");
-        refused(&said(&ours, &ours, &[ServerAuth], "n1.example.com:7401"), "good for servers and for clients");
-        refused(&said(&ours, &ours, &[ClientAuth], "n1.example.com:7401"), "good for servers and for clients");
-        refused(&said(&ours, &ours, &both, "n2.example.com:7401"), "it does not name n2.example.com, where they reach this one");
+        refused(&said(&theirs, &ours, &both, "n1.example.com:7401"), "not signed by a CA in cluster.tls_ca");
+        refused(&said(&ours, &ours, &[ServerAuth], "n1.example.com:7401"), "valid for both servers and clients");
+        refused(&said(&ours, &ours, &[ClientAuth], "n1.example.com:7401"), "valid for both servers and clients");
+        refused(&said(&ours, &ours, &both, "n2.example.com:7401"), "it is not valid for n2.example.com, the host that they connect to");
         let twice = said(&theirs, &ours, &both, "10.0.0.1:7401");
-        assert!(twice.contains("nobody in cluster.tls_ca") && twice.contains("it does not name 10.0.0.1"), "{twice}");
+        assert!(twice.contains("not signed by a CA") && twice.contains("it is not valid for 10.0.0.1"), "{twice}");
     }
 }

@@ -1,4 +1,4 @@
-//! The cluster room of a node, built and plugged in: links, directory, membership, balancer, pulses, and the ways to users whom other nodes own.
+//! Builds and wires the cluster components: links, directory, membership, balancer, heartbeats and request forwarding.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -41,12 +41,12 @@ use crate::ports::owners::Owners as _;
 use crate::ports::peers::{NodeId, Service};
 use crate::shard::Shards;
 
-/// A node that is alone has its shards by then, or never.
+/// How long a single node waits for its shards to become ready.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// What is not handed over by then is left to an election.
+/// Shards that are not handed over within this time elect a new leader instead.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// What the cluster room is built from.
+/// The dependencies of [`Clustered`].
 pub(super) struct ClusterParts {
     pub(super) links: Arc<dyn Network>,
     pub(super) disks: Arc<KnownDisks>,
@@ -60,18 +60,18 @@ pub(super) struct ClusterParts {
     pub(super) runtime: Handle,
 }
 
-/// The cluster room. Its tasks run until [`Clustered::stop`].
+/// The running cluster components. Their tasks run until [`Clustered::stop`].
 pub(super) struct Clustered {
     pub(super) links: Arc<dyn Network>,
     pub(super) directory: Arc<Directory>,
     pub(super) membership: Arc<Membership>,
     pub(super) status: Arc<ClusterStatus>,
-    /// What all nodes measure.
+    /// Metrics of all nodes.
     pub(super) figures: Arc<AllFigures>,
-    /// All users, whoever owns them.
+    /// Routes requests to each user's owner.
     pub(super) router: Arc<Router>,
     pub(super) roster: Arc<LinkRoster>,
-    /// The cluster does not take this node with the settings that it has: it must end.
+    /// Set when the cluster rejects this node's settings. The node must then exit.
     pub(super) is_misfit: Arc<AtomicBool>,
     disks: Arc<KnownDisks>,
     disk_notes: DiskNotes,
@@ -79,9 +79,9 @@ pub(super) struct Clustered {
 }
 
 impl Clustered {
-    /// Builds it; it reaches the members that this node knows from before.
-    pub(super) fn start(config: &Config, ground: &ClusterParts) -> Clustered {
-        let ClusterParts { links, directory, shards, runtime, .. } = ground;
+    /// Starts the components and connects to previously known members.
+    pub(super) fn start(config: &Config, components: &ClusterParts) -> Clustered {
+        let ClusterParts { links, directory, shards, runtime, .. } = components;
         let log = Arc::new(GroupLog(Arc::clone(shards.meta()), shards.node_id()));
         let membership = Membership::new(MembershipParts {
             cluster_id: shards.cluster_id().to_owned(),
@@ -90,15 +90,15 @@ impl Clustered {
             peers: links.clone(),
             runtime: runtime.clone(),
         });
-        let router = Arc::new(router(config, ground));
+        let router = Arc::new(router(config, components));
         let replicas = Arc::new(LocalReplicas { shards: Arc::clone(shards), directory: Arc::clone(directory) });
-        let pulses = pulses(ground);
+        let heartbeats = heartbeats(components);
         links.serve(Service::Raft, Arc::new(HeardService { network: links.clone(), service: shards.raft_service() }));
         links.serve(Service::Shard, Arc::new(ServeSteps::new(replicas.clone(), runtime.clone())));
-        links.serve(Service::Session, Arc::new(sessions(ground)));
-        links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&ground.users), shards.clone(), runtime.clone())));
-        links.serve(Service::Pulse, pulses.clone());
-        links.serve(Service::Disk, ground.disks.clone());
+        links.serve(Service::Session, Arc::new(sessions(components)));
+        links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));
+        links.serve(Service::Pulse, heartbeats.clone());
+        links.serve(Service::Disk, components.disks.clone());
         links.serve(Service::Meta, Arc::new(ServeMembership::meta(Arc::clone(&membership))));
         links.serve(Service::Join, Arc::new(ServeMembership::join(Arc::clone(&membership))));
         let gauges = Arc::new(Gauges::new(config, Arc::clone(shards)));
@@ -107,7 +107,7 @@ impl Clustered {
         links.serve(Service::Clock, clocks.clone());
         let news = LinkNotifier {
             directory: Arc::clone(directory),
-            registry: Arc::clone(&ground.registry),
+            registry: Arc::clone(&components.registry),
             clocks: Arc::clone(&clocks),
             shards: Arc::downgrade(shards),
         };
@@ -119,14 +119,14 @@ impl Clustered {
 
         let leaders = Leaders { me: shards.node_id(), ops: replicas.clone(), peers: links.clone() };
         let balancer = Balancer::new(Arc::clone(directory), log, leaders);
-        let (disks, disk_notes) = (Arc::clone(&ground.disks), DiskNotes::of(config));
+        let (disks, disk_notes) = (Arc::clone(&components.disks), DiskNotes::of(config));
         let tasks = vec![
             runtime.spawn(Arc::clone(&disks).tell(Arc::clone(directory), links.clone())),
             runtime.spawn(disk_notes.clone().keep(Arc::clone(&disks))),
             runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
             runtime.spawn(Arc::clone(&roster).keep()),
             runtime.spawn(Arc::clone(directory).watch_over()),
-            runtime.spawn(pulses.run()),
+            runtime.spawn(heartbeats.run()),
             runtime.spawn(addresses.tell()),
             runtime.spawn(speak_up(Arc::clone(&membership))),
             runtime.spawn(Arc::clone(&clocks).run()),
@@ -141,53 +141,54 @@ impl Clustered {
         Clustered { links, directory, membership, status, figures, router, roster, is_misfit, disks, disk_notes, tasks }
     }
 
-    /// Other members, by what a join was told.
+    /// Registers the members returned by a join.
     pub(super) fn meet(&self, others: Vec<(NodeId, String)>) {
         others.into_iter().for_each(|(node, address)| self.roster.know(node, address));
     }
 
-    /// Makes itself known to the cluster: a node without others founds it, unless that was done; any other says where it is now, as soon as it is heard.
+    /// Announces this node to the cluster. A single node first initialises the cluster, if necessary. Any other node
+    /// announces its current addresses in the background, without waiting for its peers.
     ///
     /// # Errors
-    /// Of a node that is alone: its shards do not get ready. Of any other: a setting that never changes is not the cluster's. What other nodes must answer is not waited for.
+    /// Fails if a single node's shards do not become ready, or if an immutable setting differs from the cluster's.
     pub(super) async fn present_itself(
         &self,
         introduction: Introduction,
         settings: Settings,
-        ground: &ClusterParts,
+        components: &ClusterParts,
     ) -> Result<(), NodeError> {
-        if ground.shards.is_alone().await? {
-            ground.shards.wait_until_led(START_TIMEOUT).await?;
+        if components.shards.is_alone().await? {
+            components.shards.wait_until_led(START_TIMEOUT).await?;
             self.membership.found(introduction.clone(), settings.clone()).await?;
             self.membership.announce(introduction, settings).await?;
             self.until_owners_are_known().await;
             return Ok(());
         }
-        // With another lease than the others it would give to one device what another one still holds.
+        // With a different lease, this node could offer a delivery to one device while another still holds it.
         let agreed = self.directory.meta().state().settings.clone();
         if let Some(difference) = agreed.and_then(|agreed| agreed.fixed_difference(&settings)) {
             return Err(MetaRefusal::from(difference).into());
         }
         let (membership, is_misfit) = (Arc::clone(&self.membership), Arc::clone(&self.is_misfit));
-        ground.runtime.spawn(async move {
+        components.runtime.spawn(async move {
             if let Err(refusal) = membership.announce(introduction, settings).await {
-                error!(%refusal, "the cluster does not take what this node says of itself");
-                // Its own copy of what the cluster has agreed on was not that far.
+                error!(%refusal, "the cluster rejected this node's announcement");
+                // The check above missed this because the local copy of the metadata was behind.
                 is_misfit.store(matches!(refusal, MetaRefusal::Setting(_)), Ordering::Relaxed);
             }
         });
         Ok(())
     }
 
-    /// What a node owns itself it knows within a moment.
+    /// Waits until the directory knows the owners, which is quick on a single node.
     async fn until_owners_are_known(&self) {
         let mut changed = self.directory.changed();
         let known = async { while !self.directory.not_ready_reasons().is_empty() && changed.changed().await.is_ok() {} };
-        // It serves either way; `/readyz` says what is missing.
+        // Serve even after a timeout. `/readyz` reports what is missing.
         tokio::time::timeout(START_TIMEOUT, known).await.ok();
     }
 
-    /// Hands the shards that this node leads to other voters. Tells how many it still leads that others could.
+    /// Hands this node's shards over to other voters. Returns how many transferable shards it still leads.
     pub(super) async fn hand_over(&self, runtime: &Handle, shards: &Arc<Shards>) -> usize {
         let (shards, directory) = (Arc::clone(shards), Arc::clone(&self.directory));
         let handing = runtime.spawn(async move {
@@ -197,7 +198,8 @@ impl Clustered {
         handing.await.unwrap_or_default()
     }
 
-    /// Does what the cluster has decided about this node: drained, it sends its clients away; removed, it is to end, which the receiver tells.
+    /// Follows the cluster's decisions about this node. Disconnects the clients when the node is drained. The returned
+    /// receiver becomes true when the node has been removed and must exit.
     pub(super) fn obey(&self, runtime: &Handle, connections: &Arc<Connections>, limits: &Limits) -> watch::Receiver<bool> {
         let (removed, is_removed) = watch::channel(false);
         let (mut standing, mut refused) = (self.membership.standing(), self.links.refused_as_removed());
@@ -214,7 +216,7 @@ impl Clustered {
             }
             let connection_count = connections.count();
             let cut_count = connections.drain(spread, timeout).await;
-            info!(connection_count, cut_count, "this node is drained: its clients have been sent away");
+            info!(connection_count, cut_count, "node drained; clients disconnected");
             tokio::select! {
                 Ok(_) = standing.wait_for(|standing| *standing == Some(MemberStatus::Removed)) => {}
                 Ok(_) = refused.wait_for(|refused| *refused) => {}
@@ -225,7 +227,7 @@ impl Clustered {
         is_removed
     }
 
-    /// Ends the tasks and the links.
+    /// Stops the tasks and the links.
     pub(super) async fn stop(self) {
         self.tasks.iter().for_each(JoinHandle::abort);
         self.links.stop().await;
@@ -234,24 +236,24 @@ impl Clustered {
     }
 }
 
-fn router(config: &Config, ground: &ClusterParts) -> Router {
-    let shards = Arc::clone(&ground.shards);
+fn router(config: &Config, components: &ClusterParts) -> Router {
+    let shards = Arc::clone(&components.shards);
     Router::new(RouterParts {
-        owners: ground.directory.clone(),
-        peers: ground.links.clone(),
-        users: Arc::clone(&ground.users),
-        read: ground.shards.clone(),
+        owners: components.directory.clone(),
+        peers: components.links.clone(),
+        users: Arc::clone(&components.users),
+        read: components.shards.clone(),
         timeout: config.http.request_timeout.duration(),
         holds_all: Box::new(move || parts::holds_all(&shards)),
     })
 }
 
-fn pulses(ground: &ClusterParts) -> Arc<Heartbeats> {
-    let myself = LocalReporter { shards: Arc::clone(&ground.shards), connections: Arc::clone(&ground.connections) };
-    Arc::new(Heartbeats::new(Arc::clone(&ground.directory), Arc::new(myself), ground.links.clone()))
+fn heartbeats(components: &ClusterParts) -> Arc<Heartbeats> {
+    let myself = LocalReporter { shards: Arc::clone(&components.shards), connections: Arc::clone(&components.connections) };
+    Arc::new(Heartbeats::new(Arc::clone(&components.directory), Arc::new(myself), components.links.clone()))
 }
 
-fn sessions(ground: &ClusterParts) -> SessionService {
-    let (registry, sessions) = (Arc::clone(&ground.registry), Arc::clone(&ground.sessions));
-    SessionService { registry, sessions, peers: ground.links.clone(), owners: ground.directory.clone() }
+fn sessions(components: &ClusterParts) -> SessionService {
+    let (registry, sessions) = (Arc::clone(&components.registry), Arc::clone(&components.sessions));
+    SessionService { registry, sessions, peers: components.links.clone(), owners: components.directory.clone() }
 }

@@ -1,4 +1,5 @@
-//! Keeps how far the disks of the other members were when they were last heard, over a restart: where all nodes were down, nobody else remembers.
+//! Persists the last known disk state of the other members. After a restart of the whole cluster, this file is the only
+//! way to detect a rolled-back disk.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,7 +19,7 @@ use crate::ports::peers::NodeId;
 
 const FILE_NAME: &str = "disks.json";
 const VERSION: u32 = 1;
-/// So old may the note be after a crash of all nodes: a disk that has gone back by less is then not found out.
+/// The maximum age of the file after all nodes crash. A rollback by less than this goes undetected.
 const KEEP_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Serialize, Deserialize)]
@@ -27,7 +28,7 @@ struct KeptNotes {
     disks: BTreeMap<NodeId, DiskState>,
 }
 
-/// The note of a node. With `storage = "memory"` there is none, and need not be: there, every start is a new node.
+/// The path of the file. `None` with in-memory storage, where every start creates a new node.
 #[derive(Clone)]
 pub(super) struct DiskNotes(Option<PathBuf>);
 
@@ -36,21 +37,22 @@ impl DiskNotes {
         DiskNotes(config.node.written_dir().map(|dir| dir.join(FILE_NAME)))
     }
 
-    /// What was noted, for this run. A note that can't be read tells nothing.
+    /// Loads the stored states for this run. An unreadable file counts as empty.
     pub(super) fn read(&self, run: EdgeId) -> Arc<KnownDisks> {
         let read = self.0.as_deref().map(read);
         let disks = read.unwrap_or_else(|| Ok(BTreeMap::new())).unwrap_or_else(|error| {
-            warn!(file = FILE_NAME, %error, "how far the disks of the others were can't be read");
+            warn!(file = FILE_NAME, %error, "cannot read the stored disk states of the other members");
             BTreeMap::new()
         });
         Arc::new(KnownDisks::new(run, disks))
     }
 
-    /// Notes it again and again, for as long as it is polled.
+    /// Writes the states whenever they have changed. Runs until cancelled.
     pub(super) async fn keep(self, disks: Arc<KnownDisks>) {
         let mut kept = BTreeMap::new();
         loop {
-            // A copy that waits for its turn must not get it from this node's crash, by a note that is older than the copy.
+            // Write early when a duplicate process is rejected. Otherwise, if this node crashed, a record older than
+            // the duplicate's disk copy could let the duplicate in.
             disks.until_second_run(KEEP_EVERY).await;
             let now = disks.all();
             if now != kept {
@@ -60,13 +62,13 @@ impl DiskNotes {
         }
     }
 
-    /// Notes how it is now.
+    /// Writes the given states to the file.
     pub(super) async fn write(&self, disks: BTreeMap<NodeId, DiskState>) {
         let Some(path) = self.0.clone() else { return };
-        let text = serde_json::to_vec_pretty(&KeptNotes { version: VERSION, disks }).expect("a note is plain data");
+        let text = serde_json::to_vec_pretty(&KeptNotes { version: VERSION, disks }).expect("disk states are serializable");
         let written = blocking::run(move || roster::write(&path, &text)).await;
         if let Err(error) = written.unwrap_or_else(|error| Err(io::Error::other(error))) {
-            warn!(file = FILE_NAME, %error, "how far the disks of the others are can't be noted");
+            warn!(file = FILE_NAME, %error, "cannot store the disk states of the other members");
         }
     }
 }
@@ -77,7 +79,7 @@ fn read(path: &Path) -> io::Result<BTreeMap<NodeId, DiskState>> {
         read => read?,
     };
     let kept: KeptNotes = serde_json::from_slice(&text)?;
-    if kept.version == VERSION { Ok(kept.disks) } else { Err(io::Error::other("another version of this program wrote it")) }
+    if kept.version == VERSION { Ok(kept.disks) } else { Err(io::Error::other("the file was written by another version of engage")) }
 }
 
 #[cfg(test)]
@@ -85,7 +87,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_copy_that_was_refused_beside_its_original_is_known_after_a_crash() {
+    async fn rejected_disk_copy_is_detected_after_a_crash() {
         let folder = tempfile::tempdir().unwrap();
         let notes = DiskNotes(Some(folder.path().join(FILE_NAME)));
         let (member, disks) = (NodeId(3), notes.read(EdgeId(1)));
@@ -93,7 +95,7 @@ mod tests {
         let copy = DiskState { run: EdgeId(31), began_at: 41, sync_count: 0 };
         tokio::spawn(notes.clone().keep(Arc::clone(&disks)));
         disks.judge(member, original(40)).unwrap();
-        // Just before a note is due anyway, which would be too early.
+        // Reject the copy just before the periodic write, which would record too old a state.
         tokio::time::sleep(KEEP_EVERY - Duration::from_millis(50)).await;
         disks.refused_second_run();
         tokio::time::sleep(Duration::from_millis(100)).await;

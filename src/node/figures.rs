@@ -1,4 +1,4 @@
-//! Measures this node: words what telemetry has recorded, what the shards say of themselves and what the system says of the process as the figures of one node. Decides nothing.
+//! Collects this node's metrics from telemetry, the shards and the operating system into [`NodeFigures`].
 
 mod series;
 
@@ -18,10 +18,10 @@ use crate::telemetry::{self, Readings, names};
 /// Implements [`Measure`].
 pub(super) struct Gauges(Arc<Measured>);
 
-/// What is measured.
+/// The sources of the metrics.
 struct Measured {
     shards: Arc<Shards>,
-    /// None in memory mode.
+    /// `None` with in-memory storage.
     data_dir: Option<PathBuf>,
     bounds: Bounds,
 }
@@ -44,9 +44,10 @@ impl Gauges {
 #[async_trait]
 impl Measure for Gauges {
     async fn measure(&self) -> NodeFigures {
-        let ground = Arc::clone(&self.0);
-        // It reads files and a long text: nothing for a thread that others wait for. Only a runtime that ends leaves it undone.
-        blocking::run(move || ground.measure()).await.unwrap_or_default()
+        let sources = Arc::clone(&self.0);
+        // Measuring reads files and parses the metrics text, so it runs on a blocking thread. That fails only during
+        // runtime shutdown.
+        blocking::run(move || sources.measure()).await.unwrap_or_default()
     }
 }
 
@@ -100,7 +101,7 @@ fn times(readings: &Readings) -> Times {
     }
 }
 
-/// Of every other member.
+/// Returns the link metrics for every other member.
 fn links(readings: &Readings) -> Vec<LinkFigures> {
     let link = |(node, up): (String, u64)| {
         let labels: &[(&str, &str)] = &[("node", &node)];

@@ -1,5 +1,6 @@
-//! Keeps a process out of the groups until the other members have let it in, or can't be asked: a copy of a member's disk must neither vote nor acknowledge anything before
-//! somebody says that the original runs.
+//! Blocks Raft traffic until the other members have accepted this process or are found to be unreachable. A process
+//! started from a copy of a member's disk must not vote or acknowledge entries before a peer can report that the
+//! original is running.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use crate::ledger::model::version::Version;
 use crate::ports::network::Network;
 use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
 
-/// The way of the groups to the other nodes.
+/// Gates outgoing Raft messages.
 pub(super) struct HeardPeers(pub Arc<dyn Network>);
 
 #[async_trait]
@@ -33,7 +34,7 @@ impl Peers for HeardPeers {
     }
 }
 
-/// The way of the other nodes to the groups. Until the process is heard, they get no answer, as if it had not started yet.
+/// Gates incoming Raft messages. Until this process is accepted, peers get no response, as if it had not started.
 pub(super) struct HeardService {
     pub network: Arc<dyn Network>,
     pub service: Arc<dyn Serve>,

@@ -1,5 +1,5 @@
-//! A node without its sockets: shards, actors, cluster and API, plugged into each other. What it is reached by comes from outside: TCP and HTTP where it serves,
-//! something else in the simulation.
+//! A node without sockets: shards, actors, cluster components and API, wired together. The caller supplies the
+//! transports, which are TCP and HTTP in production and simulated in tests.
 
 use actix_rt::Arbiter;
 use actix_web::web;
@@ -48,33 +48,33 @@ use crate::ports::peers::NodeId;
 use crate::shard::config::Tuning;
 use crate::shard::{Home, Identity, ShardPorts, Shards};
 
-/// Makes the links of a node that knows who it is, and how far the disks of all nodes are.
+/// Creates a node's links from its identity and the known disk states.
 pub type MakeNetwork<'a> = &'a mut dyn FnMut(&Identity, &Arc<KnownDisks>) -> Result<Arc<dyn Network>, NodeError>;
-/// Changes numbers.
+/// Adjusts the shards' tuning parameters.
 pub type Tune<'a> = &'a dyn Fn(&mut Tuning);
 
-/// What a node is built on.
+/// The inputs of [`Inner::start`].
 pub struct Foundation<'a> {
-    /// Checked, and with all secrets.
+    /// A validated configuration with all secrets filled in.
     pub config: &'a Config,
-    /// The number of this run, which no other has.
+    /// The unique ID of this process run.
     pub run: EdgeId,
-    /// Where publishers and clients reach it.
+    /// The address for publishers and clients.
     pub http: SocketAddr,
-    /// Where other nodes reach it.
+    /// The address for other nodes.
     pub cluster: SocketAddr,
     pub home: Home,
-    /// The way to the receivers of webhooks.
+    /// The webhook transport.
     pub post: Arc<dyn Post>,
-    /// What shards and links run on.
+    /// The runtime for shards and links.
     pub runtime: Handle,
-    /// Makes the links of a node, once it is known who it is.
+    /// Creates the links once the node's identity is known.
     pub network: MakeNetwork<'a>,
-    /// Changes numbers of the shards that are in no configuration.
+    /// Adjusts shard parameters that have no configuration key.
     pub tune: Tune<'a>,
 }
 
-/// A node without its sockets. To be ended by [`Inner::give_away`], [`Inner::send_away`], [`Inner::end`].
+/// A node without sockets. To stop it, call [`Inner::give_away`], [`Inner::send_away`] and [`Inner::end`] in order.
 pub struct Inner {
     pub shards: Arc<Shards>,
     pub edge: Arc<Edge>,
@@ -86,46 +86,47 @@ pub struct Inner {
     hooks: web::Data<Hooks>,
     campaigns: web::Data<Campaigns>,
     merges: web::Data<Merges>,
-    /// Sends what is due of the webhooks.
+    /// The webhook delivery task.
     sending: JoinHandle<()>,
-    /// Finish and end what is due of campaigns and merges.
+    /// The background tasks for campaigns and merges.
     tending: [JoinHandle<()>; 2],
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
 }
 
 impl Inner {
-    /// Builds a node and brings it up: a member as before, a new member, or the founder of a cluster. The other nodes can reach it already while this runs.
+    /// Builds and starts a node as an existing member, a joining node or the first node of a new cluster. Other nodes
+    /// can already reach it while this runs.
     ///
     /// # Errors
-    /// [`NodeError`]; nothing runs on then.
+    /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
     pub async fn start(foundation: Foundation<'_>, joining: Option<&Joining>) -> Result<Inner, NodeError> {
         let Foundation { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
         let (keys, secrets) = (parts::token_keys(config)?, parts::cluster_secrets(config)?);
-        let applicant = JoiningNode { config, run, http, cluster };
-        let (identity, others) = who_it_is(&applicant, &home, joining).await?;
+        let joining_node = JoiningNode { config, run, http, cluster };
+        let (identity, others) = resolve_identity(&joining_node, &home, joining).await?;
         let disks = DiskNotes::of(config).read(run);
         let links = network(&identity, &disks)?;
-        let (ground, limits) = lay_ground(&applicant, (home, &identity, tune), (links, disks, runtime)).await?;
-        let clustered = Clustered::start(config, &ground);
+        let (components, limits) = start_components(&joining_node, (home, &identity, tune), (links, disks, runtime)).await?;
+        let clustered = Clustered::start(config, &components);
         clustered.meet(others);
-        let introduction = applicant.introduction(&identity.node_uuid);
-        if let Err(error) = clustered.present_itself(introduction, parts::meta_settings(config), &ground).await {
-            ground.shards.stop().await;
+        let introduction = joining_node.introduction(&identity.node_uuid);
+        if let Err(error) = clustered.present_itself(introduction, parts::meta_settings(config), &components).await {
+            components.shards.stop().await;
             clustered.stop().await;
             return Err(error);
         }
         let hooks = parts::hooks(&secrets, &clustered, post);
-        Ok(Inner::assemble(config, (ground, limits, keys), clustered, hooks))
+        Ok(Inner::assemble(config, (components, limits, keys), clustered, hooks))
     }
 
     fn assemble(
         config: &Config,
-        (ground, limits, keys): (ClusterParts, Arc<Limits>, TokenKeys),
+        (components, limits, keys): (ClusterParts, Arc<Limits>, TokenKeys),
         clustered: Clustered,
         hooks: Arc<Hooks>,
     ) -> Inner {
-        let ClusterParts { shards, registry, sessions, connections, runtime, .. } = ground;
+        let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
         let edge = Arc::new(Edge { sessions, connections, keys, limits });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
@@ -154,7 +155,7 @@ impl Inner {
         }
     }
 
-    /// What an HTTP worker serves. Each worker also takes its share of the user actors.
+    /// Returns the route configuration for an HTTP worker. Each worker also runs a share of the user actors.
     pub fn served(&self) -> impl Fn(&mut web::ServiceConfig) + Clone + Send + 'static + use<> {
         let (api, cluster, health, clients) = (self.api.clone(), self.cluster.clone(), self.health.clone(), self.clients.clone());
         let (hooks, campaigns, merges) = (self.hooks.clone(), self.campaigns.clone(), self.merges.clone());
@@ -173,14 +174,14 @@ impl Inner {
         }
     }
 
-    /// What is read again when its file changes, of the keys that this node checks with.
+    /// Returns the reloaders for token keys and API keys that come from files.
     pub(super) fn reloaded_keys(&self, config: &Config) -> Vec<Reloaded> {
         let (auth, edge, api) = (config.auth.clone(), Arc::clone(&self.edge), self.api.clone());
         let files = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file].into_iter().flatten().cloned().collect::<Vec<_>>();
         let tokens = {
             let auth = auth.clone();
             let read = move || parts::verifier(&auth).map(|keys| edge.keys.replace(keys)).map_err(|error| error.to_string());
-            Reloaded { what: "the keys of tokens", files, read: Box::new(read) }
+            Reloaded { what: "token keys", files, read: Box::new(read) }
         };
         let files = auth.api_keys_file.iter().cloned().collect();
         let read = move || {
@@ -190,11 +191,12 @@ impl Inner {
             api.keys.replace(auth.api_keys);
             Ok(())
         };
-        let callers = Reloaded { what: "the keys of the API", files, read: Box::new(read) };
+        let callers = Reloaded { what: "API keys", files, read: Box::new(read) };
         [tokens, callers].into_iter().filter(|reloaded| !reloaded.files.is_empty()).collect()
     }
 
-    /// The cluster's secret, where it stands in a file: links are proven with it, and what lies encrypted in the ledger.
+    /// Returns the reloader for `cluster.secret_file`. The secret authenticates links and encrypts webhook secrets in
+    /// the ledger.
     pub(super) fn reloaded_secret(&self, config: &Config, links: LinkSecret) -> Option<Reloaded> {
         let (cluster, hooks) = (config.cluster.clone(), self.hooks.clone());
         let files = vec![cluster.secret_file.clone()?];
@@ -204,39 +206,41 @@ impl Inner {
             hooks.take_cluster_secrets(&secrets);
             Ok(())
         };
-        Some(Reloaded { what: "the secret of the cluster", files, read: Box::new(read) })
+        Some(Reloaded { what: "cluster secret", files, read: Box::new(read) })
     }
 
-    /// Puts user actors there too.
+    /// Adds a thread on which user actors can run.
     pub fn place(&self, place: impl ActorThread + 'static) {
         self.registry.place(place);
     }
 
-    /// Whether all that a new member is to hold has been copied to it, and it serves.
+    /// Whether the node has all its assigned replicas and is ready.
     #[must_use]
     pub fn has_caught_up(&self) -> bool {
         self.clustered.directory.catching_up().is_complete() && self.clustered.directory.not_ready_reasons().is_empty()
     }
 
-    /// Becomes something when the other members do not hear this process.
+    /// Returns a receiver that becomes `Some` when the other members reject this process.
     #[must_use]
     pub fn unheard(&self) -> watch::Receiver<Option<IdentityRejection>> {
         self.clustered.links.unheard()
     }
 
-    /// Does from now on what the cluster decides about this node; see [`Clustered::obey`]. The receiver turns true when the node is to end, since it was removed.
+    /// Starts following the cluster's decisions about this node; see [`Clustered::obey`]. The receiver becomes true
+    /// when the node has been removed and must exit.
     pub fn obey(&self, limits: &config::Limits) -> watch::Receiver<bool> {
         self.clustered.obey(&self.runtime, &self.edge.connections, limits)
     }
 
-    /// The first part of a stop: it is not ready any more, and what it owns is handed to others. Tells how many shards it could not hand over.
+    /// Shutdown step 1: reports not ready and hands the shards over. Returns how many could not be handed over.
     pub async fn give_away(&self) -> usize {
         self.health.drain();
         self.clustered.directory.stop();
         self.clustered.hand_over(&self.runtime, &self.shards).await
     }
 
-    /// The second part: every client gets `bye` and a Close. Tells how many did not go by themselves.
+    /// Shutdown step 2: sends `bye` and a Close frame to every client. Returns how many had to be disconnected
+    /// forcibly.
     pub async fn send_away(&self, limits: &config::Limits) -> usize {
         self.api.close_feeds();
         let (spread, timeout) = (limits.drain_spread.duration(), limits.drain_timeout.duration());
@@ -248,7 +252,7 @@ impl Inner {
         })
     }
 
-    /// The last part: the shards sync and end, and the links with them.
+    /// Shutdown step 3: syncs and stops the shards, then stops the links.
     pub async fn end(self) {
         self.sending.abort();
         self.tending.iter().for_each(JoinHandle::abort);
@@ -257,15 +261,16 @@ impl Inner {
     }
 }
 
-/// A member as before, a new member, or the founder of a cluster. With a new member come the addresses of the others.
-async fn who_it_is(
-    applicant: &JoiningNode<'_>,
+/// Loads the node's identity, or obtains one by joining or creating a cluster. A join also returns the addresses of the
+/// other members.
+async fn resolve_identity(
+    joining_node: &JoiningNode<'_>,
     home: &Home,
     joining: Option<&Joining>,
 ) -> Result<(Identity, Vec<(NodeId, String)>), NodeError> {
-    let configured = applicant.config.cluster.shards;
+    let configured = joining_node.config.cluster.shards;
     let (identity, others) = match (joining, home.identity()) {
-        (Some(joining), None) => applicant.join(home, joining).await?,
+        (Some(joining), None) => joining_node.join(home, joining).await?,
         (_, Some(identity)) => (identity, Vec::new()),
         (None, None) => (home.found(configured)?, Vec::new()),
     };
@@ -275,20 +280,20 @@ async fn who_it_is(
     Ok((identity, others))
 }
 
-/// Brings the shards up, and the actors around them.
-async fn lay_ground(
-    applicant: &JoiningNode<'_>,
+/// Starts the shards and the actors that use them.
+async fn start_components(
+    joining_node: &JoiningNode<'_>,
     (home, identity, tune): (Home, &Identity, Tune<'_>),
     (links, disks, runtime): (Arc<dyn Network>, Arc<KnownDisks>, Handle),
 ) -> Result<(ClusterParts, Arc<Limits>), NodeError> {
-    let config = applicant.config;
+    let config = joining_node.config;
     let meta = Arc::new(Meta::default());
-    let directory = Arc::new(Directory::new(parts::directory(applicant, identity, Arc::clone(&meta))));
+    let directory = Arc::new(Directory::new(parts::directory(joining_node, identity, Arc::clone(&meta))));
     let effects = Arc::new(late_effects::LateEffects::default());
-    let seams = ShardPorts { peers: Arc::new(HeardPeers(links.clone())), effects: effects.clone(), meta };
+    let ports = ShardPorts { peers: Arc::new(HeardPeers(links.clone())), effects: effects.clone(), meta };
     let mut shards_config = parts::shards_config(config);
     tune(&mut shards_config.tuning);
-    let shards = Shards::start(shards_config, home, seams, runtime.clone()).await?;
+    let shards = Shards::start(shards_config, home, ports, runtime.clone()).await?;
     let (group, me) = (Arc::downgrade(&shards), shards.node_id());
     directory.ask_for_own_vote(move || {
         let members = group.upgrade().and_then(|shards| shards.meta().members());
@@ -300,10 +305,10 @@ async fn lay_ground(
     let limits = Arc::new(parts::actor_limits(config));
     let registry = Registry::new(parts::shared(shards.clone(), directory.clone(), limits.clone()));
     effects.lead_to(&registry);
-    let ways = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
-    let sessions = Sessions::new(ways, identity.shards);
+    let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
+    let sessions = Sessions::new(edge_routes, identity.shards);
     runtime.spawn(Sessions::tend(Arc::downgrade(&sessions)));
-    let connections = Connections::new(applicant.run, limits.clone());
+    let connections = Connections::new(joining_node.run, limits.clone());
     runtime.spawn(Connections::sweep(Arc::downgrade(&connections)));
     let users: Arc<dyn Users> = registry.clone();
     Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))

@@ -1,5 +1,5 @@
-//! How a node becomes a member: it asks a member of the cluster, as a guest, until it is taken in or turned down; keeps what it is told; and then waits until it holds what it
-//! is to hold. Interrupted anywhere, it goes on under the same uuid.
+//! Joins a cluster. The node sends join requests until it is accepted or rejected, stores its new identity, and waits
+//! for its replicas to catch up. An interrupted join resumes with the same UUID.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -24,30 +24,30 @@ use crate::ports::network::IdentityRejection;
 use crate::ports::peers::NodeId;
 use crate::shard::{Home, Identity};
 
-/// The pause before the peer is asked again.
+/// The delay between join attempts.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How often it is looked at how far the replicas are.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// How often catch-up progress is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The way to a member, for who is none yet.
+/// The transport over which a non-member contacts the cluster.
 #[async_trait]
 pub trait JoinTransport: Send + Sync {
-    /// Asks to be taken in. `node_uuid` is who asks.
+    /// Sends a join request on behalf of the node `node_uuid`.
     ///
     /// # Errors
-    /// [`GuestError`].
+    /// Returns [`GuestError`] if no member responds or the handshake fails.
     async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, GuestError>;
 }
 
-/// A join: whom to ask, and whom to tell.
+/// The transport and progress callback of a join.
 pub struct Joining {
-    /// Who is asked, for people.
+    /// The peer addresses, for display.
     pub peer: String,
     pub progress: Watcher,
     pub guest: Arc<dyn JoinTransport>,
 }
 
-/// What this start says of itself.
+/// The details that a starting node presents to the cluster.
 pub(super) struct JoiningNode<'a> {
     pub(super) config: &'a Config,
     pub(super) run: EdgeId,
@@ -56,7 +56,6 @@ pub(super) struct JoiningNode<'a> {
 }
 
 impl JoiningNode<'_> {
-    /// How this node presents itself.
     pub(super) fn introduction(&self, uuid: &str) -> Introduction {
         Introduction {
             uuid: uuid.to_owned(),
@@ -67,10 +66,11 @@ impl JoiningNode<'_> {
         }
     }
 
-    /// Has the node taken in. Asks until it is, or is turned down for good. Returns who it is, and where the other members are.
+    /// Retries the join until it is accepted or permanently rejected. Returns the node's identity and the addresses of
+    /// the other members.
     ///
     /// # Errors
-    /// [`NodeError::Join`], [`NodeError::Guest`], and those of the data directory.
+    /// Returns [`NodeError::Join`], [`NodeError::Guest`] or a data directory error.
     pub(super) async fn join(&self, home: &Home, joining: &Joining) -> Result<(Identity, Vec<(NodeId, String)>), NodeError> {
         let uuid = home.prepare_join()?;
         let request = JoinRequest { introduction: self.introduction(&uuid), settings: parts::meta_settings(self.config) };
@@ -93,17 +93,17 @@ impl JoiningNode<'_> {
             (joining.progress)(Progress::Retrying { peer: joining.peer.clone(), why });
             tokio::time::sleep(PAUSE).await;
         }
-        unreachable!("attempts are without end")
+        unreachable!("the retry loop never ends")
     }
 }
 
-/// What may become of a node while it catches up, so that it never will.
+/// Conditions under which a node can never catch up.
 pub(super) struct CatchUpFailures {
-    /// The cluster has taken it out.
+    /// The cluster has removed the node.
     pub(super) removed: watch::Receiver<bool>,
-    /// The others don't hear this process.
+    /// The other members have rejected this process.
     pub(super) unheard: watch::Receiver<Option<IdentityRejection>>,
-    /// A group has failed for good.
+    /// A Raft group has failed permanently.
     pub(super) failed: watch::Receiver<bool>,
 }
 
@@ -119,21 +119,21 @@ impl CatchUpFailures {
     }
 }
 
-/// A node serves, and has yet to get what it is to hold.
+/// A node that is serving but does not have all its replicas yet.
 pub(super) struct CatchingUp {
-    pub(super) setbacks: CatchUpFailures,
+    pub(super) failures: CatchUpFailures,
     pub(super) progress: Watcher,
 }
 
 impl CatchingUp {
-    /// Waits until the node holds all that it is to hold.
+    /// Waits until the node has all its assigned replicas.
     ///
     /// # Errors
-    /// Any of the [`CatchUpFailures`].
+    /// Fails on any of the [`CatchUpFailures`].
     pub(super) async fn run(&self, clustered: &Clustered, data_dir: &Path) -> Result<(), NodeError> {
         let mut told = None;
         loop {
-            self.setbacks.check(data_dir)?;
+            self.failures.check(data_dir)?;
             let catching_up = clustered.directory.catching_up();
             let state = (catching_up.is_planned, catching_up.done, catching_up.all);
             if catching_up.is_planned && told.replace(state) != Some(state) {
@@ -143,15 +143,15 @@ impl CatchingUp {
                 (self.progress)(Progress::Ready);
                 return Ok(());
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Takes the address.
+/// Binds the cluster port. If the default address is in use, falls back to a free port.
 ///
 /// # Errors
-/// [`NodeError::ClusterListen`].
+/// Returns [`NodeError::ClusterListen`] if binding fails.
 pub(super) fn bind(cluster: &Cluster) -> Result<TcpListener, NodeError> {
     let address = cluster.listen;
     let refused = |error| NodeError::ClusterListen { address, error };
@@ -159,7 +159,7 @@ pub(super) fn bind(cluster: &Cluster) -> Result<TcpListener, NodeError> {
         Err(error) if error.kind() == ErrorKind::AddrInUse && address == Cluster::default().listen => {
             let listener = TcpListener::bind(SocketAddr::new(address.ip(), 0)).map_err(refused)?;
             let taken = listener.local_addr().map_err(refused)?;
-            warn!(%address, %taken, "the usual port for other nodes is in use, so this node takes another; hint: set cluster.listen");
+            warn!(%address, %taken, "the default cluster port is in use, using another port; hint: set cluster.listen");
             Ok(listener)
         }
         bound => bound.map_err(refused),

@@ -1,5 +1,5 @@
-//! The keys of an identity provider, by `auth.jwks_url`: asked for at the start, when they have grown old by what the provider said, and when a token comes whose key nobody knows. While it can't be reached, the
-//! last good ones stay in force, also over a restart.
+//! Fetches an identity provider's keys from `auth.jwks_url`: at startup, when the cached keys expire, and when a token
+//! has an unknown key ID. While the provider is unreachable, the last good keys stay in use, even across a restart.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -19,16 +19,16 @@ use crate::protocol::token::{Rules, Verifier};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_MAX_BYTES: usize = 1 << 20;
-/// How old keys may be where the provider does not say, at least, and at most.
+/// The default, minimum and maximum cache lifetime of the keys.
 const AGE: Duration = Duration::from_secs(3_600);
 const AGE_MIN: Duration = Duration::from_secs(60);
 const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// Where the last good ones are kept, in the data directory.
+/// The cache file in the data directory.
 pub(super) const FILE_NAME: &str = "jwks.json";
-/// What the file says beside them of where they came from. Readers of key sets pass over members that they don't know.
+/// The member of the cache file that records the source URL. JWKS readers ignore unknown members.
 const ADDRESS_MEMBER: &str = "engage_jwks_url";
 
-/// Where keys come from, and what else a token must be.
+/// The JWKS URL and the validation rules for tokens.
 pub(super) struct KeyAddress {
     pub(super) url: String,
     pub(super) rules: Rules,
@@ -36,14 +36,14 @@ pub(super) struct KeyAddress {
 }
 
 impl KeyAddress {
-    /// What was known of this address when the node ran last; nobody's key otherwise.
+    /// Returns a verifier with the cached keys for this URL, or with no keys if none are cached.
     pub(super) fn kept(&self) -> Verifier {
         let kept = std::fs::read_to_string(self.file()).ok().filter(|document| self.may_have_said(document));
         let keys = kept.and_then(|document| Verifier::from_jwks(&document).ok());
         keys.unwrap_or_else(Verifier::of_nobody).by(self.rules.clone())
     }
 
-    /// Whether a document that was kept came from here. One of the version before does not say.
+    /// Whether a cached document may have come from this URL. Files from earlier builds do not record a URL.
     fn may_have_said(&self, document: &str) -> bool {
         let members: Map<String, Value> = serde_json::from_str(document).unwrap_or_default();
         members.get(ADDRESS_MEMBER).is_none_or(|address| *address == self.url)
@@ -53,7 +53,7 @@ impl KeyAddress {
         self.data_dir.join(FILE_NAME)
     }
 
-    /// Keeps the keys of an edge fresh, for as long as it is polled.
+    /// Keeps the edge's keys up to date. Runs until cancelled.
     pub(super) async fn follow(self, edge: Arc<Edge>) {
         let (mut known, mut has_failed) = (String::new(), false);
         let url = shown_address(&self.url);
@@ -64,7 +64,7 @@ impl KeyAddress {
                         self.take(&edge, &document).await;
                         known = document;
                     } else if has_failed {
-                        info!(url, "the keys of tokens can be asked for again");
+                        info!(url, "JWKS endpoint is reachable again");
                     }
                     has_failed = false;
                     age
@@ -74,7 +74,7 @@ impl KeyAddress {
                         warn!(
                             url,
                             error,
-                            "the keys of tokens can't be asked for; those that are known stay in force, and without any nobody can connect"
+                            "cannot fetch JWKS; cached keys stay in use, and without any no client can connect"
                         );
                     }
                     ASK_EVERY
@@ -92,18 +92,18 @@ impl KeyAddress {
         let url = shown_address(&self.url);
         match Verifier::from_jwks(document) {
             Ok(keys) => {
-                info!(url, "tokens are checked with the keys of this address");
+                info!(url, "loaded token keys from JWKS endpoint");
                 edge.keys.replace(keys.by(self.rules.clone()));
                 if let Err(error) = self.keep(document).await {
-                    warn!(path = %self.file().display(), %error, "the keys of tokens can't be kept for the next start");
+                    warn!(path = %self.file().display(), %error, "cannot cache JWKS for the next start");
                 }
             }
-            Err(error) => warn!(url, %error, "the answer can't be used; the keys of before stay in force"),
+            Err(error) => warn!(url, %error, "invalid JWKS response; the previous keys stay in use"),
         }
     }
 
     async fn keep(&self, document: &str) -> std::io::Result<()> {
-        // A node in memory whose secrets are configured has no folder yet.
+        // An in-memory node with configured secrets has no data directory yet.
         DirBuilder::new().recursive(true).mode(0o700).create(&self.data_dir).await?;
         let path = self.file();
         let aside = path.with_extension("json.new");
@@ -118,40 +118,41 @@ impl KeyAddress {
         tokio::fs::rename(&aside, path).await
     }
 
-    /// The document, and how long it holds.
+    /// Fetches the document and returns it with its cache lifetime.
     async fn ask(&self) -> Result<(String, Duration), String> {
         let words = |error: reqwest::Error| {
             let error = error.without_url();
             let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
             causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
         };
-        // Another part of the process may have set it already, to the same.
+        // This fails harmlessly if the same provider is already installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let builder = || Client::builder().timeout(ANSWER_TIMEOUT).user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
         let client = match builder().build() {
-            // A machine without certificates of authorities has none for TLS. Where it has some, an address without TLS may still lead to one with it.
+            // Building fails on a machine without CA certificates, which plain HTTP does not need. Try with them first,
+            // because an HTTP URL may redirect to HTTPS.
             Err(_) if self.url.starts_with("http://") => builder().tls_certs_only([]).build(),
             built => built,
         };
         let client = client.map_err(words)?;
         let answer = client.get(&self.url).header(ACCEPT, "application/json").send().await.map_err(words)?;
         if !answer.status().is_success() {
-            return Err(format!("it was answered {}", answer.status().as_u16()));
+            return Err(format!("the server returned status {}", answer.status().as_u16()));
         }
         let said = answer.headers().get(CACHE_CONTROL).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let (mut document, mut parts) = (Vec::new(), answer.bytes_stream());
         while let Some(part) = parts.next().await {
             document.extend_from_slice(&part.map_err(words)?);
             if document.len() > DOCUMENT_MAX_BYTES {
-                return Err("the answer is larger than 1 MiB".to_owned());
+                return Err("the response is larger than 1 MiB".to_owned());
             }
         }
-        let document = String::from_utf8(document).map_err(|_| "the answer is not UTF-8".to_owned())?;
+        let document = String::from_utf8(document).map_err(|_| "the response is not UTF-8".to_owned())?;
         Ok((document, age_of(said.as_deref())))
     }
 }
 
-/// `max-age`, within our own bounds. What is not to be kept is as old as can be at once.
+/// Returns the clamped `max-age` of a `Cache-Control` header. `no-store` and `no-cache` give the minimum.
 fn age_of(cache_control: Option<&str>) -> Duration {
     let said = cache_control.unwrap_or_default().to_ascii_lowercase();
     let seconds_of =
@@ -167,7 +168,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn keys_are_kept_also_where_a_node_has_no_folder_yet() {
+    async fn key_cache_creates_the_data_dir() {
         let folder = tempfile::tempdir().unwrap();
         let rules = Rules { issuers: Vec::new(), audiences: Vec::new(), leeway_ms: 0 };
         let address = KeyAddress { url: String::new(), rules, data_dir: folder.path().join("data") };
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn keys_that_were_kept_are_those_of_their_address_alone() {
+    async fn cached_keys_are_bound_to_their_url() {
         const DOCUMENT: &str =
             r#"{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"k","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
         let folder = tempfile::tempdir().unwrap();
@@ -186,15 +187,15 @@ mod tests {
         let kept = || [&old, &new].map(|address| format!("{:?}", address.kept()));
         old.keep(DOCUMENT).await.unwrap();
         assert_eq!(kept(), ["Verifier(<1 keys>)", "Verifier(<0 keys>)"]);
-        // The version before reads it as it stands.
+        // Earlier builds can read the file unchanged.
         assert!(Verifier::from_jwks(&std::fs::read_to_string(old.file()).unwrap()).is_ok());
-        // And wrote what it was answered.
+        // They stored the response as it was, without the URL.
         std::fs::write(old.file(), DOCUMENT).unwrap();
         assert_eq!(kept(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
     }
 
     #[test]
-    fn keys_hold_as_long_as_the_provider_says_within_bounds() {
+    fn cache_lifetime_is_clamped_max_age() {
         for (said, seconds) in [
             (None, 3_600),
             (Some("public, max-age=600"), 600),

@@ -1,4 +1,4 @@
-//! The way from the shards to the users' actors, which start after them.
+//! Forwards shard effects to the user actors, which start after the shards.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -8,14 +8,15 @@ use crate::ledger::model::ids::ShardId;
 use crate::owner::registry::Registry;
 use crate::ports::CarryOut;
 
-/// The shards start before the actors, which need them. What a shard does before anybody can be connected has effects for nobody; what it owns by then is kept.
+/// The shards start before the actors that depend on them. Until the actors exist, effects are dropped, because no
+/// client can be connected yet, and shard ownership is buffered.
 #[derive(Default)]
 pub(super) struct LateEffects(Mutex<Late>);
 
 enum Late {
-    /// What is owned, until there is somebody to tell.
+    /// The owned shards and their terms, buffered until the registry exists.
     Early(BTreeMap<ShardId, u64>),
-    /// Weak: the actors hold the shards.
+    /// Weak, because the actors hold the shards.
     Led(Weak<Registry>),
 }
 
@@ -26,18 +27,18 @@ impl Default for Late {
 }
 
 impl LateEffects {
-    /// From now on, effects go to these actors.
+    /// Connects the registry and replays the buffered ownership.
     pub(super) fn lead_to(&self, registry: &Arc<Registry>) {
         let mut late = self.late();
         let Late::Early(owned) = std::mem::replace(&mut *late, Late::Led(Arc::downgrade(registry))) else {
-            unreachable!("effects lead to one registry");
+            unreachable!("the registry is connected only once");
         };
         for (shard, term) in owned {
             registry.owned(shard, term);
         }
     }
 
-    /// Whom to tell, once there is somebody.
+    /// Returns the registry if it is connected. Otherwise applies `early` to the buffered ownership.
     fn led(&self, early: impl FnOnce(&mut BTreeMap<ShardId, u64>)) -> Option<Arc<Registry>> {
         match &mut *self.late() {
             Late::Early(owned) => {

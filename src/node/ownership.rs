@@ -1,5 +1,5 @@
-//! Whose the files of a data directory are. Where root makes some in that of a service (`sudo engage restore`, `sudo engage join`), the service's node could not read them: they are left to whom the
-//! directory belongs.
+//! Fixes file ownership in the data directory. Files that root creates with `sudo engage restore` or `sudo engage join`
+//! would be unreadable for the service user, so they are transferred to the directory's owner.
 
 use std::fs::{File, Metadata};
 use std::io;
@@ -17,7 +17,7 @@ use crate::shard::data_dir::set_aside;
 
 const ROOT: u32 = 0;
 
-/// Gives what root has made of a node's data to whom the directory belongs. Does nothing for anybody else.
+/// Transfers root-owned node data to the directory's owner. Does nothing unless running as root.
 pub(super) fn leave_to_owner(data_dir: &Path) -> io::Result<()> {
     let folder = File::open(data_dir)?;
     let owner = folder.metadata()?;
@@ -28,7 +28,7 @@ pub(super) fn leave_to_owner(data_dir: &Path) -> io::Result<()> {
     set_aside::DATA.into_iter().chain(others).try_for_each(|name| give(&folder, name, &owner))
 }
 
-/// Gives away what bears that name, and all that is in it. Links are not followed, and a file that has another name, too, stays as it is: somebody could have laid it out for root.
+/// Transfers an entry recursively. Skips symlinks and hard-linked files, which an attacker could have planted for root.
 fn give(folder: &File, name: impl Arg, owner: &Metadata) -> io::Result<()> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let found = match openat(folder, name, flags, Mode::empty()) {

@@ -1,4 +1,4 @@
-//! Words the configuration as each room wants it. No logic beyond that; a setting that is in no configuration does not exist here.
+//! Translates the configuration into each module's settings. Contains no other logic.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -40,12 +40,12 @@ use crate::rng::rng;
 use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::{Home, Identity, Shards, hash};
 
-/// A number for this run of the node that no other run has.
+/// Generates a random, unique ID for this process run.
 pub(super) fn draw_edge() -> EdgeId {
     EdgeId(rng().random())
 }
 
-/// The keys of clients' tokens, as they are at the start.
+/// Returns the initial keys for verifying client tokens.
 pub(super) fn token_keys(config: &Config) -> Result<TokenKeys, NodeError> {
     match key_address(config) {
         Some(address) => Ok(TokenKeys::of_address(address.kept())),
@@ -53,9 +53,9 @@ pub(super) fn token_keys(config: &Config) -> Result<TokenKeys, NodeError> {
     }
 }
 
-/// Where an identity provider has the keys, if it is asked.
+/// Returns the JWKS source if `auth.jwks_url` is set.
 pub(super) fn key_address(config: &Config) -> Option<KeyAddress> {
-    // Also of a node that keeps nothing else: without the keys nobody could connect while the provider is away.
+    // In-memory nodes also cache the keys on disk. Otherwise no client could connect while the provider is down.
     Some(KeyAddress { url: config.auth.jwks_url.clone()?, rules: rules(&config.auth), data_dir: config.node.data_dir.clone() })
 }
 
@@ -63,7 +63,7 @@ fn rules(auth: &Auth) -> Rules {
     Rules { issuers: auth.issuer.clone(), audiences: auth.audience.clone(), leeway_ms: auth.leeway.ms() }
 }
 
-/// The keys that files and the configuration have now.
+/// Builds a verifier from the configuration and the current contents of its key files.
 pub(super) fn verifier(auth: &Auth) -> Result<Verifier, NodeError> {
     keys_of(auth).map(|keys| keys.by(rules(auth)))
 }
@@ -89,7 +89,7 @@ fn read(key: &'static str, path: &Path) -> Result<String, NodeError> {
     std::fs::read_to_string(path).map_err(|error| NodeError::TokenKeyFile { key, path: path.display().to_string(), error })
 }
 
-pub(super) fn server_settings(config: &Config, room: SocketBudget) -> Result<server::Settings, NodeError> {
+pub(super) fn server_settings(config: &Config, budget: SocketBudget) -> Result<server::Settings, NodeError> {
     let http = &config.http;
     let tls = match (&http.tls_cert, &http.tls_key) {
         (Some(cert), Some(key)) => Some(tls::Certificate::read(cert, key)?),
@@ -99,7 +99,7 @@ pub(super) fn server_settings(config: &Config, room: SocketBudget) -> Result<ser
         backlog: http.backlog,
         tls,
         workers: usize::from(http.workers),
-        sockets_max: usize::try_from(room.sockets_max).unwrap_or(usize::MAX),
+        sockets_max: usize::try_from(budget.sockets_max).unwrap_or(usize::MAX),
         header_timeout: http.header_timeout.duration(),
         body_timeout: http.body_timeout.duration(),
         keep_alive: http.keep_alive.duration(),
@@ -127,7 +127,7 @@ fn ledger_settings(config: &Config) -> Settings {
     }
 }
 
-/// The most bytes that the outcomes of all shards may take. A node in memory has a smaller bound of its own.
+/// The size limit for the outcomes of all shards. In-memory storage has a lower cap.
 pub(super) fn outcomes_bytes(config: &Config) -> u64 {
     let most = config.outcomes.max_bytes.bytes();
     if config.node.storage == Storage::Memory { most.min(Outcomes::IN_MEMORY_MAX.bytes()) } else { most }
@@ -141,7 +141,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
     };
     let snapshot_log_bytes = match node.storage {
         Storage::Disk => cluster.snapshot_log_bytes.bytes(),
-        // There the log itself takes memory.
+        // The log itself uses memory here, so truncate it sooner.
         Storage::Memory => cluster.snapshot_log_bytes.bytes().min(base.snapshot_log_bytes),
     };
     let tuning = Tuning {
@@ -161,7 +161,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
     ShardsConfig { data_dir, shard_count: cluster.shards, settings: ledger_settings(config), node_name: node.name.clone(), tuning }
 }
 
-/// With the farewell to the clients and the end of the server, a stop takes less than 5 s.
+/// Keeps the whole shutdown, including draining clients and stopping the server, under 5 s.
 const SHARDS_STOP_TIMEOUT_MS: u64 = 1_000;
 
 pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
@@ -213,8 +213,7 @@ pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
     }
 }
 
-/// The webhooks of the cluster, as this node sends them.
-/// The way to the receivers of webhooks, over HTTP.
+/// Builds the HTTP transport for webhooks.
 pub(super) fn post(config: &Config) -> Arc<dyn Post> {
     let is_local = config.http.listen.ip().is_loopback();
     let addresses = Addresses { allowed: config.webhooks.allowed_networks.clone(), is_local, lookup: Arc::new(SystemLookup) };
@@ -232,7 +231,6 @@ pub(super) fn hooks(secrets: &[Secret], clustered: &Clustered, post: Arc<dyn Pos
     })
 }
 
-/// The campaigns of the cluster, from this node.
 pub(super) fn campaigns(config: &Config, clustered: &Clustered) -> Arc<Campaigns> {
     Campaigns::new(campaigns::CampaignsParts {
         users: clustered.router.clone(),
@@ -242,12 +240,11 @@ pub(super) fn campaigns(config: &Config, clustered: &Clustered) -> Arc<Campaigns
     })
 }
 
-/// The merges of the cluster's people, from this node.
 pub(super) fn merges(clustered: &Clustered) -> Arc<Merges> {
     Merges::new(clustered.router.clone(), clustered.router.clone())
 }
 
-/// This node's place for its data, opened.
+/// Opens the node's storage.
 pub(super) fn home(config: &Config) -> Result<Home, NodeError> {
     let data_dir = config.node.written_dir();
     Ok(Home::open(data_dir)?)
@@ -259,7 +256,7 @@ pub(super) fn link_tls(cluster: &config::Cluster) -> Result<Option<LinkTls>, Nod
     Ok(Some(LinkTls::read(&files)?))
 }
 
-/// What this node proves itself with to others, and encrypts links by. All copies change together.
+/// The secret and TLS keys for cluster links. Clones share state, so a reload affects all of them.
 #[derive(Clone)]
 pub(super) struct LinkKeys {
     pub(super) secret: LinkSecret,
@@ -275,20 +272,20 @@ impl LinkKeys {
     }
 }
 
-/// The secrets that prove a member.
+/// Returns the cluster secrets.
 pub(super) fn cluster_secrets(config: &Config) -> Result<Vec<Secret>, NodeError> {
     config.cluster.secrets().map_err(|what| NodeError::SecretFile { key: "cluster.secret_file", what })
 }
 
-pub(super) fn link_config(applicant: &JoiningNode<'_>, keys: LinkKeys, (identity, disks): (&Identity, Arc<KnownDisks>)) -> LinkConfig {
-    let config = applicant.config;
+pub(super) fn link_config(joining_node: &JoiningNode<'_>, keys: LinkKeys, (identity, disks): (&Identity, Arc<KnownDisks>)) -> LinkConfig {
+    let config = joining_node.config;
     LinkConfig {
         cluster_id: identity.cluster_id.clone(),
         me: identity.node_id,
         node_uuid: identity.node_uuid.clone(),
-        run: applicant.run,
+        run: joining_node.run,
         name: config.node.name.clone(),
-        address: applicant.introduction(&identity.node_uuid).cluster,
+        address: joining_node.introduction(&identity.node_uuid).cluster,
         disks,
         secret: keys.secret,
         tls: keys.tls,
@@ -296,21 +293,21 @@ pub(super) fn link_config(applicant: &JoiningNode<'_>, keys: LinkKeys, (identity
     }
 }
 
-pub(super) fn directory(applicant: &JoiningNode<'_>, identity: &Identity, meta: Arc<Meta>) -> DirectoryParts {
-    let about = applicant.introduction(&identity.node_uuid);
+pub(super) fn directory(joining_node: &JoiningNode<'_>, identity: &Identity, meta: Arc<Meta>) -> DirectoryParts {
+    let about = joining_node.introduction(&identity.node_uuid);
     DirectoryParts {
         me: identity.node_id,
-        run: applicant.run,
+        run: joining_node.run,
         http: about.http,
         cluster: about.cluster,
         shard_count: identity.shards,
-        lease_ms: applicant.config.cluster.lease.ms(),
+        lease_ms: joining_node.config.cluster.lease.ms(),
         shard_of: hash::shard_of,
         meta,
     }
 }
 
-/// What must be the same on all nodes, by the names of the configuration.
+/// Returns the settings that must match on all nodes, named by their configuration keys.
 pub(super) fn meta_settings(config: &Config) -> meta::Settings {
     let Config { window, buffer, limits, cluster, .. } = config;
     let ledger = [

@@ -1,4 +1,4 @@
-//! Files that are read again while the node runs: when they change, and at SIGHUP. One that can't be used changes nothing.
+//! Reloads key and certificate files when they change and on SIGHUP. An invalid file leaves the current value in use.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,22 +12,23 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::blocking;
 use crate::config::Config;
 
-/// How often the files are looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// How often the files are checked for changes.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What each file holds, as a number; one that isn't there has one, too.
+/// The content hash of each file, or 0 if it is unreadable.
 pub(super) type Marks = BTreeMap<PathBuf, u64>;
 
-/// Something that stands in files.
+/// A value that is loaded from files.
 pub(super) struct Reloaded {
-    /// What it is, in the words of the log.
+    /// The value's name in log messages.
     pub(super) what: &'static str,
     pub(super) files: Vec<PathBuf>,
-    /// Reads them, and has what they hold take effect.
+    /// Reads the files and applies their contents.
     pub(super) read: Box<dyn Fn() -> Result<(), String> + Send + Sync>,
 }
 
-/// Those of all files that a configuration names. To be taken before the first of them is read: what changes while a node starts is noticed by it.
+/// Hashes all reloadable files of a configuration. Call this before the files are first read, so that changes during
+/// startup are detected.
 pub(super) fn marks(config: &Config) -> Marks {
     let Config { auth, cluster, http, .. } = config;
     let secrets = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file, &auth.api_keys_file, &cluster.secret_file];
@@ -40,40 +41,40 @@ fn marks_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> Marks {
     files.into_iter().map(|path| (path.clone(), mark(path))).collect()
 }
 
-/// Looks after them, for as long as it is polled. `known` has the marks of what is in force.
+/// Watches the files until cancelled. `known` holds the hashes of the contents in use.
 pub(super) async fn run(all: Vec<Reloaded>, known: Marks) {
     let mut hang_up = match signal(SignalKind::hangup()) {
         Ok(hang_up) => hang_up,
-        Err(error) => return warn!(%error, "SIGHUP can't be waited for; files are not read again"),
+        Err(error) => return warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
     };
     let mut all: Vec<Watched> = all.into_iter().map(|reloaded| Watched::new(reloaded, &known)).collect();
-    let mut wish = ReloadTrigger::IfChanged;
+    let mut trigger = ReloadTrigger::IfChanged;
     loop {
         for watched in &mut all {
-            watched.look(wish).await;
+            watched.look(trigger).await;
         }
-        wish = tokio::select! {
+        trigger = tokio::select! {
             Some(()) = hang_up.recv() => ReloadTrigger::Anyway,
-            () = tokio::time::sleep(LOOK_EVERY) => ReloadTrigger::IfChanged,
+            () = tokio::time::sleep(POLL_INTERVAL) => ReloadTrigger::IfChanged,
         };
-        if wish == ReloadTrigger::Anyway && known.is_empty() {
-            info!("SIGHUP: no file is configured that could be read again");
+        if trigger == ReloadTrigger::Anyway && known.is_empty() {
+            info!("received SIGHUP, but no reloadable files are configured");
         }
     }
 }
 
-/// When files are to be read.
+/// Whether to reload only changed files or all files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ReloadTrigger {
     IfChanged,
     Anyway,
 }
 
-/// One of them, as it was read last.
+/// A reloadable value and the result of its last load.
 struct Watched {
     reloaded: Arc<Reloaded>,
     marks: Marks,
-    /// Why it could not be used.
+    /// The error of the last load, if it failed.
     failed: Option<String>,
 }
 
@@ -83,12 +84,12 @@ impl Watched {
         Watched { reloaded: Arc::new(reloaded), marks, failed: None }
     }
 
-    async fn look(&mut self, wish: ReloadTrigger) {
+    async fn look(&mut self, trigger: ReloadTrigger) {
         let reloaded = Arc::clone(&self.reloaded);
-        // What can't be looked at now is looked at the next time.
+        // On failure, retry in the next round.
         let Ok(marks) = blocking::run(move || marks_of(&reloaded.files)).await else { return };
-        let is_new = wish == ReloadTrigger::Anyway || marks != self.marks;
-        // What could not be used may be by now, though it is the same: a certificate whose time has come.
+        let is_new = trigger == ReloadTrigger::Anyway || marks != self.marks;
+        // Retry a failed file even if it is unchanged, because a certificate may have become valid.
         if !is_new && self.failed.is_none() {
             return;
         }
@@ -96,9 +97,9 @@ impl Watched {
         let (reloaded, what) = (Arc::clone(&self.reloaded), self.reloaded.what);
         let read = blocking::run(move || (reloaded.read)()).await.unwrap_or_else(|error| Err(error.to_string()));
         match &read {
-            Ok(()) => info!(what, "read again, and in force"),
+            Ok(()) => info!(what, "files reloaded"),
             Err(error) if is_new || self.failed.as_ref() != Some(error) => {
-                warn!(what, error, "what was read again can't be used; the one before stays in force");
+                warn!(what, error, "reload failed; the previous value stays in use");
             }
             Err(_) => {}
         }
@@ -113,7 +114,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_changed_while_a_node_started_is_read_and_what_did_not_is_not() {
+    async fn file_is_reloaded_only_after_a_change() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("secret");
         std::fs::write(&file, "before").unwrap();

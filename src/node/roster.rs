@@ -1,5 +1,5 @@
-//! Where the other members are reached: told to the links, and kept in the data directory, since a node that starts must reach the others before it can read what the meta
-//! group says of them.
+//! The addresses of the other members. They are passed to the links and stored in the data directory, because a
+//! starting node must reach its peers before it can read the metadata group.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,16 +21,16 @@ use crate::ports::peers::NodeId;
 const FILE_NAME: &str = "members.json";
 const VERSION: u32 = 1;
 
-/// See the head of the file.
+/// Implements [`Roster`] on top of the links and `members.json`.
 pub(super) struct LinkRoster {
     links: Arc<dyn Network>,
-    /// None with `storage = "memory"`: there, every start is a new node.
+    /// `None` with in-memory storage, where every start creates a new node.
     file: Option<PathBuf>,
-    /// Held for moments.
+    /// Locked only briefly.
     known: Mutex<Members>,
-    /// What the file says. Held while it is written, so that no older word takes the place of a newer one.
+    /// The file's contents. Locked during a write, so that an older list cannot overwrite a newer one.
     kept: Mutex<Members>,
-    /// Tells [`LinkRoster::keep`] that there is something to write.
+    /// Wakes [`LinkRoster::keep`] when there is a change to write.
     changed: Notify,
 }
 
@@ -43,7 +43,8 @@ struct KeptRoster {
 }
 
 impl LinkRoster {
-    /// Has the links reach those that the file names, if there is one. A file that can't be read is no loss: the others dial, or say who there is.
+    /// Loads the stored members and passes them to the links. An unreadable file is harmless, because peers connect to
+    /// this node or report the membership.
     pub(super) fn open(links: Arc<dyn Network>, data_dir: Option<PathBuf>) -> Arc<LinkRoster> {
         let file = data_dir.map(|folder| folder.join(FILE_NAME));
         let known = file.as_ref().map(read).unwrap_or_default();
@@ -53,20 +54,22 @@ impl LinkRoster {
         Arc::new(LinkRoster { links, file, kept: Mutex::new(known.clone()), known: Mutex::new(known), changed: Notify::new() })
     }
 
-    /// Whether the data directory names other members.
+    /// Whether the data directory lists other members.
     pub(super) fn has_others(config: &Config) -> bool {
         config.node.written_dir().is_some_and(|folder| !read(&folder.join(FILE_NAME)).is_empty())
     }
 
-    /// Keeps what a join was told, before anything else of it is kept: a node that knows its id and nobody else would be alone for ever.
+    /// Stores the members returned by a join. Call this before storing the identity: a node that knows its ID but no
+    /// peers could never reconnect.
     pub(super) fn keep_for_later(config: &Config, members: &[(NodeId, String)]) {
         if config.node.storage == Storage::Disk {
-            // What is wrong with the disk, the log says.
+            // `write_members` logs any error.
             write_members(&config.node.data_dir.join(FILE_NAME), members.iter().cloned().collect()).ok();
         }
     }
 
-    /// Keeps the members whenever they change, for as long as it is polled. Who tells of them is on a thread that must not wait for a disk.
+    /// Writes the members whenever they change, until cancelled. This is a separate task because changes are reported
+    /// on threads that must not block on disk I/O.
     pub(super) async fn keep(self: Arc<Self>) {
         loop {
             self.changed.notified().await;
@@ -74,10 +77,10 @@ impl LinkRoster {
         }
     }
 
-    /// Writes what is not kept yet.
+    /// Writes any pending changes.
     pub(super) async fn keep_now(self: &Arc<Self>) {
         let roster = Arc::clone(self);
-        // It fails where the process ends; then the others tell the next one.
+        // This fails only during shutdown. Peers then update the node after its next start.
         blocking::run(move || roster.write()).await.ok();
     }
 
@@ -90,16 +93,17 @@ impl LinkRoster {
         }
     }
 
-    /// Whether there is a member without a link; or nobody at all, where there may have been somebody.
+    /// Whether a member has no link, or no members are known because the list may have been lost.
     pub(super) fn is_anybody_missing(&self, directory: &Directory) -> bool {
         let known = self.known();
         known.is_empty() || known.keys().any(|node| !directory.is_reachable(*node))
     }
 
-    /// A node has proven at this address that it belongs to the cluster. Kept is only of whom the cluster itself has told.
+    /// Records that a node authenticated as a cluster member at this address. Only addresses reported by the cluster
+    /// itself are persisted.
     pub(super) fn found(&self, node: NodeId, address: &str, directory: &Directory) {
         let is_known = self.known().contains_key(&node);
-        // The note of who there is may have been lost, or it joined while this node was away.
+        // The member list may have been lost, or the node joined while this one was down.
         if !is_known && node != directory.node() && !directory.meta().state().is_removed(node) {
             self.links.found(node, address.to_owned());
         }
@@ -131,11 +135,11 @@ impl Roster for LinkRoster {
     }
 }
 
-/// Logs an error, too.
+/// Writes the member list and logs any error.
 fn write_members(file: &Path, members: Members) -> io::Result<()> {
-    let text = serde_json::to_vec_pretty(&KeptRoster { version: VERSION, members }).expect("members are plain data");
+    let text = serde_json::to_vec_pretty(&KeptRoster { version: VERSION, members }).expect("members are serializable");
     write(file, &text).inspect_err(|error| {
-        error!(path = %file.display(), %error, "the members can't be kept; after a restart this node may not find them");
+        error!(path = %file.display(), %error, "cannot store the member list; this node may not find its peers after a restart");
     })
 }
 
@@ -144,24 +148,24 @@ fn read(file: &PathBuf) -> Members {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return BTreeMap::new(),
         Err(error) => {
-            warn!(path = %file.display(), %error, "the members that were kept can't be read");
+            warn!(path = %file.display(), %error, "cannot read the stored member list");
             return BTreeMap::new();
         }
     };
     match serde_json::from_slice::<KeptRoster>(&text) {
         Ok(kept) if kept.version == VERSION => kept.members,
         Ok(kept) => {
-            warn!(path = %file.display(), version = kept.version, "the members were kept by another version of engage, and are not used");
+            warn!(path = %file.display(), version = kept.version, "ignoring a member list written by another version of engage");
             BTreeMap::new()
         }
         Err(error) => {
-            warn!(path = %file.display(), %error, "the members that were kept can't be read");
+            warn!(path = %file.display(), %error, "cannot read the stored member list");
             BTreeMap::new()
         }
     }
 }
 
-/// Whole, or not at all.
+/// Replaces a file atomically.
 pub(super) fn write(file: &Path, text: &[u8]) -> io::Result<()> {
     let aside = file.with_extension("json.new");
     let mut out = fs::File::create(&aside)?;
@@ -195,7 +199,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_tells_of_a_member_does_not_wait_for_the_disk_and_what_was_said_last_is_kept() {
+    async fn roster_writes_latest_members_in_background() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE_NAME);
         let roster = LinkRoster::open(Arc::new(NoPeers), Some(folder.path().to_owned()));
@@ -204,7 +208,7 @@ mod tests {
         }
         roster.forget(NodeId(3));
         roster.know(NodeId(4), "elsewhere:7401".to_owned());
-        assert!(!file.exists(), "it was written by who told of it");
+        assert!(!file.exists(), "the caller wrote the file itself");
         tokio::spawn(Arc::clone(&roster).keep());
         let expected = BTreeMap::from([(NodeId(2), "n2:7401".to_owned()), (NodeId(4), "elsewhere:7401".to_owned())]);
         let kept = async {
@@ -212,6 +216,6 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), kept).await.expect("it is kept");
+        tokio::time::timeout(Duration::from_secs(30), kept).await.expect("the file is written");
     }
 }

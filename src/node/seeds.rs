@@ -1,5 +1,5 @@
-//! The seeds: the addresses of members that `engage join` is given. A name may stand for many nodes, this one among them. Tells who lives there, and asks them to be taken in;
-//! decides nothing about a cluster.
+//! Seeds are the member addresses passed to `engage join`. A name may resolve to several nodes, including this one.
+//! This module probes the seeds and sends join requests to them.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener};
@@ -26,55 +26,56 @@ use crate::config::Config;
 use crate::ports::joining::Watcher;
 use crate::shard::{Home, Identity};
 
-/// Who lives at a seed says so within a moment, or is not waited for: a node with data can start without.
+/// The timeout of a probe. It is short because a node with data can start without its seeds.
 const HANDSHAKE_TIMEOUT_MS: u64 = 500;
-/// Between two looks at the seeds, while a member is missing. Each is longer than the one before.
+/// The backoff between probes while a member is missing.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// See the head of the file.
+/// The seed addresses and the results of probing them.
 pub(super) struct Seeds {
     addresses: Vec<String>,
-    /// Where members were seen. What else is at the seeds may be about to join, and give no answer.
+    /// Addresses at which members were seen. Other seeds may be about to join and may not respond.
     members: Vec<String>,
-    /// What the others know this node by.
+    /// This node's advertised cluster address.
     own_name: String,
-    /// Members of other clusters that the log has named, by their addresses.
-    strangers: BTreeMap<String, String>,
+    /// The cluster ID, by address, of foreign members that have already been logged.
+    foreign_members: BTreeMap<String, String>,
     guest: GuestConfig,
 }
 
 impl Seeds {
-    /// For a node that listens for others at `listening`.
+    /// `listening` is the bound address of this node's cluster port.
     pub(super) fn new(addresses: Vec<String>, config: &Config, keys: LinkKeys, listening: SocketAddr) -> Seeds {
         let mut guest = GuestConfig::new(keys.secret, "unnamed".to_owned(), config.node.name.clone());
         (guest.tls, guest.listening) = (keys.tls, Some(listening));
         let own_name = config.cluster_address(listening.port());
-        Seeds { addresses, members: Vec::new(), own_name, strangers: BTreeMap::new(), guest }
+        Seeds { addresses, members: Vec::new(), own_name, foreign_members: BTreeMap::new(), guest }
     }
 
-    /// How a cluster comes to be where there is none: of so many founders at least, with these settings.
+    /// Prepares a bootstrap with at least `expect` nodes and the given settings.
     pub(super) fn forming(&self, expect: usize, settings: Settings, progress: Watcher) -> Forming {
         let (names, own_name) = (self.addresses.clone(), self.own_name.clone());
-        Forming { expect, names, own_name, settings, guest: self.in_haste(), progress }
+        Forming { expect, names, own_name, settings, guest: self.probe_config(), progress }
     }
 
-    fn in_haste(&self) -> GuestConfig {
+    fn probe_config(&self) -> GuestConfig {
         GuestConfig { handshake_timeout_ms: HANDSHAKE_TIMEOUT_MS, answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() }
     }
 
-    /// All of them, for people.
+    /// Returns the addresses for display.
     pub(super) fn names(&self) -> String {
         self.addresses.join(", ")
     }
 
-    /// The members that answer there now, this one apart.
+    /// Returns the members that currently respond at the seeds, excluding this node.
     pub(super) async fn hosts(&self) -> Vec<Host> {
-        let guest = self.in_haste();
+        let guest = self.probe_config();
         join_all(self.addresses.iter().map(|address| hosts_at(address, &guest))).await.into_iter().flatten().collect()
     }
 
-    /// The members that answer there now, and those that are only starting. Who has its port already and says nothing yet is waited for a little longer.
+    /// Returns the responding members and the nodes that are still starting. Allows more time for a node that has bound
+    /// its port but does not respond yet.
     pub(super) async fn look(&self) -> (Vec<Host>, Vec<Host>) {
         let guest = GuestConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() };
         let places = join_all(self.addresses.iter().map(|address| look_at(address, &guest))).await;
@@ -89,10 +90,10 @@ impl Seeds {
         (members, starting)
     }
 
-    /// Says at this node's port that it is this member, and starts.
+    /// Responds to probes on the cluster port with this node's identity, marked as starting.
     ///
     /// # Errors
-    /// [`NodeError::ClusterListen`].
+    /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
     pub(super) fn answer_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<Answering, NodeError> {
         let starting = Starting {
             secret: self.guest.secret.clone(),
@@ -102,48 +103,50 @@ impl Seeds {
             uuid: identity.node_uuid.clone(),
             name: self.guest.name.clone(),
         };
-        let refused = |error| NodeError::ClusterListen { address: self.guest.listening.expect("it listens"), error };
+        let refused = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
         starting.answer(listener, runtime).map_err(refused)
     }
 
-    /// Makes sure that all members that were seen belong to one cluster, and to that of this node, where it has data: two clusters that serve the same people would each keep their
-    /// promises, and together break them. A member whose own cluster answers, too, goes on with that: it has done nothing wrong. From now on these members are asked first.
+    /// Checks that all hosts belong to one cluster, which must be this node's cluster if it has data. Two clusters that
+    /// serve the same users would together break the delivery guarantees. If this node's own cluster also responds,
+    /// foreign hosts are only logged. Later join requests go to these hosts first.
     ///
     /// # Errors
-    /// [`NodeError::OtherCluster`], [`NodeError::NeverServed`], [`NodeError::SeedsDiffer`].
+    /// Returns [`NodeError::OtherCluster`], [`NodeError::NeverServed`] or [`NodeError::SeedsDiffer`].
     pub(super) fn meet(&mut self, mut hosts: Vec<Host>, home: &Home, data_dir: &Path) -> Result<(), NodeError> {
         let Some(first) = hosts.first() else { return Ok(()) };
         let ours = home.identity().map(|identity| identity.cluster_id);
-        let wanted = ours.as_ref().unwrap_or(&first.cluster_id).clone();
-        if let Some(host) = hosts.iter().find(|host| host.cluster_id != wanted) {
+        let expected = ours.as_ref().unwrap_or(&first.cluster_id).clone();
+        if let Some(host) = hosts.iter().find(|host| host.cluster_id != expected) {
             let word = |host: &Host| format!("{} at {}", host.name, host.address);
             let Some(ours) = ours else {
-                let word = |host: &Host| format!("{} to {}", word(host), host.cluster_id);
+                let word = |host: &Host| format!("{} in {}", word(host), host.cluster_id);
                 return Err(NodeError::SeedsDiffer { one: word(first), other: word(host) });
             };
-            if hosts.iter().all(|host| host.cluster_id != wanted) {
+            if hosts.iter().all(|host| host.cluster_id != expected) {
                 let (data_dir, peer, theirs) = (data_dir.to_owned(), word(host), host.cluster_id.clone());
-                // What was restored must not give way to the cluster that it is to replace.
+                // Restored data must not be set aside in favour of the cluster that it replaces.
                 return Err(match home.is_founding() {
                     true => NodeError::NeverServed { data_dir, ours, peer, theirs },
                     false => NodeError::OtherCluster { data_dir, ours, peer, theirs },
                 });
             }
         }
-        for stranger in hosts.extract_if(.., |host| host.cluster_id != wanted) {
-            note_stranger(&mut self.strangers, stranger, &wanted);
+        for foreign_member in hosts.extract_if(.., |host| host.cluster_id != expected) {
+            log_foreign_member(&mut self.foreign_members, foreign_member, &expected);
         }
-        // Who joined last may not have found the others yet.
+        // Prefer older members, because the newest may not have found its peers yet.
         hosts.sort_by_key(|host| host.node);
         hosts.dedup_by_key(|host| host.node);
         self.members = hosts.into_iter().map(|host| host.address).collect();
         Ok(())
     }
 
-    /// Looks for members at the seeds whenever there is one without a link, for as long as it is polled: all of them may have moved.
+    /// Probes the seeds whenever a member has no link, because all members may have changed address. Runs until
+    /// cancelled.
     pub(super) async fn look_out(self: Arc<Self>, cluster_id: String, directory: Arc<Directory>, roster: Arc<LinkRoster>) {
         let mut pause = FIRST_PAUSE;
-        let mut strangers = self.strangers.clone();
+        let mut foreign_members = self.foreign_members.clone();
         loop {
             if !roster.is_anybody_missing(&directory) {
                 pause = FIRST_PAUSE;
@@ -152,10 +155,10 @@ impl Seeds {
             }
             for host in self.hosts().await {
                 if host.cluster_id == cluster_id {
-                    strangers.remove(&host.address);
+                    foreign_members.remove(&host.address);
                     roster.found(host.node, &host.address, &directory);
                 } else {
-                    note_stranger(&mut strangers, host, &cluster_id);
+                    log_foreign_member(&mut foreign_members, host, &cluster_id);
                 }
             }
             tokio::time::sleep(pause).await;
@@ -164,36 +167,36 @@ impl Seeds {
     }
 }
 
-/// Logs, once, that a member of another cluster was seen.
-fn note_stranger(strangers: &mut BTreeMap<String, String>, stranger: Host, own_cluster: &str) {
-    let Host { cluster_id: theirs, name, address, .. } = stranger;
-    if strangers.insert(address.clone(), theirs.clone()).as_ref() != Some(&theirs) {
+/// Logs a member of another cluster, once per address and cluster.
+fn log_foreign_member(foreign_members: &mut BTreeMap<String, String>, foreign_member: Host, own_cluster: &str) {
+    let Host { cluster_id: theirs, name, address, .. } = foreign_member;
+    if foreign_members.insert(address.clone(), theirs.clone()).as_ref() != Some(&theirs) {
         error!(
             peer = name,
             address,
             its_cluster = theirs,
             own_cluster,
-            "a peer that this node was to join belongs to another cluster; two that serve the same people break each other's promises; hint: end one of them"
+            "a peer belongs to another cluster; two clusters that serve the same users break the delivery guarantees; hint: stop one of them"
         );
     }
 }
 
 #[async_trait]
 impl JoinTransport for Seeds {
-    /// The first that answers counts. One after the other: who doesn't know the secret that it is proven has the next one proven another. Where nobody answers, it tells what can't
-    /// be helped by waiting, if there is such a thing.
+    /// Returns the first response. Seeds are tried sequentially, so that after a peer rejects one secret, the next
+    /// attempt uses another. If no seed responds, a permanent error takes precedence over transient ones.
     async fn ask(&self, node_uuid: &str, body: Bytes) -> Result<Bytes, GuestError> {
         let guest = GuestConfig { node_uuid: node_uuid.to_owned(), ..self.guest.clone() };
         let (mut failed, mut not_now) = (None, None);
         for address in self.members.iter().chain(&self.addresses) {
             match ask_as_guest(address, &guest, body.clone()).await {
-                // It may be cut off from the others, who can.
+                // This member may be cut off from the others, so try the next one.
                 Ok(answer) if matches!(read_answer(&answer), Err(JoinError::NotNow)) => not_now = Some(answer),
                 Ok(answer) => return Ok(answer),
                 Err(error) if failed.as_ref().is_none_or(|failed: &GuestError| !failed.is_final()) => failed = Some(error),
                 Err(_) => {}
             }
         }
-        not_now.ok_or_else(|| failed.expect("the command line wants a seed at least"))
+        not_now.ok_or_else(|| failed.expect("the command line requires at least one seed"))
     }
 }

@@ -1,4 +1,4 @@
-//! What systemd is told of this process, where it has started it and wants to know (`Type=notify`).
+//! Readiness notifications for systemd (`Type=notify`).
 
 use std::io;
 use std::os::linux::net::SocketAddrExt as _;
@@ -7,7 +7,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use sd_notify::NotifyState;
 use tracing::warn;
 
-/// Tells it; nothing where nobody asked for it.
+/// Sends a notification. Does nothing if `NOTIFY_SOCKET` is unset.
 pub(super) fn tell(state: NotifyState<'_>) {
     let socket = std::env::var("NOTIFY_SOCKET").unwrap_or_default();
     let told = match socket.strip_prefix('@') {
@@ -15,11 +15,11 @@ pub(super) fn tell(state: NotifyState<'_>) {
         None => sd_notify::notify(&[state]),
     };
     if let Err(error) = told {
-        warn!(%error, "the service manager can't be told of this process; hint: NOTIFY_SOCKET names where it listens");
+        warn!(%error, "cannot notify the service manager; hint: check NOTIFY_SOCKET");
     }
 }
 
-/// A socket with a name and no file, as containers have: the library knows files alone.
+/// Sends to an abstract socket, as used in containers. `sd_notify` supports only socket files.
 fn tell_at(name: &str, state: &NotifyState<'_>) -> io::Result<()> {
     let address = SocketAddr::from_abstract_name(name)?;
     UnixDatagram::unbound()?.send_to_addr(format!("{state}\n").as_bytes(), &address).map(drop)
@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_service_manager_is_told_at_a_name_without_a_file() {
+    fn notification_reaches_abstract_socket() {
         let name = format!("engage-test-{}", std::process::id());
         let listening = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
         tell_at(&name, &NotifyState::Ready).unwrap();

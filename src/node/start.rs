@@ -1,4 +1,4 @@
-//! Brings a node up: takes its addresses, builds what is inside, and serves.
+//! The startup sequence: binds the addresses, finds the cluster, builds the components and serves.
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use crate::shard::Home;
 use crate::shard::data_dir::set_aside;
 use crate::traces;
 
-/// What a node has before it knows who it is.
+/// The resources that a node acquires before it knows its identity.
 struct Base {
     listener: TcpListener,
     cluster_listener: TcpListener,
@@ -39,14 +39,14 @@ struct Base {
 
 impl Base {
     fn lay(config: &mut Config) -> Result<Base, NodeError> {
-        // Before anything is written: a start that fails on its address leaves the next one a first start.
+        // Bind before writing anything, so that the start after a bind failure still counts as the first start.
         let listener = server::bind(config.http.listen)?;
         let cluster_listener = joining::bind(&config.cluster)?;
         let secrets = secrets::fill(config)?;
-        let room = files::make_room(u64::from(config.limits.connections));
-        config.limits.connections = u32::try_from(room.connections_max).unwrap_or(u32::MAX);
+        let budget = files::make_room(u64::from(config.limits.connections));
+        config.limits.connections = u32::try_from(budget.connections_max).unwrap_or(u32::MAX);
         crate::telemetry::install_metrics()?;
-        let server = parts::server_settings(config, room)?;
+        let server = parts::server_settings(config, budget)?;
         let threads = Threads::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
         if let Some(url) = &config.traces.otlp_url {
             let settings = traces::Settings { url, percent: config.traces.sample_percent, node: &config.node.name };
@@ -56,33 +56,34 @@ impl Base {
     }
 }
 
-/// Where a node is to join, and who is told how that goes on.
+/// The peers to join and the progress callback.
 pub(super) struct JoinTarget {
     /// Cluster addresses of members, `host:port`.
     pub(super) peers: Vec<String>,
-    /// So many founders make the cluster, where there is none.
+    /// The number of bootstrap nodes, if this node may create a cluster.
     pub(super) expect: Option<usize>,
     pub(super) progress: Watcher,
 }
 
 /// Starts a node; see [`Node::start`] and [`Node::join`].
-pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result<Node, NodeError> {
+pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) -> Result<Node, NodeError> {
     let marks = reload::marks(&config);
-    // They may have changed since the configuration was read: a node that starts anew under another id does so long afterwards.
+    // Reload the API keys, because a node that restarts under a new ID does so long after loading its configuration.
     config.auth.read_api_keys().map_err(|what| NodeError::SecretFile { key: "auth.api_keys_file", what })?;
     let base = Base::lay(&mut config)?;
     let (run, keys) = (parts::draw_edge(), LinkKeys::read(&config)?);
-    // It may wait for long, and for want of a secret that the others have. From now on SIGHUP ends no process.
-    let meanwhile = base.threads.spawn(reload::run(of_link_keys(&config, &keys), marks.clone()));
+    // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
+    // SIGHUP no longer terminates the process.
+    let early_reload = base.threads.spawn(reload::run(of_link_keys(&config, &keys), marks.clone()));
     let cluster_address = base.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
-    let has_made_cluster = wish.is_none() && home.identity().is_none();
-    let SeedOutcome { seeds, joining, answering } = match wish {
+    let has_made_cluster = join_target.is_none() && home.identity().is_none();
+    let SeedOutcome { seeds, joining, answering } = match join_target {
         None => SeedOutcome::default(),
         Some(target) => meet(target, &home, (&config, &keys), (&base.cluster_listener, &base.threads.handle())).await?,
     };
     let http_address = base.listener.local_addr().map_err(ServerError::Start)?;
-    let applicant = JoiningNode { config: &config, run, http: http_address, cluster: cluster_address };
+    let joining_node = JoiningNode { config: &config, run, http: http_address, cluster: cluster_address };
     let mut links = None;
     let started = Inner::start(
         Foundation {
@@ -94,7 +95,7 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
             post: parts::post(&config),
             runtime: base.threads.handle(),
             network: &mut |identity, disks| {
-                let link_config = parts::link_config(&applicant, keys.clone(), (identity, Arc::clone(disks)));
+                let link_config = parts::link_config(&joining_node, keys.clone(), (identity, Arc::clone(disks)));
                 let made = Links::new(link_config, base.threads.handle());
                 links = Some(Arc::clone(&made));
                 Ok(made)
@@ -108,11 +109,11 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
         links.listen(base.cluster_listener);
     }
     if let Some(answering) = answering {
-        // Not before the links listen: in between, another cluster would find nobody here.
+        // Stop only after the links listen. In a gap, another starting cluster would not see this node.
         answering.end().await;
     }
     let inner = started?;
-    let links = links.expect("a node that started has made its links");
+    let links = links.expect("a started node has links");
     if let Some(seeds) = seeds {
         let Clustered { directory, roster, .. } = &inner.clustered;
         base.threads.spawn(seeds.look_out(inner.shards.cluster_id().to_owned(), Arc::clone(directory), Arc::clone(roster)));
@@ -131,36 +132,36 @@ pub(super) async fn node(mut config: Config, wish: Option<JoinTarget>) -> Result
             return Err(error.into());
         }
     };
-    info!(address = %server.address(), node = config.node.name, node_id = inner.shards.node_id().0, "node serves");
+    info!(address = %server.address(), node = config.node.name, node_id = inner.shards.node_id().0, "node started");
     let (threads, secrets) = (base.threads, base.secrets);
     let mut reloaded = inner.reloaded_keys(&config);
     reloaded.extend(certificate.map(|certificate| of_http(&config, certificate)));
     reloaded.extend(inner.reloaded_secret(&config, keys.secret));
     reloaded.extend(keys.tls.map(|tls| of_links(&config, tls)));
-    meanwhile.abort();
+    early_reload.abort();
     threads.spawn(reload::run(reloaded, marks));
     if let Some(address) = parts::key_address(&config) {
         threads.spawn(address.follow(Arc::clone(&inner.edge)));
     }
     let failed = watch::over(&threads, &inner.shards, &links, &inner.clustered.is_misfit);
     let catching_up = joining.map(|Joining { progress, .. }| {
-        let setbacks = CatchUpFailures { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
-        CatchingUp { setbacks, progress }
+        let failures = CatchUpFailures { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
+        CatchingUp { failures, progress }
     });
     let removed = inner.obey(&config.limits);
     Ok(Node { config, secrets, has_made_cluster, threads, inner, removed, server, cluster_address, failed, catching_up })
 }
 
-/// What a look at the seeds has led to.
+/// The result of probing the seeds.
 #[derive(Default)]
 struct SeedOutcome {
     seeds: Option<Arc<Seeds>>,
     joining: Option<Joining>,
-    /// Says who this node is until its links do.
+    /// Announces this node's identity until its links listen.
     answering: Option<Answering>,
 }
 
-/// Looks who is at the seeds, and whether this node makes a cluster, joins theirs, or goes on in its own.
+/// Probes the seeds and decides whether this node creates a cluster, joins one or continues in its own.
 async fn meet(
     JoinTarget { peers, expect, progress }: JoinTarget,
     home: &Home,
@@ -181,9 +182,9 @@ async fn meet(
                 Formed::Join(hosts) => seeds.meet(hosts, home, data_dir)?,
             }
         }
-        // One of several members can do nothing without the others, who know it.
+        // Only a single-node cluster needs this check. A member of a larger cluster cannot serve without its peers.
         (Some(identity), _) if !LinkRoster::has_others(config) => {
-            answering = Some(alone::go_on(&mut seeds, (home, &identity), (listener, runtime), data_dir).await?);
+            answering = Some(alone::wait_for_turn(&mut seeds, (home, &identity), (listener, runtime), data_dir).await?);
         }
         _ => {
             let hosts = seeds.hosts().await;
@@ -195,27 +196,27 @@ async fn meet(
     Ok(SeedOutcome { seeds: Some(seeds), joining: joins.then_some(joining), answering })
 }
 
-/// The certificate of the HTTP port, read again when it changes.
+/// Returns the reloader for the HTTP certificate.
 fn of_http(config: &Config, certificate: Arc<Certificate>) -> Reloaded {
     let files = [&config.http.tls_cert, &config.http.tls_key].into_iter().flatten().cloned().collect();
     let path = config.http.tls_cert.clone();
     let read = move || {
         check::own_time("http.tls_cert", path.as_deref()).and_then(|()| certificate.read_again().map_err(|error| error.to_string()))
     };
-    Reloaded { what: "certificate and key of http", files, read: Box::new(read) }
+    Reloaded { what: "HTTP certificate and key", files, read: Box::new(read) }
 }
 
-/// Those of the links.
+/// Returns the reloader for the cluster certificates.
 fn of_links(config: &Config, tls: LinkTls) -> Reloaded {
     let cluster = &config.cluster;
     let files = [&cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca].into_iter().flatten().cloned().collect();
     let path = cluster.tls_cert.clone();
     let read =
         move || check::own_time("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()));
-    Reloaded { what: "certificates and key of the links", files, read: Box::new(read) }
+    Reloaded { what: "cluster certificates and key", files, read: Box::new(read) }
 }
 
-/// What a node proves itself with to others, which is all that it needs while it looks for its cluster.
+/// Returns the reloaders for the link credentials, which are all that a node needs while it looks for its cluster.
 fn of_link_keys(config: &Config, keys: &LinkKeys) -> Vec<Reloaded> {
     let (cluster, links) = (config.cluster.clone(), keys.secret.clone());
     let secret = cluster.secret_file.clone().map(|file| {
@@ -223,27 +224,27 @@ fn of_link_keys(config: &Config, keys: &LinkKeys) -> Vec<Reloaded> {
             links.replace(cluster.good_secrets()?.iter().map(|secret| secret.expose().as_bytes().to_vec()));
             Ok(())
         };
-        Reloaded { what: "the secret of the cluster", files: vec![file], read: Box::new(read) }
+        Reloaded { what: "cluster secret", files: vec![file], read: Box::new(read) }
     });
     secret.into_iter().chain(keys.tls.clone().map(|tls| of_links(config, tls))).collect()
 }
 
-/// This node's place for its data, opened.
+/// Opens the node's storage, first completing any interrupted set-aside.
 fn home(config: &Config) -> Result<Home, NodeError> {
     match config.node.storage {
         Storage::Disk => set_aside::finish(&config.node.data_dir)?,
         Storage::Memory => {
-            info!(max_bytes = parts::outcomes_bytes(config), "outcomes are kept in memory, those of all shards within this bound")
+            info!(max_bytes = parts::outcomes_bytes(config), "storing outcomes in memory, with this limit across all shards")
         }
     }
     parts::home(config)
 }
 
-/// Where none of the others answers for so long, a node serves what it can.
+/// If no peer responds within this time, the node serves what it can.
 const HEARD_TIMEOUT: Duration = Duration::from_secs(1);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Waits until another member has let this process in, since one that they do not hear must not serve.
+/// Waits until another member accepts this process, because a rejected process must not serve.
 async fn until_heard(links: &Links) -> Result<(), IdentityRejection> {
     let (unheard, started) = (links.unheard(), clock::monotonic());
     loop {
@@ -254,7 +255,7 @@ async fn until_heard(links: &Links) -> Result<(), IdentityRejection> {
         if !links.knows_anybody() || !links.up().is_empty() || (is_late && !links.is_doubted()) {
             return Ok(());
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -265,7 +266,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_that_has_expired_does_not_take_the_place_of_a_good_one() {
+    fn expired_certificate_is_not_reloaded() {
         let folder = tempfile::tempdir().unwrap();
         let (cert, key) = (folder.path().join("cert.pem"), folder.path().join("key.pem"));
         let issue = |last_year| {

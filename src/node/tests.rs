@@ -1,4 +1,4 @@
-//! Tests of a whole node: that it starts from nothing, keeps what it accepted, and goes in order.
+//! Tests of a whole node: first start, persistence, joining and graceful shutdown.
 
 use rustix::process::{Signal, getpid, kill_process};
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ async fn wait_for_hosts(seeds: &Seeds, count: usize) -> Vec<Host> {
     tokio::time::timeout(Duration::from_secs(60), probing).await.expect("the members respond")
 }
 
-/// The API of a node, with its own key.
+/// An API client that uses the node's own key.
 struct Caller {
     http: reqwest::Client,
     url: String,
@@ -49,7 +49,7 @@ struct Caller {
 
 impl Caller {
     fn new(node: &Node) -> Caller {
-        // The client wants one, also where it speaks no TLS; another test may have installed it.
+        // reqwest needs a crypto provider even without TLS. Another test may have installed it already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let key = node.config().auth.api_keys[0].key.expose().to_owned();
         Caller { http: reqwest::Client::new(), url: node.url(), key }
@@ -72,7 +72,7 @@ impl Caller {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_starts_from_nothing_and_serves() {
+async fn fresh_node_starts_and_serves() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start(config(dir.path(), Storage::Memory)).await.unwrap();
     assert!(matches!(node.secrets(), secrets::Origin::Made(_)));
@@ -89,11 +89,11 @@ async fn a_node_starts_from_nothing_and_serves() {
     let stranger = Caller { key: "not-the-key-of-this-node".to_owned(), ..caller };
     assert_eq!(stranger.get("/v1/users/u1").await.1["code"], "unauthorized");
     node.stop().await;
-    assert!(!dir.path().join("data/log").exists(), "with storage memory, only the secrets are kept");
+    assert!(!dir.path().join("data/log").exists(), "in-memory storage writes only the secrets");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restarted_node_has_its_identity_its_secrets_and_what_it_accepted() {
+async fn restart_keeps_identity_secrets_and_deliveries() {
     let dir = tempfile::tempdir().unwrap();
     let first = Node::start(config(dir.path(), Storage::Disk)).await.unwrap();
     let (cluster_id, caller) = (first.cluster_id().to_owned(), Caller::new(&first));
@@ -114,7 +114,7 @@ async fn a_restarted_node_has_its_identity_its_secrets_and_what_it_accepted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_nodes_cannot_have_one_data_directory_or_one_address() {
+async fn nodes_cannot_share_data_dir_or_address() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start(config(dir.path(), Storage::Disk)).await.unwrap();
     let error = Node::start(config(dir.path(), Storage::Disk)).await.err().unwrap().to_string();
@@ -128,12 +128,12 @@ async fn two_nodes_cannot_have_one_data_directory_or_one_address() {
 }
 
 #[tokio::test]
-async fn what_was_restored_does_not_give_way_to_the_cluster_that_it_is_to_replace() {
+async fn restored_data_does_not_yield_to_old_cluster() {
     let [old, restored] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let member = Node::start(config(old.path(), Storage::Memory)).await.unwrap();
     let mut config = config(restored.path(), Storage::Disk);
     config.cluster.secret = member.config().cluster.secret.clone();
-    // As a restore leaves it.
+    // Create the state that a restore leaves behind.
     drop(Home::open(Some(&config.node.data_dir)).unwrap().found(2).unwrap());
     // The join probes the member once, for 500 ms. The member runs on other threads, which may stall.
     let time = SteppedTime::start(10);
@@ -144,7 +144,7 @@ async fn what_was_restored_does_not_give_way_to_the_cluster_that_it_is_to_replac
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_stray_cluster_keeps_no_member_from_its_own() {
+async fn stray_cluster_does_not_block_a_member() {
     let [own, stray] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let own_node = Node::start(config(own.path(), Storage::Memory)).await.unwrap();
     let mut stray_config = config(stray.path(), Storage::Memory);
@@ -160,7 +160,7 @@ async fn one_stray_cluster_keeps_no_member_from_its_own() {
 
     let mut both = seeds(&[&stray_node, &own_node]);
     let hosts = wait_for_hosts(&both, 2).await;
-    // No error: `--set-aside` finds no reason to put its data away.
+    // This must succeed, or `--set-aside` would move the node's data away.
     both.meet(hosts.clone(), &home, own.path()).unwrap();
     let newcomer = both.meet(hosts, &Home::open(None).unwrap(), own.path()).unwrap_err();
     assert!(matches!(newcomer, NodeError::SeedsDiffer { .. }), "{newcomer}");
@@ -174,10 +174,10 @@ async fn one_stray_cluster_keeps_no_member_from_its_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_that_was_seen_is_asked_before_who_says_nothing() {
+async fn join_tries_responsive_member_first() {
     let folder = tempfile::tempdir().unwrap();
     let member = Node::start(config(folder.path(), Storage::Memory)).await.unwrap();
-    // It is taken, and does not answer yet: a node that is about to join, say.
+    // This port is bound but does not respond, like that of a node that is about to join.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let names = [silent.local_addr().unwrap(), member.cluster_address()].map(|address| address.to_string());
     let keys = LinkKeys::read(member.config()).unwrap();
@@ -193,7 +193,7 @@ async fn a_member_that_was_seen_is_asked_before_who_says_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_signal_that_comes_while_a_node_starts_stops_it() {
+async fn signal_during_startup_stops_the_node() {
     let mut signals = Signals::listen().unwrap();
     kill_process(getpid(), Signal::TERM).unwrap();
     let dir = tempfile::tempdir().unwrap();
@@ -203,7 +203,7 @@ async fn a_signal_that_comes_while_a_node_starts_stops_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_key_that_can_not_be_used_is_named() {
+async fn invalid_token_key_is_reported() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = config(dir.path(), Storage::Memory);
     let path = dir.path().join("key.pem");
@@ -214,7 +214,7 @@ async fn a_token_key_that_can_not_be_used_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stopping_node_says_goodbye_to_every_client_and_is_gone_in_time() {
+async fn shutdown_sends_bye_to_every_client() {
     use futures_util::StreamExt as _;
     let dir = tempfile::tempdir().unwrap();
     let mut config = config(dir.path(), Storage::Disk);
@@ -244,7 +244,7 @@ async fn a_stopping_node_says_goodbye_to_every_client_and_is_gone_in_time() {
 
 type Client = tokio_tungstenite::WebSocketStream<tokio_tungstenite::MaybeTlsStream<tokio::net::TcpStream>>;
 
-/// A client that was welcomed.
+/// Connects a client and waits for its welcome.
 async fn hello(url: &str, token: &str) -> Client {
     use futures_util::{SinkExt as _, StreamExt as _};
     use tokio_tungstenite::tungstenite::Message;

@@ -1,17 +1,18 @@
-//! The threads that the shards run on: a tokio runtime apart from the HTTP workers, so that neither starves the other.
+//! The shards' Tokio runtime. It is separate from the HTTP workers so that neither starves the other.
 
 use std::future::Future;
 use std::io;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
 
-/// A runtime that may be dropped anywhere.
+/// A runtime that is safe to drop in an async context.
 pub(super) struct Threads(Option<Runtime>);
 
 impl Threads {
-    /// Starts so many threads; 0: one for each core but one.
+    /// Starts `count` threads. 0 means one fewer than the number of cores, but at least one.
     pub(super) fn start(count: usize) -> io::Result<Threads> {
-        // Connections and the log need a core too, and a thread that is idle is woken for each task that it might take: on two cores, a second one costs a fifth.
+        // Leave a core for connections and the log. An idle worker is woken for every task that it might steal, so on
+        // two cores a second worker costs about 20%.
         let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         let count = if count == 0 { (cores() - 1).max(1) } else { count };
         let runtime = Builder::new_multi_thread().worker_threads(count).thread_name("shards").enable_all().build()?;
@@ -30,19 +31,19 @@ impl Threads {
         self.runtime().spawn(task)
     }
 
-    /// Ends them; what still runs is dropped.
+    /// Stops the threads and drops any remaining tasks.
     pub(super) fn stop(self) {
         drop(self);
     }
 
     fn runtime(&self) -> &Runtime {
-        self.0.as_ref().expect("the runtime is taken by drop alone")
+        self.0.as_ref().expect("only drop takes the runtime")
     }
 }
 
 impl Drop for Threads {
     fn drop(&mut self) {
-        // To drop a runtime waits for it, which is forbidden on an executor's thread.
+        // Dropping a runtime blocks, which Tokio forbids on an executor thread.
         if let Some(runtime) = self.0.take() {
             runtime.shutdown_background();
         }

@@ -1,4 +1,5 @@
-//! Looks after the node while it runs: notices a group that has failed for good, tells the links what members must know, and folds the metrics.
+//! Background supervision and signal handling. A periodic task detects failed Raft groups, passes the required rule
+//! version to the links, and runs metrics upkeep.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,10 +14,11 @@ use crate::cluster::links::Links;
 use crate::shard::Shards;
 use crate::telemetry;
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
-const UPKEEP_EVERY_LOOKS: u32 = 10;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const UPKEEP_EVERY_POLLS: u32 = 10;
 
-/// Starts to look. The receiver turns true when a group has failed, or `is_misfit` is true; nothing is seen before the first look. The log says which.
+/// Starts the periodic task. The receiver becomes true at the first check after a group fails or `is_misfit` is set.
+/// The log has the cause.
 pub(super) fn over(threads: &Threads, shards: &Arc<Shards>, links: &Arc<Links>, is_misfit: &Arc<AtomicBool>) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
     threads.spawn(look(Arc::downgrade(shards), Arc::clone(links), Arc::clone(is_misfit), failed));
@@ -24,15 +26,15 @@ pub(super) fn over(threads: &Threads, shards: &Arc<Shards>, links: &Arc<Links>, 
 }
 
 async fn look(shards: Weak<Shards>, links: Arc<Links>, is_misfit: Arc<AtomicBool>, failed: watch::Sender<bool>) {
-    let mut ticks = tokio::time::interval(LOOK_EVERY);
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for look in 0_u32.. {
         ticks.tick().await;
-        if look % UPKEEP_EVERY_LOOKS == 0 {
+        if look % UPKEEP_EVERY_POLLS == 0 {
             telemetry::upkeep();
         }
         let Some(shards) = shards.upgrade() else { return };
-        // First of all: nothing of what has failed may be in the way of saying so.
+        // Report a failure first, so that a failed component cannot block the report.
         if !shards.is_sound() || is_misfit.load(Ordering::Relaxed) {
             failed.send_if_modified(|failed| !std::mem::replace(failed, true));
         }
@@ -40,8 +42,9 @@ async fn look(shards: Weak<Shards>, links: Arc<Links>, is_misfit: Arc<AtomicBool
     }
 }
 
-/// SIGTERM and SIGINT, which end a node. To be listened for once, inside a tokio runtime, before anything is started: from then on none is lost, and none ends the process by
-/// itself. (That of process 1 in a container never does.)
+/// Listens for SIGTERM and SIGINT. Create it once, inside a Tokio runtime, before starting anything else. From then on,
+/// no signal is lost and none terminates the process directly. As PID 1 in a container, the process would ignore these
+/// signals without a handler.
 #[derive(Debug)]
 pub struct Signals {
     terminate: Signal,
@@ -49,15 +52,15 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// From now on.
+    /// Registers the signal handlers.
     ///
     /// # Errors
-    /// The system's.
+    /// Fails if the operating system rejects the registration.
     pub fn listen() -> io::Result<Signals> {
         Ok(Signals { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
     }
 
-    /// Waits for the next one, and tells its name. One that came before is told at once.
+    /// Waits for the next signal and returns its name. Returns immediately if one is pending.
     pub async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",

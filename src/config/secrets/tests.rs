@@ -1,4 +1,4 @@
-//! Tests of the secrets file: made once, kept, copied from another node, and never one that others could have read.
+//! Tests for creating, reusing and copying the secrets file, and for its permissions.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn config_in(dir: &Path) -> Config {
 }
 
 #[test]
-fn the_first_start_makes_secrets_and_the_next_one_keeps_them() {
+fn secrets_are_generated_once() {
     let dir = tempfile::tempdir().unwrap();
     let mut first = config_in(dir.path());
     let path = first.node.data_dir.join(FILE_NAME);
@@ -26,7 +26,7 @@ fn the_first_start_makes_secrets_and_the_next_one_keeps_them() {
 }
 
 #[test]
-fn a_secret_can_be_pasted_anywhere() {
+fn generated_secret_is_alphanumeric() {
     for _ in 0..1_000 {
         let secret = random();
         let text = secret.expose();
@@ -46,7 +46,7 @@ fn secrets_differ_from_node_to_node() {
 }
 
 #[test]
-fn what_is_configured_wins_over_the_file_and_only_what_is_missing_is_made() {
+fn configured_secrets_override_the_file() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = config_in(dir.path());
     let jwt_secret = Secret::new("a configured token key of 34 bytes");
@@ -57,7 +57,7 @@ fn what_is_configured_wins_over_the_file_and_only_what_is_missing_is_made() {
 }
 
 #[test]
-fn a_node_with_all_its_secrets_writes_none() {
+fn fully_configured_node_writes_no_file() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = config_in(dir.path());
     config.auth.jwt_secret = Some(random());
@@ -68,7 +68,7 @@ fn a_node_with_all_its_secrets_writes_none() {
 }
 
 #[test]
-fn a_file_that_others_can_read_is_refused() {
+fn group_readable_file_is_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = config_in(dir.path());
     fill(&mut config).unwrap();
@@ -79,7 +79,7 @@ fn a_file_that_others_can_read_is_refused() {
 }
 
 #[test]
-fn a_broken_file_is_refused_without_showing_what_stands_in_it() {
+fn invalid_file_error_hides_contents() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join(FILE_NAME), "[auth]\njwt_secret = \"planted").unwrap();
     fs::set_permissions(dir.path().join(FILE_NAME), fs::Permissions::from_mode(0o600)).unwrap();
@@ -89,21 +89,21 @@ fn a_broken_file_is_refused_without_showing_what_stands_in_it() {
 }
 
 #[test]
-fn nodes_on_one_machine_agree_after_one_copied_what_the_other_made() {
+fn adopt_copies_secrets() {
     let dir = tempfile::tempdir().unwrap();
     let (mut first, mut second) = (config_in(&dir.path().join("n1")), config_in(&dir.path().join("n2")));
     fill(&mut first).unwrap();
     let theirs = first.node.data_dir.join(FILE_NAME);
     let ours = second.node.data_dir.join(FILE_NAME);
     assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Made(ours.clone()));
-    assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Kept(ours.clone()), "again changes nothing");
+    assert_eq!(adopt(&second, &theirs).unwrap(), Origin::Kept(ours.clone()), "adopting is idempotent");
     assert_eq!(fs::metadata(&ours).unwrap().permissions().mode() & 0o777, 0o600);
     fill(&mut second).unwrap();
     assert_eq!((first.auth, first.cluster.secret), (second.auth, second.cluster.secret));
 }
 
 #[test]
-fn other_secrets_are_never_replaced() {
+fn adopt_never_overwrites_secrets() {
     let dir = tempfile::tempdir().unwrap();
     let (mut first, mut second) = (config_in(&dir.path().join("n1")), config_in(&dir.path().join("n2")));
     fill(&mut first).unwrap();
@@ -119,11 +119,11 @@ fn other_secrets_are_never_replaced() {
     assert!(error.contains("n2") && error.contains("hint"), "{error}");
     assert_eq!(read(&second.node.data_dir).unwrap(), before);
     let error = adopt(&unfilled, &dir.path().join("nowhere")).unwrap_err().to_string();
-    assert!(error.contains("there is no secrets file"), "{error}");
+    assert!(error.contains("does not exist"), "{error}");
 }
 
 #[test]
-fn several_keys_are_read_back() {
+fn multiple_keys_round_trip() {
     let mut secrets = draw();
     secrets.auth.api_keys.push(ApiKey { name: "shop".to_owned(), key: random(), role: Role::Publish });
     assert_eq!(parse(&text_of(&secrets)), Some(secrets));

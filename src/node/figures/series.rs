@@ -1,5 +1,6 @@
-//! The series of counters whose labels are known beforehand, at 0 from the start: what rises from nothing to 1 is no rise to Prometheus, and an alert on a series that does
-//! not exist never fires. `tests/browser/openapi.test.mjs` makes every call, and sees to it that none comes later. Series of shards and nodes begin where those do.
+//! Initialises counters with known labels to 0. Prometheus does not count a series that appears at 1 as an increase,
+//! and an alert on a missing series never fires. `tests/browser/openapi.test.mjs` makes every API call and checks that
+//! no series appears later. Per-shard and per-node series are created with their shard or node.
 
 use metrics::counter;
 
@@ -23,7 +24,7 @@ const PUBLISH_REFUSED: [Code; 8] = [
 const ACK_REFUSED: [Code; 7] =
     [Code::BadMessage, Code::UnknownDelivery, Code::StepOutOfRange, Code::TooLarge, Code::RateLimited, Code::Unavailable, Code::Internal];
 
-/// What is counted by one label: the metric, the label, its values.
+/// Counters with a single label: metric name, label name and label values.
 const COUNTED: [(&str, &str, &[&str]); 7] = [
     (names::SESSION_DROPPED_TOTAL, "reason", &["attempt", "lease", "offered", "gone"]),
     (names::SESSION_ATTACHES_TOTAL, "greeting", &["hello", "again"]),
@@ -48,17 +49,17 @@ const COUNTED: [(&str, &str, &[&str]); 7] = [
     (names::PROPOSALS_TOTAL, "result", &["applied", "unavailable", "unknown"]),
 ];
 
-/// Begins them. A series that has begun stays as it is.
+/// Registers the series. Existing series keep their values.
 pub(super) fn begin() {
     let series = |name: &'static str, label: &'static str, value: &'static str| drop(counter!(name, label => value));
     for (name, label, values) in COUNTED {
         values.iter().for_each(|value| series(name, label, value));
     }
-    // What `/asyncapi.json` describes is what there is.
+    // The AsyncAPI schemas list all message types.
     let received = schemas::from_client().into_iter().map(|(_, schema)| (names::MESSAGES_RECEIVED_TOTAL, schema));
     let sent = schemas::from_server().into_iter().map(|(_, schema)| (names::MESSAGES_SENT_TOTAL, schema));
     for (name, schema) in received.chain(sent) {
-        let kind = schema["properties"]["type"]["const"].as_str().expect("a message is described with its type");
+        let kind = schema["properties"]["type"]["const"].as_str().expect("every message schema has a type");
         drop(counter!(name, "type" => kind.to_owned()));
     }
     PUBLISHED.into_iter().chain(PUBLISH_REFUSED.map(Code::name)).for_each(|status| series(names::PUBLISHES_TOTAL, "status", status));
