@@ -1,13 +1,17 @@
-//! The checker: judges a history of what clients saw and sent, and what publishers were answered, by the guarantees of the contract. It knows nothing of nodes, shards or terms beyond which faults
-//! were made when, so that whatever makes such a history can use it: tests against real processes, the simulation, and `engage check-history`.
+//! Checks a history of client and publisher activity against the delivery guarantees.
 //!
-//! What a history is, `docs/history.md` says, with a table of its entries. [`record`] holds them, [`recorder`] takes them down, [`file`] writes and reads them.
+//! The checker knows nothing about the cluster except which faults were injected and when. Process tests, the
+//! simulation and `engage check-history` can therefore all use it. Start with [`judge`].
 //!
-//! # The rules
+//! [`record`] defines the entries, [`recorder`] collects them, and [`mod@file`] writes and reads them. The format is
+//! documented in `docs/reference/history-format.md`.
 //!
-//! [`facts`] sorts a history by what it is about, in one walk; each rule stands in a file of its own, walks what it is about once, and looks things up by bisection or hash: O(n log n) in all.
+//! # Rules
 //!
-//! | file | rule |
+//! [`facts`] indexes a history in one pass. Each rule then visits its own entries once and uses binary search or hash
+//! lookups, so a full check takes O(n log n).
+//!
+//! | Module | Rule names |
 //! |---|---|
 //! | [`never_again`] | `G1`, `one winner` |
 //! | [`nothing_lost`] | `G2`, `settles once` |
@@ -28,10 +32,12 @@
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
-//! Who had two ids that were merged is one user for the rules: [`merged`].
+//! Merged user IDs count as one user. See [`merged`].
 //!
-//! A result that isn't known is unknown: a publish without an answer, or answered 503, may or may not have happened, and so may an ack. No rule takes either for granted. Entries that make no sense
-//! (`history`) are told as violations too: what is no history shows nothing. `planted.rs` proves that each rule can say no, `odd.rs` that none does without need.
+//! A publish or ack that got no response, or a 503, may or may not have taken effect. No rule assumes either result.
+//! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
+//!
+//! `tests/planted.rs` shows that each rule detects violations, and `tests/odd.rs` guards against false positives.
 
 pub mod rules;
 #[cfg(test)]
@@ -59,32 +65,32 @@ pub use violation::{Violation, about};
 use facts::Facts;
 use record::Entry;
 
-/// What became of a history.
+/// The result of checking a history.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Verdict {
-    /// In the order of time; empty when every promise was kept.
+    /// Violations in time order. Empty if all guarantees held.
     pub violations: Vec<Violation>,
-    /// How many entries there were of each kind: a run that checked nothing must fail.
+    /// Number of entries of each kind. Tests use this to fail a run that exercised nothing.
     pub counts: BTreeMap<&'static str, usize>,
-    /// How many deliveries ended how, by the feed: `completed`, `expired/ttl`; and `open`.
+    /// Number of deliveries by final state in the outcome feed, such as `completed` or `expired/ttl`, plus `open`.
     pub balance: BTreeMap<String, usize>,
     /// How many times a delivery moved from one device to another.
     pub moves: usize,
-    /// The longest time that a call of a publisher took until it was answered for good, in ms.
+    /// The longest duration of a publish call, including retries.
     pub longest_publish_ms: u64,
-    /// The longest time that an ack on a node without faults took until it was answered, in ms.
+    /// The longest time from an ack to its response on a node without faults.
     pub longest_ack_ms: u64,
 }
 
 impl Verdict {
-    /// Entries of a kind.
+    /// Returns the number of entries of one kind.
     #[must_use]
     pub fn count(&self, kind: &str) -> usize {
         self.counts.get(kind).copied().unwrap_or(0)
     }
 }
 
-/// The rules that need nothing but the facts.
+/// Rules that treat merged user IDs as one user.
 const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     never_again::violations,
     nothing_lost::violations,
@@ -101,10 +107,11 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
     replicas::violations,
 ];
 
-/// Those that go by the id of the time: each has a buffer of its own until they are one, and neither ledger times nor outcomes of two ids have an order between them.
+/// Rules that use user IDs as recorded. Before a merge, each ID has its own replay buffer, and neither ledger times nor
+/// outcomes are ordered across IDs.
 const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[buffer::violations, server_time::violations, hooked::violations];
 
-/// Judges a history.
+/// Checks a history against all rules.
 #[must_use]
 pub fn judge(entries: &[Entry]) -> Verdict {
     let as_one = merged::as_one(entries);

@@ -1,8 +1,11 @@
-//! The job `absent`: what users take who are not connected, and what is left of them when they are forgotten.
+//! The `absent` job: measures the memory used by disconnected users, and the memory left after they are erased.
 //!
-//! The nodes stand in this process, so that millions of commands reach their ledgers in seconds; the memory is that of the whole process, logs and all, measured when every
-//! shard has had its snapshot and purge. First the outcome feeds are filled, which are bounded by shard, whatever the number of users. All ids and payloads differ
-//! from user to user: what users share in practice would make the figure smaller. A user's and a device's id have 36 bytes, an engagement's 16.
+//! The nodes run in this process so that millions of commands take only seconds. The result is the resident memory of
+//! the whole process, including logs, after every shard has taken a snapshot and purged its log. The outcome feeds are
+//! filled first, because their limit is per shard and independent of the number of users.
+//!
+//! All IDs and payloads are unique, so real workloads with shared payloads need less memory. User and device IDs have
+//! 36 bytes, and engagement IDs have 16.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,50 +26,50 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 
-/// Snapshots come soon, and with them the log goes; outcomes as by default.
+/// Frequent snapshots, so that logs are purged quickly.
 const CONFIGURATION: &str = "snapshot_interval = \"5s\"\n[limits]\noutcomes_per_shard = 50000\nledger_bytes_per_shard = \"64GiB\"\n";
 const OUTCOMES_PER_SHARD: usize = 50_000;
-/// Commands under way at once; a shard's queue takes more.
-pub(super) const AT_ONCE: usize = 8_000;
-/// In which freed memory goes back to the system.
-const CALM: Duration = Duration::from_secs(2);
+/// Concurrent commands. This is below the capacity of a shard's queue.
+pub(super) const CONCURRENCY: usize = 8_000;
+/// Time for freed memory to be returned to the system.
+const PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
     let inside = InProcessCluster::start(own, CONFIGURATION).await?;
-    let house = AbsentCluster { inside: &inside, options, show };
+    let cluster = AbsentCluster { inside: &inside, options, show };
     let feed = OUTCOMES_PER_SHARD * usize::from(own.shard_count) * 11 / 10;
-    house.fill_feeds(feed).await?;
+    cluster.fill_feeds(feed).await?;
     let storage = if own.is_durable { "synced to disk" } else { "in memory" };
     let title = format!("absent, {} users, {} nodes, {} shards, {storage}", options.user_count, own.node_count, own.shard_count);
     let mut report = Report::new(title);
-    let empty = house.resident().await?;
+    let empty = cluster.resident().await?;
     let mut before = empty;
     if options.settled_count > 0 {
-        house.settle_for_all().await?;
-        let after = house.resident().await?;
-        let label = format!("KiB resident for each absent user with {} settled", options.settled_count);
-        report.add("settled_kib_per_user", &label, house.kib_per_user(before, after));
+        cluster.settle_for_all().await?;
+        let after = cluster.resident().await?;
+        let label = format!("resident KiB per absent user with {} settled deliveries", options.settled_count);
+        report.add("settled_kib_per_user", &label, cluster.kib_per_user(before, after));
         before = after;
     }
     if options.waiting_count > 0 {
-        house.publish_to_all().await?;
-        let after = house.resident().await?;
-        let label = format!("KiB resident for each absent user with {} waiting of {} bytes", options.waiting_count, options.payload_bytes);
-        report.add("waiting_kib_per_user", &label, house.kib_per_user(before, after));
+        cluster.publish_to_all().await?;
+        let after = cluster.resident().await?;
+        let label = format!("resident KiB per absent user with {} waiting deliveries of {} bytes", options.waiting_count, options.payload_bytes);
+        report.add("waiting_kib_per_user", &label, cluster.kib_per_user(before, after));
         before = after;
     }
     let told = inside.ledger_bytes();
-    house.forget_all().await?;
-    // The first forgotten have had their commands logged; a second snapshot lets go of what the first one held.
-    house.resident().await?;
-    let left = house.resident().await?;
-    report.add("empty_mib", "MiB resident before, with full outcome feeds", mib(empty));
-    report.add("full_mib", "MiB resident with all users", mib(before));
-    report.add("ledger_mib", "MiB that the ledgers count", mib(told));
-    report.add("forgotten_mib", "MiB resident when all are forgotten", mib(left));
-    report.add("peak_mib", "MiB resident at most", mib(resources::peak_bytes(std::process::id()).unwrap_or(0)));
+    cluster.forget_all().await?;
+    // The erase commands are themselves logged. A second snapshot releases what the first one retained.
+    cluster.resident().await?;
+    let left = cluster.resident().await?;
+    report.add("empty_mib", "baseline resident MiB with full outcome feeds", mib(empty));
+    report.add("full_mib", "resident MiB with all users", mib(before));
+    report.add("ledger_mib", "ledger size estimate, MiB", mib(told));
+    report.add("forgotten_mib", "resident MiB after erasing all users", mib(left));
+    report.add("peak_mib", "peak resident MiB", mib(resources::peak_bytes(std::process::id()).unwrap_or(0)));
     inside.stop().await;
     Ok(report)
 }
@@ -75,9 +78,9 @@ pub(super) fn mib(bytes: u64) -> f64 {
     bytes as f64 / 1_048_576.0
 }
 
-/// Which of the two crowds a user is of.
+/// The group that a user belongs to.
 #[derive(Clone, Copy)]
-enum Crowd {
+enum UserGroup {
     Settled,
     Waiting,
 }
@@ -104,16 +107,16 @@ impl AbsentCluster<'_> {
         ask(self.inside.owner_of(user), command)
     }
 
-    /// Notices leave an outcome behind, and nothing with the user.
+    /// Fills the feeds with notices, which leave an outcome but no user state.
     async fn fill_feeds(&self, count: usize) -> Result<(), BenchError> {
-        for first in (0..count).step_by(AT_ONCE) {
+        for first in (0..count).step_by(CONCURRENCY) {
             let notice = |number: usize| Command::Notice {
-                user: user(Crowd::Settled, number),
+                user: user(UserGroup::Settled, number),
                 id: engagement_id(number),
                 device: Some(device(number)),
                 outcome: NoticeOutcome::Sent,
             };
-            let answers: Vec<Answer> = (first..count.min(first + AT_ONCE)).map(|number| self.send(notice(number))).collect();
+            let answers: Vec<Answer> = (first..count.min(first + CONCURRENCY)).map(|number| self.send(notice(number))).collect();
             for answer in answers {
                 taken(answer).await?;
             }
@@ -124,42 +127,42 @@ impl AbsentCluster<'_> {
 
     async fn settle_for_all(&self) -> Result<(), BenchError> {
         let (all, each) = (self.options.user_count, self.options.settled_count);
-        let step = (AT_ONCE / each).max(1);
+        let step = (CONCURRENCY / each).max(1);
         for first in (0..all).step_by(step) {
             let some = first..all.min(first + step);
-            let windows = self.publish(Crowd::Settled, some.clone(), each).await?;
-            let mut answers = Vec::with_capacity(AT_ONCE);
+            let windows = self.publish(UserGroup::Settled, some.clone(), each).await?;
+            let mut answers = Vec::with_capacity(CONCURRENCY);
             for (number, window) in some.zip(windows) {
                 for place in 0..each {
                     let ack = Ack { id: engagement_id(number * each + place), window, step: 0, data: None };
-                    answers.push(self.send(Command::Ack { user: user(Crowd::Settled, number), by: By::posted(device(number)), ack }));
+                    answers.push(self.send(Command::Ack { user: user(UserGroup::Settled, number), by: By::posted(device(number)), ack }));
                 }
             }
             for answer in answers {
                 let Reply::Ack(AckReply::Confirm(_)) = taken(answer).await? else { return Err(not_taken()) };
             }
-            (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with all settled" });
+            (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with settled deliveries" });
         }
         Ok(())
     }
 
     async fn publish_to_all(&self) -> Result<(), BenchError> {
         let (all, each) = (self.options.user_count, self.options.waiting_count);
-        let step = (AT_ONCE / each).max(1);
+        let step = (CONCURRENCY / each).max(1);
         for first in (0..all).step_by(step) {
-            self.publish(Crowd::Waiting, first..all.min(first + step), each).await?;
-            (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with all waiting" });
+            self.publish(UserGroup::Waiting, first..all.min(first + step), each).await?;
+            (self.show)(Stage::Count { done: first as u64, all: all as u64, what: "users with waiting deliveries" });
         }
         Ok(())
     }
 
-    /// Publishes so many to each; tells the window of each user.
-    async fn publish(&self, crowd: Crowd, some: std::ops::Range<usize>, each: usize) -> Result<Vec<WindowId>, BenchError> {
-        let mut answers = Vec::with_capacity(AT_ONCE);
+    /// Publishes `each` engagements to every user in the range and returns each user's window.
+    async fn publish(&self, group: UserGroup, some: std::ops::Range<usize>, each: usize) -> Result<Vec<WindowId>, BenchError> {
+        let mut answers = Vec::with_capacity(CONCURRENCY);
         for number in some {
             for place in 0..each {
                 let engagement = engagement(number * each + place, self.options.payload_bytes);
-                answers.push(self.send(Command::Publish { user: user(crowd, number), engagement }));
+                answers.push(self.send(Command::Publish { user: user(group, number), engagement }));
             }
         }
         let mut windows = Vec::with_capacity(answers.len() / each);
@@ -173,25 +176,25 @@ impl AbsentCluster<'_> {
     }
 
     async fn forget_all(&self) -> Result<(), BenchError> {
-        for crowd in [Crowd::Settled, Crowd::Waiting] {
-            for first in (0..self.options.user_count).step_by(AT_ONCE) {
-                let some = first..self.options.user_count.min(first + AT_ONCE);
-                let answers: Vec<Answer> = some.map(|number| self.send(Command::Forget { user: user(crowd, number) })).collect();
+        for group in [UserGroup::Settled, UserGroup::Waiting] {
+            for first in (0..self.options.user_count).step_by(CONCURRENCY) {
+                let some = first..self.options.user_count.min(first + CONCURRENCY);
+                let answers: Vec<Answer> = some.map(|number| self.send(Command::Forget { user: user(group, number) })).collect();
                 for answer in answers {
                     taken(answer).await?;
                 }
-                (self.show)(Stage::Count { done: first as u64, all: self.options.user_count as u64, what: "users forgotten" });
+                (self.show)(Stage::Count { done: first as u64, all: self.options.user_count as u64, what: "users erased" });
             }
         }
         Ok(())
     }
 }
 
-/// What the process holds when all is calm.
+/// Returns the resident memory after all shards have taken a snapshot and memory has stabilized.
 pub(super) async fn resident(inside: &InProcessCluster, show: Show<'_>) -> Result<u64, BenchError> {
     show(Stage::Say("waiting for the snapshots of all shards".to_owned()));
     inside.snapshots().await?;
-    tokio::time::sleep(CALM).await;
+    tokio::time::sleep(PAUSE).await;
     resources::resident_bytes(std::process::id()).ok_or(BenchError::NoMemoryFigures)
 }
 
@@ -200,23 +203,23 @@ pub(super) async fn taken(answer: Answer) -> Result<Reply, BenchError> {
 }
 
 pub(super) fn not_taken() -> BenchError {
-    BenchError::Refused { status: 503, body: "the ledger took no command of the preparation".to_owned() }
+    BenchError::Refused { status: 503, body: "the ledger rejected a setup command".to_owned() }
 }
 
-fn user(crowd: Crowd, number: usize) -> UserId {
-    let crowd = match crowd {
-        Crowd::Settled => 0,
-        Crowd::Waiting => 1,
+fn user(group: UserGroup, number: usize) -> UserId {
+    let group = match group {
+        UserGroup::Settled => 0,
+        UserGroup::Waiting => 1,
     };
-    UserId::parse(&format!("{number:08x}-0000-4000-8000-{crowd:012x}")).expect("it is an id")
+    UserId::parse(&format!("{number:08x}-0000-4000-8000-{group:012x}")).expect("valid ID")
 }
 
 pub(super) fn device(number: usize) -> DeviceId {
-    DeviceId::parse(&format!("{number:08x}-0000-4000-8000-00000000000d")).expect("it is an id")
+    DeviceId::parse(&format!("{number:08x}-0000-4000-8000-00000000000d")).expect("valid ID")
 }
 
 fn engagement_id(number: usize) -> EngagementId {
-    EngagementId::parse(&format!("survey-{number:09}")).expect("it is an id")
+    EngagementId::parse(&format!("survey-{number:09}")).expect("valid ID")
 }
 
 fn engagement(number: usize, payload_bytes: usize) -> Arc<Engagement> {

@@ -1,6 +1,7 @@
-//! The job `answers`: a campaign to many people, some of whom answer, and what its outcomes take until somebody reads them all.
+//! The `answers` job: sends a survey to many users, some of whom answer, and measures the cost of storing and reading
+//! the outcomes.
 //!
-//! As in the job `absent`, the nodes stand in this process and commands go to them without sockets. All ids and answers differ from user to user.
+//! As in `absent`, the nodes run in this process and receive commands directly. Each user has unique IDs and answers.
 
 use std::fs;
 use std::path::Path;
@@ -12,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::BenchError;
-use super::absent::{AT_ONCE, Answer, device, mib, not_taken, resident, taken};
+use super::absent::{CONCURRENCY, Answer, device, mib, not_taken, resident, taken};
 use super::inside::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
@@ -26,13 +27,13 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
 use crate::ports::Read;
 
-/// Outcomes as by default. Snapshots come sooner: the memory is measured when every shard has had one.
+/// Default outcome retention, but frequent snapshots, because memory is measured after every shard has taken one.
 const CONFIGURATION: &str = "snapshot_interval = \"30s\"\n[limits]\nledger_bytes_per_shard = \"64GiB\"\n";
-/// One in so many answers.
+/// One in this many users answers.
 const ANSWERS_EACH: usize = 5;
-/// The campaign is measured in so many parts, to see whether what comes later costs more.
+/// The run is measured in this many parts, to show whether later commands cost more.
 const PARTS: usize = 10;
-/// As many as one answer of the API has.
+/// The API's default page size.
 const PAGE: usize = 1_000;
 const SEED: u64 = 20_261_219;
 
@@ -47,26 +48,26 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     for part in 0..PARTS {
         let (first, end) = (all * part / PARTS, all * (part + 1) / PARTS);
         let before = cpu_seconds(std::process::id()).unwrap_or(0.0);
-        let count = campaign.reach(first..end, &|done| show(Stage::Count { done: done as u64, all: all as u64, what: "people" })).await?;
+        let count = campaign.reach(first..end, &|done| show(Stage::Count { done: done as u64, all: all as u64, what: "users" })).await?;
         costs.push((cpu_seconds(std::process::id()).unwrap_or(0.0) - before) * 1e6 / count.max(1) as f64);
     }
     let full = resident(&inside, show).await?;
     let read = read_all(&inside, own.shard_count).await?;
     let storage = if own.is_durable { "synced to disk" } else { "in memory" };
     let title = format!(
-        "answers, {all} people, one in {ANSWERS_EACH} answers with {} bytes, {} nodes, {storage}",
+        "answers, {all} users, one in {ANSWERS_EACH} answers with {} bytes, {} nodes, {storage}",
         options.payload_bytes, own.node_count
     );
     let mut report = Report::new(title);
-    report.add("outcomes", "outcomes that are kept", read.count as f64);
-    report.add("lost", "outcomes that had no room", read.lost_count as f64);
-    report.add("outcomes_mib", "MiB that they take, packed", mib(read.packed_bytes));
-    report.add("bytes_per_outcome", "bytes for each, answers included", read.packed_bytes as f64 / read.count.max(1) as f64);
-    report.add("resident_mib", "MiB resident, with all people", mib(full));
-    report.add("empty_mib", "MiB resident before", mib(empty));
+    report.add("outcomes", "outcomes retained", read.count as f64);
+    report.add("lost", "outcomes evicted", read.lost_count as f64);
+    report.add("outcomes_mib", "packed outcomes, MiB", mib(read.packed_bytes));
+    report.add("bytes_per_outcome", "bytes per outcome, including answers", read.packed_bytes as f64 / read.count.max(1) as f64);
+    report.add("resident_mib", "resident MiB with all users", mib(full));
+    report.add("empty_mib", "resident MiB before the run", mib(empty));
     report.add("disk_mib", "MiB in the data directories", mib(inside.disk_bytes()));
-    report.add("first_cpu_us", "CPU µs for each command, first tenth", costs[0]);
-    report.add("last_cpu_us", "CPU µs for each command, last tenth", costs[PARTS - 1]);
+    report.add("first_cpu_us", "CPU µs per command, first tenth", costs[0]);
+    report.add("last_cpu_us", "CPU µs per command, last tenth", costs[PARTS - 1]);
     report.add("read_s", "seconds to read all outcomes", read.seconds);
     inside.stop().await;
     Ok(report)
@@ -79,11 +80,11 @@ struct Campaign<'a> {
 }
 
 impl Campaign<'_> {
-    /// Publishes to these people, and has some answer. Returns how many commands that were.
+    /// Publishes to a range of users and answers for some of them. Returns the number of commands sent.
     async fn reach(&mut self, people: std::ops::Range<usize>, show: &dyn Fn(usize)) -> Result<usize, BenchError> {
         let mut count = 0;
-        for first in people.clone().step_by(AT_ONCE) {
-            let some = first..people.end.min(first + AT_ONCE);
+        for first in people.clone().step_by(CONCURRENCY) {
+            let some = first..people.end.min(first + CONCURRENCY);
             let published: Vec<Answer> =
                 some.clone().map(|number| self.send(Command::Publish { user: user(number), engagement: survey() })).collect();
             count += published.len();
@@ -113,7 +114,7 @@ impl Campaign<'_> {
         self.send(Command::Ack { user: user(number), by: By::posted(device(number)), ack })
     }
 
-    /// What a person fills in: a score, and a text that nobody else writes.
+    /// Generates a survey answer with a score and random text.
     fn answer(&mut self) -> Payload {
         let start = format!("{{\"score\":{},\"why\":\"", self.rng.random_range(0..=10));
         let text = Alphanumeric.sample_string(&mut self.rng, self.answer_bytes.saturating_sub(start.len() + 2));
@@ -126,7 +127,7 @@ impl Campaign<'_> {
     }
 }
 
-/// What a reader of everything found.
+/// The result of reading the whole outcome feed.
 struct ReadAll {
     count: u64,
     lost_count: u64,
@@ -153,20 +154,20 @@ async fn read_all(inside: &InProcessCluster, shard_count: u16) -> Result<ReadAll
     Ok(read)
 }
 
-/// About what a folder and all below it take.
+/// Returns the approximate size of a directory tree.
 pub(super) fn folder_bytes(folder: &Path) -> u64 {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    // What is deleted meanwhile takes nothing.
+    // Files that are deleted concurrently are skipped.
     let sizes = entries.filter_map(|entry| Some((entry.path(), entry.metadata().ok()?)));
     sizes.map(|(path, metadata)| if metadata.is_dir() { folder_bytes(&path) } else { metadata.len() }).sum()
 }
 
 fn user(number: usize) -> UserId {
-    UserId::parse(&format!("{number:08x}-0000-4000-8000-00000000000a")).expect("it is an id")
+    UserId::parse(&format!("{number:08x}-0000-4000-8000-00000000000a")).expect("valid ID")
 }
 
 fn survey_id() -> EngagementId {
-    EngagementId::parse("nps-2026").expect("it is an id")
+    EngagementId::parse("nps-2026").expect("valid ID")
 }
 
 fn survey() -> Arc<Engagement> {

@@ -1,5 +1,5 @@
-//! The job `commit`: commands through the ledger of real nodes, and no socket of any client. The nodes stand in this process, with their logs on disk and their links over
-//! loopback, so that what is counted is a commit and nothing else.
+//! The `commit` job: measures ledger commits without client sockets. The nodes run in this process, with real logs and
+//! loopback links.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -26,10 +26,10 @@ use crate::shard::Shards;
 
 /// Steps of the survey that every user acks.
 const STEPS: u8 = 100;
-/// Publishes of the preparation that are under way at once.
-const AT_ONCE: usize = 1_000;
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// Concurrent publishes during setup.
+const CONCURRENCY: usize = 1_000;
+const TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
@@ -49,9 +49,9 @@ struct UserSlot {
     step: AtomicU64,
 }
 
-/// Who writes, and what came of it.
+/// State shared by the writers.
 struct Load {
-    seats: Vec<UserSlot>,
+    slots: Vec<UserSlot>,
     device: DeviceId,
     id: EngagementId,
     next: AtomicU64,
@@ -60,19 +60,18 @@ struct Load {
     running: AtomicU64,
     is_over: AtomicBool,
     measured_from: Mutex<Option<Instant>>,
-    /// One for each of a few writers' groups, so that they don't wait for each other.
+    /// Several histograms, to reduce lock contention between writers.
     waits: Vec<Mutex<Waits>>,
 }
 
-/// Writers share so many histograms.
 const HISTOGRAMS: u64 = 8;
 
 impl Load {
     async fn prepare(inside: &InProcessCluster, options: &Options, show: Show<'_>) -> Result<Load, BenchError> {
         let survey = survey(options.payload_bytes);
-        let mut seats = Vec::with_capacity(options.user_count);
-        let users: Vec<UserId> = (0..options.user_count).map(|number| UserId::parse(&user_name(number)).expect("it is an id")).collect();
-        for some in users.chunks(AT_ONCE) {
+        let mut slots = Vec::with_capacity(options.user_count);
+        let users: Vec<UserId> = (0..options.user_count).map(|number| UserId::parse(&user_name(number)).expect("valid ID")).collect();
+        for some in users.chunks(CONCURRENCY) {
             let mut answers = Vec::new();
             for user in some {
                 let owner = Arc::clone(inside.owner_of(user));
@@ -82,16 +81,16 @@ impl Load {
             for (user, owner, answer) in answers {
                 let reply = answer.await.map_err(|_| BenchError::ThreadEnded)?;
                 let Some(Reply::Publish(PublishReply::Queued { window, .. })) = reply else {
-                    return Err(BenchError::Refused { status: 503, body: "the ledger took no publish".to_owned() });
+                    return Err(BenchError::Refused { status: 503, body: "the ledger rejected a setup publish".to_owned() });
                 };
-                seats.push(UserSlot { user: user.clone(), window, owner, step: AtomicU64::new(0) });
+                slots.push(UserSlot { user: user.clone(), window, owner, step: AtomicU64::new(0) });
             }
-            show(Stage::Count { done: seats.len() as u64, all: users.len() as u64, what: "users prepared" });
+            show(Stage::Count { done: slots.len() as u64, all: users.len() as u64, what: "users prepared" });
         }
         let zero = || AtomicU64::new(0);
         Ok(Load {
-            seats,
-            device: DeviceId::parse("phone").expect("it is an id"),
+            slots,
+            device: DeviceId::parse("phone").expect("valid ID"),
             id: survey.id.clone(),
             next: zero(),
             committed: zero(),
@@ -114,13 +113,13 @@ impl Load {
         *self.measured_from.lock().unwrap_or_else(PoisonError::into_inner) = Some(from);
         while clock::monotonic() < from + options.span {
             show(Stage::Count { done: (clock::monotonic() - from).as_secs(), all: options.span.as_secs(), what: "seconds" });
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         let (count, took) = (self.committed.load(Ordering::Relaxed) - before, clock::monotonic() - from);
         let cpu = resources::cpu_seconds(pid).zip(cpu_before).map(|(after, before)| after - before);
         self.is_over.store(true, Ordering::Release);
-        while self.running.load(Ordering::Acquire) > 0 && clock::monotonic() < from + options.span + PATIENCE {
-            tokio::time::sleep(LOOK_EVERY).await;
+        while self.running.load(Ordering::Acquire) > 0 && clock::monotonic() < from + options.span + TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         let mut waits = Waits::new();
         self.waits.iter().for_each(|some| waits.merge(&some.lock().unwrap_or_else(PoisonError::into_inner)));
@@ -130,28 +129,28 @@ impl Load {
         let mut report = Report::new(format!("commit, {nodes} nodes, {shards} shards, {storage}, {writers} writers"));
         report.add("commits_per_second", "commits/s", count as f64 / took.as_secs_f64());
         if let Some(cpu) = cpu {
-            report.add("cpu_s_per_1000", "CPU s of nodes and writers per 1,000", cpu / count.max(1) as f64 * 1_000.0);
+            report.add("cpu_s_per_1000", "CPU s per 1,000 commits, nodes and writers", cpu / count.max(1) as f64 * 1_000.0);
         }
         report.add_waits(("commit", "command to reply"), &waits);
-        report.add("failed", "not applied", self.failed.load(Ordering::Relaxed) as f64);
+        report.add("failed", "failed commands", self.failed.load(Ordering::Relaxed) as f64);
         report.series.push(("command to reply".to_owned(), waits.points()));
         report
     }
 
-    /// Sends one ack, and with its reply the next, until it is over.
+    /// Sends acks one after another until the run ends.
     fn write(self: Arc<Self>, writer: u64) {
         if self.is_over.load(Ordering::Acquire) {
             self.running.fetch_sub(1, Ordering::AcqRel);
             return;
         }
-        let place = self.next.fetch_add(1, Ordering::Relaxed) % self.seats.len() as u64;
-        let seat = &self.seats[usize::try_from(place).expect("it is a place")];
-        // The last one would settle it.
-        let step = 1 + seat.step.fetch_add(1, Ordering::Relaxed) % u64::from(STEPS - 1);
+        let place = self.next.fetch_add(1, Ordering::Relaxed) % self.slots.len() as u64;
+        let slot = &self.slots[usize::try_from(place).expect("index fits in usize")];
+        // Skip the last step, which would settle the delivery.
+        let step = 1 + slot.step.fetch_add(1, Ordering::Relaxed) % u64::from(STEPS - 1);
         let data = Some(Payload(Bytes::from_static(b"{\"q1\":9}")));
-        let ack = Ack { id: self.id.clone(), window: seat.window, step: u32::try_from(step).expect("it is a step"), data };
-        let command = Command::Ack { user: seat.user.clone(), by: By::posted(self.device.clone()), ack };
-        let (owner, sent) = (Arc::clone(&seat.owner), clock::monotonic());
+        let ack = Ack { id: self.id.clone(), window: slot.window, step: u32::try_from(step).expect("step fits in u32"), data };
+        let command = Command::Ack { user: slot.user.clone(), by: By::posted(self.device.clone()), ack };
+        let (owner, sent) = (Arc::clone(&slot.owner), clock::monotonic());
         let load = Arc::clone(&self);
         owner.propose(
             command,
@@ -160,7 +159,8 @@ impl Load {
                     Ok(Reply::Ack(AckReply::Confirm(_))) => load.note(writer, sent),
                     _ => drop(load.failed.fetch_add(1, Ordering::Relaxed)),
                 }
-                // Not from here: a reply may come before the call returns, and a thousand of them would stand on one stack.
+                // Spawn a task, because the callback may run before `propose` returns and recursion would overflow the
+                // stack.
                 tokio::spawn(async move { load.write(writer) });
             }),
         );
@@ -171,7 +171,7 @@ impl Load {
         let from = *self.measured_from.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(from) = from.filter(|from| *from <= sent) {
             let now = clock::monotonic();
-            let place = usize::try_from(writer % HISTOGRAMS).expect("it is a place");
+            let place = usize::try_from(writer % HISTOGRAMS).expect("index fits in usize");
             self.waits[place].lock().unwrap_or_else(PoisonError::into_inner).note(now - from, now - sent);
         }
     }
@@ -183,7 +183,7 @@ fn survey(payload_bytes: usize) -> Arc<Engagement> {
         steps: STEPS,
         settle_on: SettleOn::Completed,
         ..Engagement::new(
-            EngagementId::parse("survey").expect("it is an id"),
+            EngagementId::parse("survey").expect("valid ID"),
             Payload(Bytes::from(format!("\"{}\"", "x".repeat(payload_bytes)))),
         )
     })

@@ -1,4 +1,4 @@
-//! The threads of the generator. Each has a runtime of its own and a part of the persons; all follow one course.
+//! The generator's worker threads. Each has its own runtime and a share of the users, and all follow one schedule.
 
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -19,24 +19,24 @@ use super::tally::Tally;
 use crate::clock;
 use crate::config::Secret;
 
-/// All that is waited for comes within this time.
-const PATIENCE: Duration = Duration::from_secs(300);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// Timeout for [`Workers::reach`].
+const TIMEOUT: Duration = Duration::from_secs(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What all are to do now.
+/// The current schedule for all workers.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Directive {
-    /// From when on rounds begin.
+    /// When rounds start.
     pub(super) begun: Option<Instant>,
-    /// From when on waits are measured.
+    /// When latency measurement starts.
     pub(super) from: Option<Instant>,
-    /// From when on no round begins.
+    /// When new rounds stop.
     pub(super) until: Option<Instant>,
-    /// The node that was killed, by its place.
+    /// Index of the node that is currently killed.
     pub(super) dead: Option<usize>,
 }
 
-/// What all threads share.
+/// State shared by all workers.
 pub(super) struct Shared {
     pub(super) addresses: Vec<SocketAddr>,
     pub(super) key: Secret,
@@ -44,31 +44,31 @@ pub(super) struct Shared {
     pub(super) payload_bytes: usize,
     pub(super) batch_count: usize,
     pub(super) is_closed_loop: bool,
-    pub(super) course: watch::Sender<Directive>,
+    pub(super) directive: watch::Sender<Directive>,
     pub(super) over: watch::Sender<bool>,
     pub(super) connected_count: AtomicU64,
     pub(super) round_count: AtomicU64,
-    /// Rounds that are begun and not done.
-    pub(super) under_way_count: AtomicU64,
-    /// Rounds that were due, and could not be begun because too many of their person were under way.
+    /// Rounds in flight.
+    pub(super) in_flight_count: AtomicU64,
+    /// Rounds that were skipped because their user had too many in flight.
     pub(super) not_begun_count: AtomicU64,
     pub(super) outage: Mutex<Option<Outage>>,
     pub(super) slowest: Mutex<Option<Slowest>>,
-    /// Whether the shard of each person is led by the node whose disk is slow. Unset where none is.
+    /// For each user, whether the node with the slow disk leads their shard. Unset if no disk is slow.
     pub(super) on_slow_disk: OnceLock<Vec<bool>>,
 }
 
-/// The time from a moment, as that of a kill, to the first round of each shard that began after it.
+/// Tracks how long each shard takes to confirm a round that started after `since`, such as the time of a kill.
 #[derive(Debug)]
 pub(super) struct Outage {
     pub(super) since: Instant,
-    /// The shard of each person, as far as it is waited for.
+    /// Each user's shard, or `None` if that shard is not tracked.
     pub(super) shards: Vec<Option<u32>>,
-    /// How long each of these was without a confirm.
+    /// The time to the first confirm, by shard.
     pub(super) took: Vec<(u32, Duration)>,
 }
 
-/// The slowest round of each person, of those that began after a moment.
+/// Each user's slowest round among those that started after `since`.
 #[derive(Debug)]
 pub(super) struct Slowest {
     pub(super) since: Instant,
@@ -76,20 +76,19 @@ pub(super) struct Slowest {
 }
 
 impl Shared {
-    /// Of a run on these nodes.
-    pub(super) fn new(ground: &TargetNodes, options: &Options) -> Shared {
+    pub(super) fn new(nodes: &TargetNodes, options: &Options) -> Shared {
         Shared {
-            addresses: ground.addresses.clone(),
-            key: ground.key.clone(),
-            jwt_secret: ground.jwt_secret.clone(),
+            addresses: nodes.addresses.clone(),
+            key: nodes.key.clone(),
+            jwt_secret: nodes.jwt_secret.clone(),
             payload_bytes: options.payload_bytes,
             batch_count: options.batch_count,
             is_closed_loop: options.rate.is_none(),
-            course: watch::Sender::new(Directive::default()),
+            directive: watch::Sender::new(Directive::default()),
             over: watch::Sender::new(false),
             connected_count: AtomicU64::new(0),
             round_count: AtomicU64::new(0),
-            under_way_count: AtomicU64::new(0),
+            in_flight_count: AtomicU64::new(0),
             not_begun_count: AtomicU64::new(0),
             outage: Mutex::new(None),
             slowest: Mutex::new(None),
@@ -97,16 +96,16 @@ impl Shared {
         }
     }
 
-    /// A round of a person was confirmed that should have begun then.
-    pub(super) fn served(&self, person: usize, intended: Instant) {
-        if let Some(slowest) = self.slowest.lock().expect("no holder of this lock panics").as_mut()
+    /// Records the confirm of a round that was scheduled to start at `intended`.
+    pub(super) fn served(&self, user: usize, intended: Instant) {
+        if let Some(slowest) = self.slowest.lock().expect("lock is not poisoned").as_mut()
             && slowest.since <= intended
         {
-            slowest.took[person] = slowest.took[person].max(clock::monotonic().saturating_duration_since(intended));
+            slowest.took[user] = slowest.took[user].max(clock::monotonic().saturating_duration_since(intended));
         }
-        let mut outage = self.outage.lock().expect("no holder of this lock panics");
+        let mut outage = self.outage.lock().expect("lock is not poisoned");
         let Some(outage) = outage.as_mut().filter(|outage| outage.since <= intended) else { return };
-        let Some(Some(shard)) = outage.shards.get(person).copied() else { return };
+        let Some(Some(shard)) = outage.shards.get(user).copied() else { return };
         if outage.took.iter().all(|(served, _)| *served != shard) {
             let now = clock::monotonic();
             outage.took.push((shard, now.saturating_duration_since(outage.since)));
@@ -114,14 +113,14 @@ impl Shared {
     }
 }
 
-/// The threads.
+/// The running worker threads.
 pub(super) struct Workers {
     pub(super) shared: Arc<Shared>,
     done: Vec<oneshot::Receiver<Tally>>,
 }
 
 impl Workers {
-    /// Starts threads, on each of which `work` is done with its part of the persons: those from a number on, in steps of how many threads there are.
+    /// Starts `threads` threads, each of which runs `work` on its share of the users.
     pub(super) fn start<W, F>(shared: Shared, threads: usize, work: W) -> Result<Workers, BenchError>
     where
         W: Fn(Rc<WorkerContext>, WorkerShare) -> F + Clone + Send + 'static,
@@ -133,10 +132,10 @@ impl Workers {
             let (sender, receiver) = oneshot::channel();
             let (shared, work) = (Arc::clone(&shared), work.clone());
             let body = move || {
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-                let scene = Rc::new(WorkerContext::new(shared));
-                let tally = LocalSet::new().block_on(&runtime, work(scene, WorkerShare { first, step: threads }));
-                // An error means that nobody waits for it any more.
+                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("the runtime starts");
+                let context = Rc::new(WorkerContext::new(shared));
+                let tally = LocalSet::new().block_on(&runtime, work(context, WorkerShare { first, step: threads }));
+                // An error means that the run was abandoned.
                 let _ = sender.send(tally);
             };
             std::thread::Builder::new().name(format!("load-{first}")).spawn(body).map_err(BenchError::Thread)?;
@@ -145,14 +144,14 @@ impl Workers {
         Ok(Workers { shared, done })
     }
 
-    /// Waits until a counter has come so far, and shows how far it is.
+    /// Waits until a counter reaches `count`, and reports progress.
     pub(super) async fn reach(
         &self,
         (count, what): (u64, &'static str),
         counter: impl Fn(&Shared) -> &AtomicU64,
         show: Show<'_>,
     ) -> Result<(), BenchError> {
-        let give_up = clock::monotonic() + PATIENCE;
+        let give_up = clock::monotonic() + TIMEOUT;
         loop {
             let done = counter(&self.shared).load(Ordering::Relaxed);
             show(Stage::Count { done, all: count, what });
@@ -160,13 +159,13 @@ impl Workers {
                 return Ok(());
             }
             if clock::monotonic() >= give_up {
-                return Err(BenchError::TooSlow { what, seconds: PATIENCE.as_secs() });
+                return Err(BenchError::TooSlow { what, seconds: TIMEOUT.as_secs() });
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Ends the run, and waits for all threads; what they counted together.
+    /// Ends the run, waits for all workers and returns their combined results.
     pub(super) async fn finish(self) -> Result<Tally, BenchError> {
         self.shared.over.send_replace(true);
         let mut all = Tally::new();
@@ -177,7 +176,7 @@ impl Workers {
     }
 }
 
-/// A thread's part of the persons.
+/// One worker's share of the users.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WorkerShare {
     first: usize,
@@ -185,7 +184,7 @@ pub(super) struct WorkerShare {
 }
 
 impl WorkerShare {
-    /// The numbers of its persons, of so many.
+    /// Returns this worker's user numbers, out of `count` users.
     pub(super) fn of(self, count: usize) -> impl Iterator<Item = usize> {
         (self.first..count).step_by(self.step)
     }

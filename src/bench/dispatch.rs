@@ -1,5 +1,6 @@
-//! The clock of an open loop: says when each round is due, whether or not the ones before are done. On a thread of its own, because timers of a runtime are a millisecond wide,
-//! and what it says must not wait behind the work.
+//! Schedules rounds in an open loop, regardless of whether earlier rounds have finished.
+//!
+//! It runs on its own thread because runtime timers have only millisecond resolution and could be delayed by the load.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,31 +12,31 @@ use tokio::sync::mpsc;
 use super::crew::Shared;
 use crate::clock;
 
-/// Looks again whether the run is over so often.
-const NAP_MAX: Duration = Duration::from_millis(100);
+/// Maximum sleep between checks for the end of the run.
+const SLEEP_MAX: Duration = Duration::from_millis(100);
 
-/// Deals rounds out to persons in turn, one every `every` from `start` on, until the course says that none begins any more.
+/// Assigns a round to each user in turn, at intervals of `every` from `start`, until the schedule ends.
 pub(super) fn start(
     shared: Arc<Shared>,
-    persons: Vec<mpsc::Sender<Instant>>,
+    users: Vec<mpsc::Sender<Instant>>,
     (start, every): (Instant, Duration),
 ) -> std::io::Result<JoinHandle<()>> {
     std::thread::Builder::new().name("pace".to_owned()).spawn(move || {
         let mut due = start;
-        for person in (0..persons.len()).cycle() {
+        for user in (0..users.len()).cycle() {
             loop {
-                let course = *shared.course.borrow();
-                if *shared.over.borrow() || course.until.is_some_and(|until| due >= until) {
+                let directive = *shared.directive.borrow();
+                if *shared.over.borrow() || directive.until.is_some_and(|until| due >= until) {
                     return;
                 }
                 let left = due.saturating_duration_since(clock::monotonic());
                 if left.is_zero() {
                     break;
                 }
-                std::thread::sleep(left.min(NAP_MAX));
+                std::thread::sleep(left.min(SLEEP_MAX));
             }
-            // Its queue is full: so many are under way that this one can't begin.
-            if persons[person].try_send(due).is_err() {
+            // A full queue means that the user has too many rounds in flight.
+            if users[user].try_send(due).is_err() {
                 shared.not_begun_count.fetch_add(1, Ordering::Relaxed);
             }
             due += every;

@@ -1,4 +1,4 @@
-//! Why a bench has no figures.
+//! Benchmark errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,37 +6,37 @@ use std::path::PathBuf;
 use crate::client::ApiError;
 use crate::fleet::FleetError;
 
-/// Why a bench has no figures.
+/// A benchmark could not run to completion.
 #[derive(Debug, thiserror::Error)]
 pub enum BenchError {
     #[error(transparent)]
     Fleet(#[from] FleetError),
     #[error(transparent)]
     Api(#[from] ApiError),
-    #[error("the node at {address} can't be connected to: {error}")]
+    #[error("cannot connect to the node at {address}: {error}")]
     Connect { address: String, error: io::Error },
-    #[error("{url} is no address of a node on this machine; hint: loads go to loopback only, like http://127.0.0.1:7400")]
+    #[error("{url} is not a node on this machine; hint: benchmarks only use loopback addresses such as http://127.0.0.1:7400")]
     NotLoopback { url: String },
-    #[error("{count} sockets need {needed} open files, and this machine allows {allowed}; hint: ulimit -n {needed}, or fewer --users")]
+    #[error("{count} sockets need {needed} open files, but the limit is {allowed}; hint: run ulimit -n {needed}, or reduce --users")]
     OpenFiles { count: usize, needed: u64, allowed: u64 },
-    #[error("a publish was answered {status}: {body}")]
+    #[error("publish failed with status {status}: {body}")]
     Refused { status: u16, body: String },
-    #[error("{what} took longer than {seconds} s")]
+    #[error("timed out after {seconds} s waiting for: {what}")]
     TooSlow { what: &'static str, seconds: u64 },
-    #[error("{job} needs nodes of its own: it kills them, or looks behind their sockets; hint: leave --url out")]
+    #[error("{job} must start its own nodes because it kills them or accesses their internals; hint: omit --url")]
     NeedsOwnNodes { job: &'static str },
-    #[error("no temporary folder can be made: {0}; hint: TMPDIR names another place")]
+    #[error("cannot create a temporary directory: {0}; hint: set TMPDIR to another location")]
     Folder(io::Error),
-    #[error("a thread of the generator can't be started: {0}")]
+    #[error("cannot start a generator thread: {0}")]
     Thread(io::Error),
-    #[error("a thread of the generator ended before its work was done; what it printed says why")]
+    #[error("a generator thread exited early; see its output for the cause")]
     ThreadEnded,
-    #[error("{} can't be written: {error}", path.display())]
+    #[error("cannot write {}: {error}", path.display())]
     Write { path: PathBuf, error: io::Error },
-    #[error("this system does not tell what a process takes; hint: it is read from /proc, as Linux has it")]
+    #[error("cannot read process memory usage; hint: this job needs /proc, which is available on Linux")]
     NoMemoryFigures,
-    #[error("a node in this process: {0}")]
+    #[error("in-process node failed: {0}")]
     Node(#[from] crate::node::NodeError),
-    #[error("a node in this process: {0}")]
+    #[error("invalid configuration for an in-process node: {0}")]
     Config(#[from] crate::config::ConfigError),
 }

@@ -1,31 +1,32 @@
-//! Frames of RFC 6455, as much of them as a generator needs: short ones written with a mask of 0, which leaves the text as it is; whole ones read. Knows no socket.
+//! A minimal RFC 6455 frame codec. It writes a zero mask, which leaves the payload unchanged, and reads only
+//! unfragmented frames.
 
 use std::io;
 
-/// What stands before the text of a frame that is written, at most.
+/// Maximum header size of a written frame.
 pub const HEAD_BYTES: usize = 14;
-/// A node sends no longer one.
+/// Nodes never send a larger frame.
 const FRAME_MAX_BYTES: u64 = 16 * 1024 * 1024;
 
-/// A frame as it was read.
+/// A parsed frame.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Frame<'a> {
-    /// A message of text.
+    /// A text message.
     Text(&'a str),
-    /// A message of bytes; no node sends one, other servers do.
+    /// A binary message. Only other servers send these.
     Bytes(&'a [u8]),
-    /// To be answered by a pong of the same payload.
+    /// A ping, which needs a pong with the same payload.
     Ping(&'a [u8]),
-    /// The connection ends, with that code.
+    /// A Close frame with its code.
     Close(Option<u16>),
-    /// What needs nothing done.
+    /// A frame that can be ignored.
     Other,
 }
 
-/// The first frame, and how many bytes it takes; nothing, while it isn't whole.
+/// Parses the first frame and returns it with its length, or `None` if it is incomplete.
 ///
 /// # Errors
-/// It is one that no server sends here: too long, in parts, or of no text.
+/// Fails if the frame is too large or fragmented, or if its text is not UTF-8.
 pub fn first(bytes: &[u8]) -> io::Result<Option<(Frame<'_>, usize)>> {
     let [kind, length, ..] = *bytes else { return Ok(None) };
     let (head, length) = match length & 0x7f {
@@ -40,7 +41,7 @@ pub fn first(bytes: &[u8]) -> io::Result<Option<(Frame<'_>, usize)>> {
         short => (2, u64::from(short)),
     };
     if length > FRAME_MAX_BYTES || kind & 0x80 == 0 {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "a frame that no node sends"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "oversized or fragmented frame"));
     }
     let end = head + usize::try_from(length).map_err(io::Error::other)?;
     let Some(payload) = bytes.get(head..end) else { return Ok(None) };
@@ -59,12 +60,12 @@ pub fn write_text(out: &mut Vec<u8>, text: &str) {
     write(out, 0x81, text.as_bytes());
 }
 
-/// Writes a frame of bytes.
+/// Writes a binary frame.
 pub fn write_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     write(out, 0x82, bytes);
 }
 
-/// Writes the answer to a ping.
+/// Writes a pong frame.
 pub fn write_pong(out: &mut Vec<u8>, payload: &[u8]) {
     write(out, 0x8a, payload);
 }
@@ -93,7 +94,7 @@ mod tests {
     fn unmasked(kind: u8, payload: &[u8]) -> Vec<u8> {
         let mut written = Vec::new();
         write(&mut written, kind, payload);
-        // A node's frame has no mask.
+        // Server frames are not masked.
         written[1] &= 0x7f;
         let head = written.len() - payload.len();
         written.drain(head - 4..head);
@@ -101,21 +102,21 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read_whatever_its_length() {
+    fn frames_round_trip_at_any_length() {
         for length in [0, 1, 125, 126, 65_535, 65_536] {
             let text = "x".repeat(length);
             let bytes = unmasked(0x81, text.as_bytes());
             assert_eq!(first(&bytes).unwrap(), Some((Frame::Text(&text), bytes.len())));
-            assert_eq!(first(&bytes[..bytes.len() - 1]).unwrap_or(None), None, "{length}: it isn't whole");
+            assert_eq!(first(&bytes[..bytes.len() - 1]).unwrap_or(None), None, "{length}: incomplete frame");
         }
     }
 
     #[test]
-    fn pings_and_closes_are_told_from_text() {
+    fn control_and_invalid_frames_are_recognized() {
         assert_eq!(first(&unmasked(0x89, b"now")).unwrap(), Some((Frame::Ping(b"now"), 5)));
         assert_eq!(first(&unmasked(0x88, &4440_u16.to_be_bytes())).unwrap(), Some((Frame::Close(Some(4440)), 4)));
         assert_eq!(first(&unmasked(0x88, b"")).unwrap(), Some((Frame::Close(None), 2)));
-        assert!(first(&[0x81, 127, 1, 0, 0, 0, 0, 0, 0, 0]).is_err(), "longer than any");
-        assert!(first(&[0x01, 0]).is_err(), "a part of a message");
+        assert!(first(&[0x81, 127, 1, 0, 0, 0, 0, 0, 0, 0]).is_err(), "oversized frame");
+        assert!(first(&[0x01, 0]).is_err(), "fragmented frame");
     }
 }

@@ -1,4 +1,4 @@
-//! The nodes under load: those that a bench started, or a cluster that was there. What they use is read from the system, where it is this machine's to say.
+//! The nodes under load, either started by the benchmark or already running.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -12,9 +12,9 @@ use crate::config::Secret;
 use crate::fleet::{Fleet, Plan, Progress};
 use crate::node::files;
 
-/// A load needs more than a person does.
+/// Longer than the demo's lease, to tolerate delays under load.
 const LEASE: Duration = Duration::from_secs(10);
-/// So many open files besides sockets.
+/// File descriptors to allow for in addition to sockets.
 const OTHER_FILES: u64 = 1_000;
 
 /// The nodes under load.
@@ -26,8 +26,8 @@ pub(super) struct TargetNodes {
 }
 
 impl TargetNodes {
-    /// Starts nodes, or finds those that run.
-    pub(super) async fn lay(options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
+    /// Starts the nodes, or uses the given addresses.
+    pub(super) async fn prepare(options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         match &options.place {
             LoadTarget::Own(own) => TargetNodes::own(*own, options, say).await,
             LoadTarget::Given { addresses, key, jwt_secret } => {
@@ -40,7 +40,7 @@ impl TargetNodes {
 
     async fn own(own: Own, options: &Options, say: &dyn Fn(Progress)) -> Result<TargetNodes, BenchError> {
         let user_count = options.user_count;
-        // A node refuses who comes when files run short, and nobody would ever have them all.
+        // A node rejects connections when it runs short of file descriptors, so the run would never have all its users.
         let of_a_node = user_count.div_ceil(own.node_count) as u64 + files::OTHER_FILES;
         allow_files(user_count, of_a_node.max(user_count as u64 + OTHER_FILES))?;
         let plan = Plan {
@@ -52,7 +52,7 @@ impl TargetNodes {
             is_durable: own.is_durable,
             origins: Vec::new(),
             first_port: None,
-            // What would keep one publisher, or one machine's many clients, in bounds is not what is measured.
+            // Disable the rate limit, which would otherwise cap the measurement.
             more: "\n[limits]\npublishes_per_second = 0\n".to_owned(),
             threads: Some((own.thread_count, own.thread_count)),
             disks: options.disks.clone(),
@@ -63,12 +63,12 @@ impl TargetNodes {
         Ok(TargetNodes { addresses, key: Secret::new(fleet.key()), jwt_secret: Secret::new(fleet.jwt_secret()), fleet: Some(fleet) })
     }
 
-    /// Seconds of CPU that all nodes have used; only of own ones.
+    /// Returns the total CPU time of the nodes, if the benchmark started them.
     pub(super) fn cpu_seconds(&self) -> Option<f64> {
         self.pids()?.into_iter().map(resources::cpu_seconds).sum()
     }
 
-    /// How often the threads of all nodes were woken, by what they do; only of own ones.
+    /// Returns the nodes' thread wake-ups by role, if the benchmark started them.
     pub(super) fn wakeups(&self) -> BTreeMap<&'static str, u64> {
         let mut all = BTreeMap::new();
         for (kind, count) in self.pids().into_iter().flatten().flat_map(resources::wakeups) {
@@ -77,12 +77,12 @@ impl TargetNodes {
         all
     }
 
-    /// Bytes resident in all nodes; only of own ones.
+    /// Returns the total resident memory of the nodes, if the benchmark started them.
     pub(super) fn resident_bytes(&self) -> Option<u64> {
         self.pids()?.into_iter().map(resources::resident_bytes).sum()
     }
 
-    /// The most that was ever resident in one of the nodes.
+    /// Returns the highest peak resident memory of any node.
     pub(super) fn peak_bytes(&self) -> Option<u64> {
         self.pids()?.into_iter().filter_map(resources::peak_bytes).max()
     }
@@ -91,17 +91,17 @@ impl TargetNodes {
         Some(self.fleet.as_ref()?.all().filter_map(|(process, _)| process.id()).collect())
     }
 
-    /// The API of a node.
+    /// Returns an API client for a node.
     pub(super) fn api(&self, place: usize) -> Result<Api, BenchError> {
         Ok(Api::new(&format!("http://{}", self.addresses[place]), Some(self.key.expose()))?)
     }
 
-    /// The nodes and shards, as a node sees them that lives.
+    /// Returns the cluster status from a node, which must be running.
     pub(super) async fn cluster(&self, place: usize) -> Result<Cluster, BenchError> {
         Ok(self.api(place)?.cluster().await?)
     }
 
-    /// What each node says at `/metrics`; nothing, where one doesn't answer.
+    /// Fetches `/metrics` from each node. The text is empty for a node that does not respond.
     pub(super) async fn metrics(&self) -> Result<Vec<String>, BenchError> {
         let mut all = Vec::new();
         for place in 0..self.addresses.len() {
@@ -110,19 +110,18 @@ impl TargetNodes {
         Ok(all)
     }
 
-    /// The name of a node.
     pub(super) fn name(&self, place: usize) -> Option<String> {
         self.fleet.as_ref()?.all().nth(place).map(|(process, _)| process.settings().name.clone())
     }
 
-    /// Kills a node, as a crash does.
+    /// Kills a node to simulate a crash.
     pub(super) fn kill(&self, place: usize) {
         if let Some((process, _)) = self.fleet.as_ref().and_then(|fleet| fleet.all().nth(place)) {
             process.kill();
         }
     }
 
-    /// Starts it again, and waits until the cluster is whole.
+    /// Restarts a node and waits until every shard is fully replicated.
     pub(super) async fn bring_back(&self, place: usize) -> Result<(), BenchError> {
         if let Some(fleet) = &self.fleet {
             fleet.bring_back(place).await?;
@@ -131,7 +130,7 @@ impl TargetNodes {
     }
 }
 
-/// Sockets are files: raises what this process, and with it each of its nodes, may open.
+/// Raises the open file limit of this process. The nodes that it starts inherit the limit.
 fn allow_files(user_count: usize, needed: u64) -> Result<(), BenchError> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Nofile);
@@ -141,7 +140,7 @@ fn allow_files(user_count: usize, needed: u64) -> Result<(), BenchError> {
     }
     let up_to_hard = Rlimit { current: limit.maximum.map(|maximum| maximum.min(needed)), maximum: limit.maximum };
     let beyond = Rlimit { current: Some(needed), maximum: Some(limit.maximum.unwrap_or(u64::MAX).max(needed)) };
-    // Only root may go beyond the hard limit.
+    // Only root can raise the hard limit.
     let raised = setrlimit(Resource::Nofile, beyond).or_else(|_| setrlimit(Resource::Nofile, up_to_hard));
     let allowed = if raised.is_ok() { getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) } else { allowed };
     if allowed >= needed { Ok(()) } else { Err(BenchError::OpenFiles { count: user_count, needed, allowed }) }

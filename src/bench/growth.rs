@@ -1,4 +1,5 @@
-//! The job `growth`: what a command costs in CPU as users, shards and nodes become more. A series of runs of the job `commit`, each on nodes of its own.
+//! The `growth` job: measures CPU per command as users, shards and nodes increase. Each data point is a `commit` run on
+//! a fresh cluster.
 
 use super::BenchError;
 use super::commit;
@@ -8,7 +9,7 @@ use super::run::{Show, Stage};
 
 const SHARDS: [u16; 4] = [1, 4, 16, 64];
 const NODES: [usize; 3] = [1, 3, 5];
-/// What stays the same while another number grows.
+/// Baseline values, used while another dimension varies.
 const USUAL_SHARDS: u16 = 16;
 const USUAL_USERS: usize = 10_000;
 const WRITERS_MAX: usize = 100_000;
@@ -19,33 +20,34 @@ struct Row {
     users: usize,
     shards: u16,
     nodes: usize,
-    /// Which of the three grows.
+    /// The dimension that varies.
     what: &'static str,
 }
 
 pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(most) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
     let storage = if most.is_durable { "synced to disk" } else { "in memory" };
-    let mut report = Report::new(format!("growth, {storage}, {} writers a shard", options.writer_count));
+    let mut report = Report::new(format!("growth, {storage}, {} writers per shard", options.writer_count));
     for row in rows(options.user_count, most) {
         let Row { users, shards, nodes, what } = row;
         show(Stage::Say(format!("{users} users, {shards} shards, {nodes} nodes")));
         let place = LoadTarget::Own(Own { node_count: nodes, shard_count: shards, ..most });
-        // As many for each shard: with fewer the entries hold fewer commands, and it is entries that cost.
+        // Keep writers per shard constant. Cost is per log entry, and fewer writers would mean fewer commands per
+        // entry.
         let writer_count = options.writer_count.saturating_mul(usize::from(shards)).min(WRITERS_MAX);
         let found = commit::run(&Options { place, user_count: users, writer_count, ..options.clone() }, show).await?;
         let of = |key: &str| found.figure(key).unwrap_or(0.0);
         let name = format!("{what}: {users} users, {shards} shards, {nodes} nodes");
         let key = format!("{what}_{users}_{shards}_{nodes}");
-        // Seconds per 1,000 are ms for each.
-        report.add(&format!("{key}_cpu_us"), &format!("{name}: CPU µs for each command"), of("cpu_s_per_1000") * 1_000.0);
+        // Seconds per 1,000 commands equal milliseconds per command.
+        report.add(&format!("{key}_cpu_us"), &format!("{name}: CPU µs per command"), of("cpu_s_per_1000") * 1_000.0);
         report.add(&format!("{key}_per_second"), &format!("{name}: commands/s"), of("commits_per_second"));
-        report.add(&format!("{key}_failed"), &format!("{name}: not applied"), of("failed"));
+        report.add(&format!("{key}_failed"), &format!("{name}: failed commands"), of("failed"));
     }
     Ok(report)
 }
 
-/// Users tenfold and again, then shards, then nodes, up to what was asked for.
+/// Lists the runs: users in tenfold steps, then shards, then nodes, up to the requested maximums.
 fn rows(users_max: usize, most: Own) -> Vec<Row> {
     let usual = Row { users: users_max.min(USUAL_USERS), shards: USUAL_SHARDS.min(most.shard_count), nodes: 1, what: "users" };
     let users = [users_max / 100, users_max / 10, users_max].map(|users| Row { users: users.max(1), ..usual });
@@ -59,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_number_grows_by_itself_and_no_further_than_asked() {
+    fn rows_vary_one_dimension_at_a_time() {
         let rows = rows(
             1_000_000,
             Own { node_count: 3, shard_count: 64, thread_count: 0, is_durable: true, commit_delay: std::time::Duration::ZERO },

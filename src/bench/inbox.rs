@@ -1,4 +1,4 @@
-//! Publishes of one thread that go together: what waits for a node goes in one request to it, as a publisher with much to say sends it. Knows no rounds.
+//! Batches one worker's publishes, as a high-volume publisher would.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -10,22 +10,22 @@ use tokio::sync::oneshot;
 
 use super::publisher::Publisher;
 
-/// Requests to one node that are under way at once. With two, a node has work while an answer travels.
-const UNDER_WAY_MAX: usize = 2;
+/// Concurrent requests per node. With two, the node has work while a response is in transit.
+const IN_FLIGHT_MAX: usize = 2;
 
-/// See the head of the file.
+/// Queues publishes per node and sends them in batches.
 pub(super) struct Inbox {
     publisher: Rc<Publisher>,
     places: Vec<NodeQueue>,
-    /// The most that goes in one request.
-    together_max: usize,
+    /// Maximum items per request.
+    batch_max: usize,
 }
 
-/// What waits for one node.
+/// The publishes waiting for one node.
 #[derive(Default)]
 struct NodeQueue {
     waiting: RefCell<VecDeque<Envelope>>,
-    under_way: Cell<usize>,
+    in_flight: Cell<usize>,
 }
 
 struct Envelope {
@@ -34,7 +34,7 @@ struct Envelope {
     answer: oneshot::Sender<io::Result<Taken>>,
 }
 
-/// What a node said of one item.
+/// Whether a node accepted an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Taken {
     Yes,
@@ -53,54 +53,56 @@ struct Outcome<'a> {
 }
 
 impl Inbox {
-    pub(super) fn new(publisher: Rc<Publisher>, place_count: usize, together_max: usize) -> Inbox {
-        Inbox { publisher, places: (0..place_count).map(|_| NodeQueue::default()).collect(), together_max }
+    pub(super) fn new(publisher: Rc<Publisher>, place_count: usize, batch_max: usize) -> Inbox {
+        Inbox { publisher, places: (0..place_count).map(|_| NodeQueue::default()).collect(), batch_max }
     }
 
-    /// Sends an item, with others. After an error it isn't known whether the node has taken it. What waits is bounded by who waits: each waits for its answer.
+    /// Sends an item in the next batch. After an error, the item may or may not have been accepted.
+    ///
+    /// The queue is bounded by the number of callers, because each waits for its result.
     pub(super) async fn post(self: &Rc<Self>, place: usize, item: String) -> io::Result<Taken> {
         let number = place % self.places.len();
         let place = &self.places[number];
         let (answer, answered) = oneshot::channel();
         place.waiting.borrow_mut().push_back(Envelope { item, answer });
-        if place.under_way.get() < UNDER_WAY_MAX {
-            place.under_way.set(place.under_way.get() + 1);
+        if place.in_flight.get() < IN_FLIGHT_MAX {
+            place.in_flight.set(place.in_flight.get() + 1);
             tokio::task::spawn_local(Rc::clone(self).empty(number));
         }
         answered.await.map_err(io::Error::other)?
     }
 
-    /// Sends what waits for a node until nothing does.
+    /// Sends batches until the node's queue is empty.
     async fn empty(self: Rc<Self>, number: usize) {
         let place = &self.places[number];
         loop {
-            // Whoever is about to say something says it first.
+            // Let other ready tasks enqueue their items first.
             tokio::task::yield_now().await;
-            let letters: Vec<Envelope> = {
+            let envelopes: Vec<Envelope> = {
                 let mut waiting = place.waiting.borrow_mut();
-                let count = waiting.len().min(self.together_max);
+                let count = waiting.len().min(self.batch_max);
                 waiting.drain(..count).collect()
             };
-            if letters.is_empty() {
+            if envelopes.is_empty() {
                 break;
             }
-            let items: Vec<&str> = letters.iter().map(|letter| letter.item.as_str()).collect();
+            let items: Vec<&str> = envelopes.iter().map(|envelope| envelope.item.as_str()).collect();
             let body = format!(r#"{{"items":[{}]}}"#, items.join(","));
-            let answers = self.publisher.post(number, "/v1/engagements", &body).await.and_then(|answer| read(&answer.body, letters.len()));
-            for (place, letter) in letters.into_iter().enumerate() {
+            let answers = self.publisher.post(number, "/v1/engagements", &body).await.and_then(|answer| read(&answer.body, envelopes.len()));
+            for (place, envelope) in envelopes.into_iter().enumerate() {
                 let answer = match &answers {
                     Ok(taken) => Ok(taken[place]),
                     Err(error) => Err(error.kind().into()),
                 };
-                // Nobody waits any more once the run is over.
-                let _ = letter.answer.send(answer);
+                // The receiver is gone once the run has ended.
+                let _ = envelope.answer.send(answer);
             }
         }
-        place.under_way.set(place.under_way.get() - 1);
+        place.in_flight.set(place.in_flight.get() - 1);
     }
 }
 
-/// What the node said of each item.
+/// Parses the per-item results of a batch response.
 fn read(body: &[u8], count: usize) -> io::Result<Vec<Taken>> {
     let read: Results<'_> = serde_json::from_slice(body).map_err(|_| io::Error::from(io::ErrorKind::InvalidData))?;
     if read.results.len() != count {
@@ -114,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_item_has_its_own_answer_and_none_may_be_missing() {
+    fn batch_response_needs_one_result_per_item() {
         let body = br#"{"results":[{"user":"u","id":"a","status":"queued"},{"user":"u","status":"error","code":"overloaded"},{"status":"duplicate"}]}"#;
         assert_eq!(read(body, 3).unwrap(), [Taken::Yes, Taken::No, Taken::Yes]);
         assert!(read(body, 2).is_err());

@@ -1,4 +1,4 @@
-//! Nodes in the process of the bench itself: the real ones, with their logs and links, asked behind their sockets. For what sockets of clients would hide.
+//! Runs real nodes inside the benchmark process and sends them commands directly, without client socket overhead.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -19,8 +19,8 @@ use crate::node::Node;
 use crate::ports::{Propose, Read, ShardStatus};
 use crate::shard::Shards;
 
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Nodes that run in this process, and the owner of each shard.
 pub(super) struct InProcessCluster {
@@ -31,7 +31,7 @@ pub(super) struct InProcessCluster {
 }
 
 impl InProcessCluster {
-    /// Starts nodes, with `more` lines of configuration below `[cluster]`, and waits until the shards are spread over them.
+    /// Starts the nodes and waits until the shards are balanced. `more` is appended to the `[cluster]` section.
     pub(super) async fn start(own: Own, more: &str) -> Result<InProcessCluster, BenchError> {
         let folder = tempfile::Builder::new().prefix("engage-bench-").tempdir().map_err(BenchError::Folder)?;
         let mut nodes: Vec<Node> = Vec::new();
@@ -47,40 +47,40 @@ impl InProcessCluster {
         Ok(InProcessCluster { nodes, owners, folder })
     }
 
-    /// Who owns a user.
+    /// Returns the owner of a user.
     pub(super) fn owner_of(&self, user: &UserId) -> &Arc<Shards> {
         &self.owners[usize::from(self.nodes[0].shards().shard_of(user).0)]
     }
 
-    /// The same of a shard.
+    /// Returns the owner of a shard.
     pub(super) fn owner(&self, shard: ShardId) -> &Arc<Shards> {
         &self.owners[usize::from(shard.0)]
     }
 
-    /// About what the nodes' directories take.
+    /// Returns the approximate size of the nodes' data directories.
     pub(super) fn disk_bytes(&self) -> u64 {
         folder_bytes(self.folder.path())
     }
 
-    /// Waits until all replicas have a snapshot of what they hold now, and with it have let go of the log behind it.
+    /// Waits until every replica has a snapshot of its current state and can purge the log that it covers.
     pub(super) async fn snapshots(&self) -> Result<(), BenchError> {
-        let give_up = clock::monotonic() + PATIENCE;
+        let give_up = clock::monotonic() + TIMEOUT;
         let since: Vec<u64> = self.statuses().map(|status| status.applied_index).collect();
         while self.statuses().zip(&since).any(|(status, applied_index)| status.snapshot_index < *applied_index) {
             if clock::monotonic() >= give_up {
-                return Err(BenchError::TooSlow { what: "a snapshot of all shards", seconds: PATIENCE.as_secs() });
+                return Err(BenchError::TooSlow { what: "a snapshot of all shards", seconds: TIMEOUT.as_secs() });
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    /// About what the ledgers say they hold, in bytes, of all nodes together.
+    /// Returns the ledgers' own size estimate, summed over all nodes.
     pub(super) fn ledger_bytes(&self) -> u64 {
         self.statuses().map(|status| status.counts.ledger_bytes).sum()
     }
 
-    /// Of all replicas of all nodes, always in the same order.
+    /// Returns the status of all replicas in a stable order.
     fn statuses(&self) -> impl Iterator<Item = ShardStatus> {
         self.nodes.iter().flat_map(|node| {
             let mut statuses = node.shards().status();
@@ -89,7 +89,6 @@ impl InProcessCluster {
         })
     }
 
-    /// Ends them.
     pub(super) async fn stop(self) {
         for node in self.nodes {
             node.stop().await;
@@ -115,9 +114,9 @@ fn configure(own: Own, number: usize, folder: &Path, more: &str) -> Result<Confi
     Ok(Config::load_from(Some(&path), nothing)?)
 }
 
-/// The owner of each shard, once all shards are on as many nodes as they will be and their leaders spread over them.
+/// Waits until all shards are fully replicated and leaders are balanced, then returns the owner of each shard.
 async fn owners(nodes: &[Node], own: Own) -> Result<Vec<Arc<Shards>>, BenchError> {
-    let give_up = clock::monotonic() + PATIENCE;
+    let give_up = clock::monotonic() + TIMEOUT;
     let shard_count = usize::from(own.shard_count);
     let (least, replica_count) = (shard_count / nodes.len(), nodes.len().min(REPLICATION));
     loop {
@@ -133,16 +132,16 @@ async fn owners(nodes: &[Node], own: Own) -> Result<Vec<Arc<Shards>>, BenchError
             return Ok(owners);
         }
         if clock::monotonic() >= give_up {
-            return Err(BenchError::TooSlow { what: "the spreading of the shards", seconds: PATIENCE.as_secs() });
+            return Err(BenchError::TooSlow { what: "shard balancing", seconds: TIMEOUT.as_secs() });
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The default of `cluster.replication`.
 const REPLICATION: usize = 3;
 
-/// A reply; nothing, where the command was not applied.
+/// Proposes a command. The receiver yields `None` if the command was not applied.
 pub(super) fn ask(owner: &Arc<Shards>, command: Command) -> oneshot::Receiver<Option<Reply>> {
     let (sender, receiver) = oneshot::channel();
     let done = move |result: Result<Applied, _>| drop(sender.send(result.ok().map(|applied| applied.reply)));

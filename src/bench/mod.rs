@@ -1,13 +1,15 @@
-//! `engage bench`: load on a cluster, by the same sockets that publishers and clients use, and the figures that matter.
+//! `engage bench`: generates load against a cluster and reports throughput, latency and resource usage.
 //!
-//! The rules of the room: the generator costs little, since it shares the machine with what it measures (raw sockets, many on a thread; answers are read no further than
-//! needed); a wait is counted from the moment at which it *should* have begun, so that a generator that was held up hides nothing (coordinated omission); what is offered
-//! again after its confirm is counted in every job, and no figure is told without it. All that is opened has a bound.
+//! Start with [`run()`], which runs one [`options::Job`] and returns a [`Report`]. Each simulated user has one device
+//! on one socket. A *round* is one publish → offer → ack → confirm.
 //!
-//! Words: a **person** is a user with one device on one socket; a **round** of one is publish → offer → ack → confirm; a **crowd** is all persons of one thread of the
-//! generator.
+//! - The generator shares the machine with the nodes, so it must be cheap. It uses raw sockets, runs many per thread,
+//!   and parses only the fields that it needs.
+//! - Latency is measured from the *intended* start time, which avoids coordinated omission.
+//! - Every job with connected users reports offers that arrive after their confirm.
+//! - All queues and connection pools have limits.
 //!
-//! What is public and hidden is so for `benches/peers`, whose generator measures others by the same means.
+//! The hidden public modules are used by `benches/peers` to measure other servers in the same way.
 
 pub mod options;
 mod error;

@@ -1,4 +1,4 @@
-//! What a bench is asked for. Plain data, which the command line fills in.
+//! Benchmark options, filled in by the CLI.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -6,29 +6,29 @@ use std::time::Duration;
 
 use crate::config::Secret;
 
-/// What is measured.
+/// The benchmark to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Job {
-    /// Connections that said hello, and have nothing to do: memory of each.
+    /// Memory per idle connection.
     Idle,
-    /// publish → offer → ack → confirm, for a while.
+    /// Throughput and latency of publish → offer → ack → confirm.
     Deliver,
-    /// All reconnect at once, and much waits for each; then again, when nothing does.
+    /// A reconnect storm with waiting deliveries, followed by one without.
     Recover,
-    /// Commits of the ledger alone, without sockets of clients.
+    /// Ledger commits without client sockets.
     Commit,
-    /// Users who are not connected: memory of each, and what stays of them.
+    /// Memory per disconnected user, and memory left after erasing them.
     Absent,
-    /// A campaign that some people answer: what its outcomes take.
+    /// Storage used by the outcomes of a survey that some users answer.
     Answers,
-    /// What a command costs as users, shards and nodes become more.
+    /// CPU cost per command as the number of users, shards and nodes grows.
     Growth,
-    /// Owners are killed under load.
+    /// Recovery time when owners are killed under load.
     Failover,
 }
 
 impl Job {
-    /// Its word on the command line.
+    /// Returns the job's name on the command line.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -44,55 +44,55 @@ impl Job {
     }
 }
 
-/// Where the load goes.
+/// The cluster to benchmark.
 #[derive(Clone, Debug)]
 pub enum LoadTarget {
-    /// To nodes that the bench starts, as processes of their own.
+    /// Nodes that the benchmark starts.
     Own(Own),
-    /// To a cluster that runs on this machine.
+    /// An existing cluster on this machine.
     Given { addresses: Vec<SocketAddr>, key: Secret, jwt_secret: Secret },
 }
 
-/// Nodes that the bench starts.
+/// Settings for nodes that the benchmark starts.
 #[derive(Clone, Copy, Debug)]
 pub struct Own {
     pub node_count: usize,
     pub shard_count: u16,
-    /// Threads of each node that serve connections, and as many that run its shards; 0: as many as there are cores.
+    /// Number of connection threads, and of shard threads, per node. 0 uses the number of cores.
     pub thread_count: u16,
-    /// With a log that is synced to disk, or in memory.
+    /// Whether the log is synced to disk rather than kept in memory.
     pub is_durable: bool,
-    /// Their `cluster.commit_delay`.
+    /// The value of `cluster.commit_delay`.
     pub commit_delay: Duration,
 }
 
-/// What a run is asked for.
+/// Options for one benchmark run.
 #[derive(Clone, Debug)]
 pub struct Options {
     pub job: Job,
     pub place: LoadTarget,
-    /// A folder for the data of each node that is started as a process; none: all where temporary files are.
+    /// Parent directory for each node process's data. If empty, the system's temporary directory is used.
     pub disks: Vec<PathBuf>,
-    /// So much longer each sync of the second node takes; none: as long as its disk does.
+    /// Extra latency added to each sync on the second node.
     pub slower_syncs: Option<Duration>,
     pub user_count: usize,
-    /// How long is measured.
+    /// Duration of the measurement.
     pub span: Duration,
-    /// How long the load runs before that.
+    /// Duration of the load before measurement starts.
     pub warm_up: Duration,
-    /// Rounds per second, whatever the nodes do (open loop); none: each user begins the next when one is done (closed loop).
+    /// Rounds per second (open loop). With `None`, each user starts a round when the previous one ends (closed loop).
     pub rate: Option<f64>,
     pub payload_bytes: usize,
-    /// Publishes that go in one request at most.
+    /// Maximum publishes per request.
     pub batch_count: usize,
-    /// What waits for each user of `recover` and `absent`.
+    /// Waiting deliveries per user in `recover` and `absent`.
     pub waiting_count: usize,
-    /// Deliveries that each user of `absent` has settled.
+    /// Settled deliveries per user in `absent`.
     pub settled_count: usize,
-    /// Kills of `failover`.
+    /// Number of kills in `failover`.
     pub kill_count: usize,
-    /// Commands under way at once in `commit`.
+    /// Concurrent commands in `commit`.
     pub writer_count: usize,
-    /// Threads of the generator.
+    /// Number of generator threads.
     pub thread_count: usize,
 }

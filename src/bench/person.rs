@@ -1,4 +1,5 @@
-//! A user with one device: takes what is due, acks what it is offered, and keeps what was not confirmed, as every client should. Counts what it is offered again.
+//! A simulated user with one device. It publishes on schedule, acks every offer, resends unconfirmed acks after a
+//! reconnect, and counts repeated offers.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,26 +18,25 @@ use super::socket::Socket;
 use crate::backoff::Backoff;
 use crate::clock;
 
-/// An answer to a hello comes within this time, or the connection is no good.
+/// Timeout for connecting and catching up.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
-/// Rounds of one person that may be under way; what is due beyond is not begun, and counted.
+/// Maximum rounds in flight per user. Further rounds are skipped and counted.
 pub(super) const ROUNDS_MAX: usize = 16;
 
-/// Who takes part.
 pub(super) struct SimulatedUser {
     pub(super) number: usize,
     pub(super) name: String,
-    pub(super) scene: Rc<WorkerContext>,
-    /// When the rounds under way should have begun, by their number. Shared with the tasks that publish.
+    pub(super) context: Rc<WorkerContext>,
+    /// The intended start time of each round in flight. Shared with the publishing tasks.
     begun: Rc<RefCell<BTreeMap<u64, Instant>>>,
     next_number: u64,
-    /// Rounds that were offered, and not confirmed: their window.
+    /// The window of each round that has been offered but not confirmed.
     held: BTreeMap<u64, String>,
-    /// Rounds whose confirm has come.
+    /// Rounds that have been confirmed.
     confirmed: BTreeSet<u64>,
 }
 
-/// What is to be done after a frame was read.
+/// An action to take after reading a frame.
 enum Todo {
     Ack { number: u64, window: String },
     Confirmed(u64),
@@ -44,18 +44,18 @@ enum Todo {
 }
 
 impl SimulatedUser {
-    pub(super) fn new(number: usize, name: String, scene: Rc<WorkerContext>) -> SimulatedUser {
-        SimulatedUser { number, name, scene, begun: Rc::default(), next_number: 0, held: BTreeMap::new(), confirmed: BTreeSet::new() }
+    pub(super) fn new(number: usize, name: String, context: Rc<WorkerContext>) -> SimulatedUser {
+        SimulatedUser { number, name, context, begun: Rc::default(), next_number: 0, held: BTreeMap::new(), confirmed: BTreeSet::new() }
     }
 
-    /// Connects, says hello, and waits until all that waited was offered.
+    /// Connects, sends a hello and waits for `caught_up`.
     pub(super) async fn connect(&mut self) -> io::Result<Socket> {
-        let place = self.scene.place_of(self.number);
+        let place = self.context.place_of(self.number);
         let attempt = async {
-            let mut socket = Socket::open(place, self.scene.rank_of(self.number)).await?;
+            let mut socket = Socket::open(place, self.context.rank_of(self.number)).await?;
             let keys: Vec<(String, String)> = self.held.iter().map(|(number, window)| (body::id(*number), window.clone())).collect();
-            // What it holds it has acked: that ack is on its way, or lost.
-            socket.send(&body::hello(&self.scene.token(&self.name), &keys, &keys)).await?;
+            // Every held delivery has been acked, but the ack may have been lost.
+            socket.send(&body::hello(&self.context.token(&self.name), &keys, &keys)).await?;
             let mut is_caught_up = false;
             while !is_caught_up {
                 is_caught_up = self.listen(&mut socket).await?;
@@ -65,11 +65,12 @@ impl SimulatedUser {
         tokio::time::timeout(HELLO_TIMEOUT, attempt).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    /// Lives until the run is over. `due` brings the moments at which rounds should begin; in a closed loop each begins when the one before is confirmed.
+    /// Runs until the benchmark ends. `due` yields the intended start times of rounds. In a closed loop, each confirm
+    /// starts the next round.
     pub(super) async fn live(mut self, socket: Socket, mut due: mpsc::Receiver<Instant>) {
         let mut socket = Some(socket);
         let mut backoff = Backoff::new(FIRST_WAIT, LONGEST_WAIT);
-        let mut over = self.scene.over.clone();
+        let mut over = self.context.over.clone();
         loop {
             let Some(open) = &mut socket else {
                 tokio::select! {
@@ -79,7 +80,7 @@ impl SimulatedUser {
                 socket = self.reconnect(&mut backoff).await;
                 continue;
             };
-            let scene = Rc::clone(&self.scene);
+            let context = Rc::clone(&self.context);
             tokio::select! {
                 _ = over.wait_for(|is_over| *is_over) => return,
                 intended = due.recv() => match intended {
@@ -87,7 +88,7 @@ impl SimulatedUser {
                     None => return,
                 },
                 heard = self.listen(open) => if let Err(error) = heard {
-                    scene.tally.borrow_mut().error(format!("connection: {}", error.kind()));
+                    context.tally.borrow_mut().error(format!("connection: {}", error.kind()));
                     socket = None;
                 }
             }
@@ -97,52 +98,52 @@ impl SimulatedUser {
     async fn reconnect(&mut self, backoff: &mut Backoff) -> Option<Socket> {
         match self.connect().await {
             Ok(socket) => {
-                self.scene.tally.borrow_mut().reconnects += 1;
+                self.context.tally.borrow_mut().reconnects += 1;
                 backoff.reset();
                 Some(socket)
             }
             Err(error) => {
-                self.scene.tally.borrow_mut().error(format!("reconnect: {}", error.kind()));
+                self.context.tally.borrow_mut().error(format!("reconnect: {}", error.kind()));
                 None
             }
         }
     }
 
-    /// Begins a round: publishes, on a task of its own.
+    /// Starts a round by publishing in a separate task.
     pub(super) fn begin(&mut self, intended: Instant) {
         if self.begun.borrow().len() >= ROUNDS_MAX {
-            self.scene.shared.not_begun_count.fetch_add(1, Ordering::Relaxed);
+            self.context.shared.not_begun_count.fetch_add(1, Ordering::Relaxed);
             return;
         }
         let number = self.next_number;
         self.next_number += 1;
         self.begun.borrow_mut().insert(number, intended);
-        self.scene.shared.under_way_count.fetch_add(1, Ordering::Relaxed);
-        let (scene, name, begun) = (Rc::clone(&self.scene), self.name.clone(), Rc::clone(&self.begun));
+        self.context.shared.in_flight_count.fetch_add(1, Ordering::Relaxed);
+        let (context, name, begun) = (Rc::clone(&self.context), self.name.clone(), Rc::clone(&self.begun));
         let place = self.number + usize::try_from(number).unwrap_or(0);
         tokio::task::spawn_local(async move {
-            if !scene.publish(place, (&name, number), intended).await {
-                // Nobody took it; should its offer come after all, it is acked and counted for nothing.
+            if !context.publish(place, (&name, number), intended).await {
+                // The publish failed. If its offer arrives anyway, it is acked but not counted.
                 if begun.borrow_mut().remove(&number).is_some() {
-                    scene.shared.under_way_count.fetch_sub(1, Ordering::Relaxed);
+                    context.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
                 }
             }
         });
     }
 
-    /// Reads a frame, and does what follows from it. Whether all that waited was offered.
+    /// Reads and handles the available messages. Returns whether they included `caught_up`.
     async fn listen(&mut self, socket: &mut Socket) -> io::Result<bool> {
         let mut todo = Vec::new();
         let mut is_caught_up = false;
         let held = &self.held;
         let confirmed = &self.confirmed;
-        let scene = &self.scene;
+        let context = &self.context;
         socket
             .read(|text| {
-                server_message::each(text, |said| match said {
-                    Some(said) if said.kind == "caught_up" => is_caught_up = true,
-                    Some(said) => todo.extend(meant(&said, (held, confirmed), scene)),
-                    None => scene.tally.borrow_mut().error("a message that can't be read"),
+                server_message::each(text, |message| match message {
+                    Some(message) if message.kind == "caught_up" => is_caught_up = true,
+                    Some(message) => todo.extend(action_for(&message, (held, confirmed), context)),
+                    None => context.tally.borrow_mut().error("a message that can't be read"),
                 });
             })
             .await?;
@@ -156,10 +157,10 @@ impl SimulatedUser {
         match what {
             Todo::Ack { number, window } => {
                 if let Some(intended) = self.begun.borrow().get(&number) {
-                    self.scene.note(*intended, |tally| &mut tally.offered);
-                    match self.scene.shared.on_slow_disk.get().map(|persons| persons[self.number]) {
-                        Some(true) => self.scene.note(*intended, |tally| &mut tally.offered_on_slow_disk),
-                        Some(false) => self.scene.note(*intended, |tally| &mut tally.offered_elsewhere),
+                    self.context.note(*intended, |tally| &mut tally.offered);
+                    match self.context.shared.on_slow_disk.get().map(|users| users[self.number]) {
+                        Some(true) => self.context.note(*intended, |tally| &mut tally.offered_on_slow_disk),
+                        Some(false) => self.context.note(*intended, |tally| &mut tally.offered_elsewhere),
                         None => {}
                     }
                 }
@@ -172,8 +173,8 @@ impl SimulatedUser {
                 self.confirmed.insert(number);
                 let intended = self.begun.borrow_mut().remove(&number);
                 if let Some(intended) = intended {
-                    self.scene.confirmed(self.number, intended);
-                    if self.scene.is_closed_loop() && self.scene.goes_on() {
+                    self.context.confirmed(self.number, intended);
+                    if self.context.is_closed_loop() && self.context.is_running() {
                         self.begin(clock::monotonic());
                     }
                 }
@@ -184,22 +185,22 @@ impl SimulatedUser {
     }
 }
 
-/// What follows from a message.
-fn meant(said: &ServerMessage<'_>, (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>), scene: &WorkerContext) -> Option<Todo> {
-    let number = said.id.as_deref().and_then(body::number);
-    match said.kind.as_ref() {
+/// Returns the action that a message requires.
+fn action_for(message: &ServerMessage<'_>, (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>), context: &WorkerContext) -> Option<Todo> {
+    let number = message.id.as_deref().and_then(body::number);
+    match message.kind.as_ref() {
         "offer" => {
             let number = number?;
-            let mut tally = scene.tally.borrow_mut();
+            let mut tally = context.tally.borrow_mut();
             tally.again_after_confirm += u64::from(confirmed.contains(&number));
             tally.again_before_confirm += u64::from(held.contains_key(&number));
-            Some(Todo::Ack { number, window: said.window().to_owned() })
+            Some(Todo::Ack { number, window: message.window().to_owned() })
         }
         "confirm" => number.map(Todo::Confirmed),
         "error" => {
-            scene.tally.borrow_mut().error(format!("error {}", said.code.as_deref().unwrap_or("without a code")));
+            context.tally.borrow_mut().error(format!("error {}", message.code.as_deref().unwrap_or("without a code")));
             // The ack is sent again in the next hello.
-            said.retry.then_some(Todo::Leave)
+            message.retry.then_some(Todo::Leave)
         }
         "bye" => Some(Todo::Leave),
         _ => None,

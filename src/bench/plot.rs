@@ -1,4 +1,4 @@
-//! Latency over time as an SVG: median, p99 and the longest, each of a quarter of a second, on a logarithmic scale. Needs nothing else to be looked at.
+//! Plots median, p99 and maximum latency per 250 ms on a logarithmic scale, as a self-contained SVG.
 
 use std::fmt::Write as _;
 
@@ -34,7 +34,7 @@ impl Scale {
     }
 }
 
-/// Draws the first series of a report; nothing, where it has none.
+/// Plots the first series of a report. Returns `None` if there is no data.
 pub(super) fn svg(report: &Report) -> Option<String> {
     let (name, points) = report.series.first().filter(|(_, points)| !points.is_empty())?;
     let highest = points.iter().map(|point| point.max_ms).fold(1.0, f64::max);
@@ -90,7 +90,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn a_run_becomes_a_picture_and_one_without_waits_does_not() {
+    fn plot_requires_latency_data() {
         let mut report = Report::new("deliver <3 nodes>".to_owned());
         assert_eq!(svg(&report), None);
         let mut waits = super::super::waits::Waits::new();

@@ -1,4 +1,4 @@
-//! Calls of the HTTP API over connections that are kept: as a publisher makes them, and cheap. One for each thread of the generator.
+//! A lightweight HTTP client with keep-alive connections. Each worker thread has one.
 
 use std::cell::RefCell;
 use std::io;
@@ -8,11 +8,11 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
-/// Calls of one thread that are under way at once; further ones wait for their turn.
+/// Concurrent requests per thread. Further requests wait.
 const LINES_MAX: usize = 256;
 const ANSWER_MAX_BYTES: usize = 16 * 1024 * 1024;
 
-/// An answer.
+/// An HTTP response.
 pub(super) struct Answer {
     pub(super) status: u16,
     pub(super) body: Vec<u8>,
@@ -20,7 +20,7 @@ pub(super) struct Answer {
 
 /// A publisher, with its connections to all nodes.
 pub(super) struct Publisher {
-    /// The address of each node, and connections to it on which nothing is under way.
+    /// Each node's address and its idle connections.
     places: Vec<(SocketAddr, RefCell<Vec<Line>>)>,
     key: String,
     turns: Semaphore,
@@ -32,7 +32,7 @@ impl Publisher {
         Publisher { places, key: key.to_owned(), turns: Semaphore::new(LINES_MAX) }
     }
 
-    /// Posts JSON to a node. After an error it isn't known whether the node has taken it.
+    /// Posts JSON to a node. After an error, the request may or may not have taken effect.
     pub(super) async fn post(&self, place: usize, path: &str, body: &str) -> io::Result<Answer> {
         let _turn = self.turns.acquire().await.map_err(io::Error::other)?;
         let (address, free) = &self.places[place % self.places.len()];
@@ -83,7 +83,7 @@ impl Line {
             }
         }
         let status = std::str::from_utf8(&self.read[9..12]).ok().and_then(|status| status.parse().ok());
-        let status = status.ok_or_else(|| io::Error::other("an answer without a status"))?;
+        let status = status.ok_or_else(|| io::Error::other("response has no status code"))?;
         Ok(Answer { status, body: self.read[head..head + length].to_vec() })
     }
 }
@@ -94,7 +94,7 @@ fn length_of(head: &[u8]) -> io::Result<usize> {
         let (name, value) = line.split_once(':')?;
         name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>().ok())?
     });
-    length.filter(|length| *length <= ANSWER_MAX_BYTES && head.len() > 12).ok_or_else(|| io::Error::other("an answer of no known length"))
+    length.filter(|length| *length <= ANSWER_MAX_BYTES && head.len() > 12).ok_or_else(|| io::Error::other("response has no valid content length"))
 }
 
 #[cfg(test)]
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_length_of_an_answer_is_in_its_head() {
+    fn content_length_is_required_and_limited() {
         assert_eq!(length_of(b"HTTP/1.1 201 Created\r\nContent-Length: 17").unwrap(), 17);
         assert!(length_of(b"HTTP/1.1 200 OK\r\ntransfer-encoding: chunked").is_err());
         assert!(length_of(b"HTTP/1.1 200 OK\r\ncontent-length: 99999999999").is_err());

@@ -1,32 +1,32 @@
-//! What a bench found: figures with their names and units, for people and for programs.
+//! Benchmark results, formatted as a table or as JSON.
 
 use serde_json::{Map, Value, json};
 
 use super::tally::Tally;
 use super::waits::{Point, Waits};
 
-/// One figure.
+/// One measured value.
 #[derive(Clone, Debug)]
 pub(super) struct Figure {
-    /// In JSON, with its unit last.
+    /// The JSON key, which ends with the unit.
     pub(super) key: String,
-    /// For people.
+    /// The label in the table.
     pub(super) label: String,
     pub(super) value: f64,
 }
 
-/// What a bench found.
+/// The results of a benchmark.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// What was measured, in words.
+    /// A description of the job and its parameters.
     pub title: String,
     pub(super) figures: Vec<Figure>,
-    /// Latency over time, by the name of what was waited for.
+    /// Named series of latency over time.
     pub(super) series: Vec<(String, Vec<Point>)>,
-    /// Moments of the run, in seconds: a kill, say.
+    /// Events to mark in the plot, such as kills, with their time in seconds.
     pub(super) marks: Vec<(f64, String)>,
     errors: Vec<(String, u64)>,
-    /// Promises that were broken.
+    /// Descriptions of violated guarantees.
     pub broken: Vec<String>,
 }
 
@@ -39,7 +39,7 @@ impl Report {
         self.figures.push(Figure { key: key.to_owned(), label: label.to_owned(), value });
     }
 
-    /// The quantiles of waits.
+    /// Adds the p50, p99, p99.9 and maximum of a latency histogram.
     pub(super) fn add_waits(&mut self, (key, label): (&str, &str), waits: &Waits) {
         for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
             self.add(&format!("{key}_{word}_ms"), &format!("{label}, {word}, ms"), waits.quantile_ms(part));
@@ -47,24 +47,24 @@ impl Report {
         self.add(&format!("{key}_max_ms"), &format!("{label}, max, ms"), waits.max_ms());
     }
 
-    /// What every job with persons tells.
-    pub(super) fn add_promises(&mut self, tally: &Tally) {
+    /// Adds the counts of repeated offers and errors, which every job with connected users reports.
+    pub(super) fn add_guarantee_counts(&mut self, tally: &Tally) {
         self.add("offered_again_after_confirm", "offered again after confirm", tally.again_after_confirm as f64);
         self.add("offered_again_before_confirm", "offered again before confirm", tally.again_before_confirm as f64);
         self.add("errors", "errors", tally.errors().values().sum::<u64>() as f64);
         self.errors = tally.errors().iter().map(|(kind, count)| (kind.clone(), *count)).collect();
         if tally.again_after_confirm > 0 {
-            self.broken.push(format!("{} offers came after their confirm", tally.again_after_confirm));
+            self.broken.push(format!("{} offers arrived after their confirm", tally.again_after_confirm));
         }
     }
 
-    /// A figure by its key.
+    /// Looks up a value by its JSON key.
     #[must_use]
     pub fn figure(&self, key: &str) -> Option<f64> {
         self.figures.iter().find(|figure| figure.key == key).map(|figure| figure.value)
     }
 
-    /// A row for each figure, and one for each kind of error.
+    /// Returns one table row per value and per error kind.
     #[must_use]
     pub fn rows(&self) -> Vec<Vec<String>> {
         let figures = self.figures.iter().map(|figure| vec![figure.label.clone(), number(figure.value)]);
@@ -72,7 +72,7 @@ impl Report {
         figures.chain(errors).collect()
     }
 
-    /// The same for programs, with the points of the plot.
+    /// Returns the report as JSON, including the latency series.
     #[must_use]
     pub fn json(&self) -> Value {
         let figures: Map<String, Value> = self.figures.iter().map(|figure| (figure.key.clone(), json!(figure.value))).collect();
@@ -84,7 +84,7 @@ impl Report {
     }
 }
 
-/// As many digits as mean something.
+/// Formats a number with thousands separators, and with fewer decimals as it grows.
 fn number(value: f64) -> String {
     let digits = match value.abs() {
         small if small < 10.0 && small.fract() != 0.0 => 3,
@@ -109,18 +109,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_as_people_read_them() {
+    fn numbers_are_grouped_and_rounded() {
         assert_eq!([0.1234, 12.34, 123.0, 1_234.5, 1_234_567.0].map(number), ["0.123", "12.3", "123", "1,234", "1,234,567"]);
     }
 
     #[test]
-    fn an_offer_after_its_confirm_is_told_as_a_broken_promise() {
+    fn offer_after_confirm_is_a_violation() {
         let mut tally = Tally::new();
         let mut report = Report::new("a run".to_owned());
-        report.add_promises(&tally);
+        report.add_guarantee_counts(&tally);
         assert!(report.broken.is_empty());
         tally.again_after_confirm = 1;
-        report.add_promises(&tally);
+        report.add_guarantee_counts(&tally);
         assert_eq!(report.broken.len(), 1);
         assert_eq!(report.json()["figures"]["offered_again_after_confirm"], 1.0);
     }

@@ -1,4 +1,4 @@
-//! Runs a job from its nodes to its report.
+//! Runs a benchmark job and returns its report.
 
 use std::fs;
 use std::path::Path;
@@ -11,30 +11,31 @@ use super::{BenchError, absent, answers, commit, deliver, failover, growth, idle
 use crate::clock;
 use crate::fleet;
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// The nodes of the bench start.
+    /// The nodes are starting.
     Nodes(fleet::Progress),
-    /// So many of all are done.
+    /// `done` of `all` items are complete.
     Count { done: u64, all: u64, what: &'static str },
-    /// Something goes on whose end isn't known.
+    /// A step of unknown duration.
     Say(String),
 }
 
-/// Shows how far it is.
+/// A progress callback.
 pub type Show<'a> = &'a dyn Fn(Stage);
 
-/// What a user is called. Each run has users of its own: on nodes that run on, those of the one before have settled what this one publishes.
+/// Returns a user ID that is unique to this run. On an existing cluster, users from an earlier run would already have
+/// settled the same engagements.
 pub(super) fn user_name(number: usize) -> String {
     static RUN: LazyLock<u64> = LazyLock::new(|| clock::wall_ms() / 1_000 % 10_000_000);
     format!("bench-{}-{number}", *RUN)
 }
 
-/// Runs a job. Own nodes are ended when it is done, and leave nothing behind.
+/// Runs a job. Any nodes that it starts are stopped afterwards, and their files are removed.
 ///
 /// # Errors
-/// [`BenchError`].
+/// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
     if options.job == Job::Failover && matches!(options.place, LoadTarget::Given { .. }) {
         return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
@@ -46,20 +47,20 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Growth => return growth::run(options, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover => {}
     }
-    let ground = TargetNodes::lay(options, &|progress| show(Stage::Nodes(progress))).await?;
+    let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
     match options.job {
-        Job::Idle => idle::run(&ground, options, show).await,
-        Job::Deliver => deliver::run(&ground, options, show).await,
-        Job::Recover => recover::run(&ground, options, show).await,
-        Job::Failover => failover::run(&ground, options, show).await,
-        Job::Commit | Job::Absent | Job::Answers | Job::Growth => unreachable!("it was run above"),
+        Job::Idle => idle::run(&nodes, options, show).await,
+        Job::Deliver => deliver::run(&nodes, options, show).await,
+        Job::Recover => recover::run(&nodes, options, show).await,
+        Job::Failover => failover::run(&nodes, options, show).await,
+        Job::Commit | Job::Absent | Job::Answers | Job::Growth => unreachable!("in-process jobs return above"),
     }
 }
 
-/// Draws latency over time into a file. Whether there was any.
+/// Writes a latency plot to `path`. Returns false if the report has no latency data.
 ///
 /// # Errors
-/// [`BenchError::Write`].
+/// Returns [`BenchError::Write`] if the file cannot be written.
 pub fn draw(report: &Report, path: &Path) -> Result<bool, BenchError> {
     let Some(svg) = plot::svg(report) else { return Ok(false) };
     fs::write(path, svg).map_err(|error| BenchError::Write { path: path.to_owned(), error })?;

@@ -1,38 +1,39 @@
-//! What a node said, as far as a bench looks: read in place, without a copy.
+//! Zero-copy parsing of the server message fields that the benchmarks need.
 
 use std::borrow::Cow;
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-/// A message of CONTRACT §8.
+/// A message from the server to a device.
 #[derive(Debug, Deserialize)]
 pub(super) struct ServerMessage<'a> {
     #[serde(rename = "type", borrow)]
     pub(super) kind: Cow<'a, str>,
     #[serde(borrow, default)]
     pub(super) id: Option<Cow<'a, str>>,
-    /// The id of a window in quotes, or a window, as the welcome has it.
+    /// A quoted window ID, or a window object in a welcome.
     #[serde(borrow, default)]
     window: Option<&'a RawValue>,
     #[serde(borrow, default)]
     pub(super) code: Option<Cow<'a, str>>,
     #[serde(default)]
     pub(super) retry: bool,
-    /// The answers to the acks of a hello.
+    /// The responses to the acks in a hello.
     #[serde(borrow, default)]
     acks: Vec<ServerMessage<'a>>,
 }
 
 impl ServerMessage<'_> {
-    /// The id of the window that an offer or a confirm is of.
+    /// Returns the window ID of an offer or confirm.
     pub(super) fn window(&self) -> &str {
         let quoted = self.window.map_or("", RawValue::get);
         quoted.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or_default()
     }
 }
 
-/// Hands over each message of a frame, and those in a welcome. What can't be read is handed over as nothing, and must be counted.
+/// Passes each message in a frame to `take`, including those nested in a welcome. Passes `None` for an invalid frame,
+/// which the caller must count as an error.
 pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(Option<ServerMessage<'a>>)) {
     if text.starts_with('[') {
         match serde_json::from_str::<Vec<ServerMessage<'_>>>(text) {
@@ -47,9 +48,9 @@ pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(Option<ServerMessage<
     }
 }
 
-fn open<'a>(mut said: ServerMessage<'a>, take: &mut impl FnMut(Option<ServerMessage<'a>>)) {
-    let acks = std::mem::take(&mut said.acks);
-    take(Some(said));
+fn open<'a>(mut message: ServerMessage<'a>, take: &mut impl FnMut(Option<ServerMessage<'a>>)) {
+    let acks = std::mem::take(&mut message.acks);
+    take(Some(message));
     acks.into_iter().for_each(|one| take(Some(one)));
 }
 
@@ -58,10 +59,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_message_and_many_are_read_and_what_is_none_is_told() {
+    fn parser_handles_messages_arrays_and_invalid_json() {
         let kinds = |text: &str| {
             let mut kinds = Vec::new();
-            each(text, |said| kinds.push(said.map(|said| format!("{} {}", said.kind, said.window()))));
+            each(text, |message| kinds.push(message.map(|message| format!("{} {}", message.kind, message.window()))));
             kinds
         };
         assert_eq!(kinds(r#"{"type":"offer","id":"a","window":"w1","payload":{"type":"x"}}"#), [Some("offer w1".to_owned())]);

@@ -1,4 +1,4 @@
-//! A WebSocket that costs little: its frames are put together by hand, all sockets of a thread read through one buffer, and an idle one holds none.
+//! A lightweight WebSocket client. All sockets on a thread share one read buffer, and an idle socket holds no buffer.
 
 use std::cell::RefCell;
 use std::io;
@@ -8,26 +8,26 @@ use tokio::net::{TcpSocket, TcpStream};
 
 use super::frames::{self, Frame};
 
-/// What one read takes at most.
 const READ_BYTES: usize = 64 * 1024;
-/// What the answer to the upgrade may be long.
+/// Maximum size of the upgrade response.
 const HEAD_MAX_BYTES: usize = 8 * 1024;
-/// A system has about 28,000 ports for connections from one address to another.
+/// Connections per source address. The system has about 28,000 ephemeral ports for each pair of addresses.
 const PORTS_OF_A_SOURCE: usize = 20_000;
 
 thread_local! {
     static READ: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into_boxed_slice());
 }
 
-/// One socket, upgraded.
+/// An open WebSocket.
 pub(super) struct Socket {
     stream: TcpStream,
-    /// The beginning of a frame whose end hasn't come.
+    /// Bytes of an incomplete frame.
     rest: Vec<u8>,
 }
 
 impl Socket {
-    /// Connects to a node and upgrades. `number` is how many there are already to this node: the source address changes before the ports run out.
+    /// Connects to a node and upgrades. `number` counts earlier connections to this node, so that the source address
+    /// changes before the ports run out.
     pub(super) async fn open(address: SocketAddr, number: usize) -> io::Result<Socket> {
         let stream = connect(address, number).await?;
         stream.set_nodelay(true)?;
@@ -42,7 +42,7 @@ impl Socket {
                 break at + 4;
             }
             if socket.rest.len() > HEAD_MAX_BYTES {
-                return Err(io::Error::other("the answer to the upgrade has no end"));
+                return Err(io::Error::other("upgrade response is too large"));
             }
             socket.fill().await?;
         };
@@ -60,7 +60,7 @@ impl Socket {
         self.write(&frame).await
     }
 
-    /// Waits for what the node sends, and hands over the text of each frame that is whole. Pings are answered. May be let go of while it waits: nothing is lost by it.
+    /// Waits for text frames and passes each to `take`. Responds to pings. Cancelling while it waits for data is safe.
     pub(super) async fn read(&mut self, mut take: impl FnMut(&str)) -> io::Result<()> {
         loop {
             let mut pongs = Vec::new();
@@ -80,7 +80,7 @@ impl Socket {
             }
             self.rest.drain(..at);
             if self.rest.is_empty() {
-                // An idle socket holds no memory.
+                // Free the buffer so that an idle socket holds no memory.
                 self.rest = Vec::new();
             }
             if !pongs.is_empty() {
@@ -124,13 +124,13 @@ impl Socket {
 
 fn closed(code: Option<u16>) -> io::Error {
     let code = code.map_or_else(|| "no code".to_owned(), |code| code.to_string());
-    io::Error::new(io::ErrorKind::ConnectionAborted, format!("the node closed it with {code}"))
+    io::Error::new(io::ErrorKind::ConnectionAborted, format!("the node closed the connection with {code}"))
 }
 
 /// Connects from a loopback address that has ports left.
 pub(super) async fn connect(address: SocketAddr, number: usize) -> io::Result<TcpStream> {
     let host = u8::try_from(number / PORTS_OF_A_SOURCE).ok().and_then(|host| host.checked_add(1));
-    let host = host.ok_or_else(|| io::Error::other("more sockets than loopback has ports for"))?;
+    let host = host.ok_or_else(|| io::Error::other("out of loopback ports"))?;
     match address.ip() {
         IpAddr::V4(ip) if ip.is_loopback() && host > 1 => {
             let socket = TcpSocket::new_v4()?;

@@ -1,35 +1,34 @@
-//! How many syncs the nodes' logs took, and how long, by the histogram that each node keeps of them. A commit waits for the faster majority of them.
+//! Reads the number and latency of log syncs from each node's metrics. A commit waits for the fastest quorum.
 
 use super::report::Report;
 
-/// Its name in `/metrics`.
 const HISTOGRAM: &str = "engage_log_sync_seconds";
 
-/// What the histogram of a node says: up to so many seconds each, so many syncs.
+/// One node's histogram, as pairs of upper bound in seconds and cumulative count.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Syncs(Vec<(f64, f64)>);
 
-/// Those of all nodes, at one moment.
+/// The histograms of all nodes at one point in time.
 pub(super) struct AllSyncs(Vec<Syncs>);
 
 impl AllSyncs {
-    /// By the metrics of each node. One that syncs nothing has none.
+    /// Parses each node's metrics. A node that does not sync has an empty histogram.
     pub(super) fn of(metrics: &[String]) -> AllSyncs {
         AllSyncs(metrics.iter().map(|text| Syncs::parse(text)).collect())
     }
 
-    /// How many syncs all nodes have made since `before`; none where no node syncs.
+    /// Returns the total number of syncs since `before`, or `None` if no node syncs.
     pub(super) fn count_since(&self, before: &AllSyncs) -> Option<f64> {
         let counts = self.0.iter().zip(&before.0).filter_map(|(after, before)| after.since(before).0.last().map(|(_, all)| *all));
         counts.reduce(|all, more| all + more)
     }
 
-    /// Tells the quantiles of the syncs since `before`, node by node.
-    pub(super) fn tell_since(&self, before: &AllSyncs, report: &mut Report) {
+    /// Adds each node's sync latency quantiles since `before` to the report.
+    pub(super) fn report_since(&self, before: &AllSyncs, report: &mut Report) {
         for (number, (after, before)) in (1..).zip(self.0.iter().zip(&before.0)) {
             for (word, part) in [("p50", 0.5), ("p99", 0.99), ("p999", 0.999)] {
                 if let Some(ms) = after.since(before).quantile_ms(part) {
-                    report.add(&format!("syncs_{number}_{word}_ms"), &format!("syncs of node {number}, {word}, about, ms"), ms);
+                    report.add(&format!("syncs_{number}_{word}_ms"), &format!("node {number} sync latency, estimated {word}, ms"), ms);
                 }
             }
         }
@@ -52,13 +51,13 @@ impl Syncs {
         Syncs(self.0.iter().map(|(bound, count)| (*bound, count - before_of(*bound))).collect())
     }
 
-    /// As if the syncs of a bucket were spread evenly in it. `None`: there were none.
+    /// Interpolates linearly within a bucket. Returns `None` if there were no syncs.
     fn quantile_ms(&self, part: f64) -> Option<f64> {
         let wanted = self.0.last().map(|(_, all)| all * part).filter(|wanted| *wanted > 0.0)?;
         let place = self.0.iter().position(|(_, count)| *count >= wanted)?;
         let (low, below) = place.checked_sub(1).map_or((0.0, 0.0), |before| self.0[before]);
         let (high, count) = self.0[place];
-        // What lies beyond the last bound is at least that.
+        // The last bucket has no upper bound, so use its lower bound.
         let seconds = if high.is_finite() { low + (high - low) * (wanted - below) / (count - below) } else { low };
         Some(seconds * 1_000.0)
     }
@@ -69,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_those_of_the_syncs_in_between() {
+    fn quantiles_cover_only_new_syncs() {
         let text = |counts: [u32; 3]| {
             let lines = ["0.001", "0.01", "+Inf"].iter().zip(counts);
             let lines = lines.map(|(bound, count)| format!("engage_log_sync_seconds_bucket{{le=\"{bound}\"}} {count}\n"));

@@ -1,30 +1,30 @@
-//! What came of a run: waits, counts and errors, of one thread or of all.
+//! Latencies, counts and errors collected during a run.
 
 use std::collections::BTreeMap;
 
 use super::waits::Waits;
 
-/// So many kinds of errors are told apart.
+/// Maximum number of distinct error kinds. Further kinds are counted together.
 const ERRORS_MAX: usize = 32;
 
-/// What came of a run.
+/// The results of one worker, or of all workers merged.
 #[derive(Clone, Debug)]
 pub struct Tally {
-    /// From when a publish was due to its answer.
+    /// Latency from the intended publish time to the response.
     pub published: Waits,
-    /// From when a publish was due to its offer.
+    /// Latency from the intended publish time to the offer.
     pub offered: Waits,
-    /// The same apart, where one disk is slow: of persons whose shard is led on that node.
+    /// Offer latency for users whose shard leader has the slow disk, if there is one.
     pub offered_on_slow_disk: Waits,
-    /// And of all others.
+    /// Offer latency for all other users, if there is a slow disk.
     pub offered_elsewhere: Waits,
-    /// From when a publish was due to the confirm of its ack.
+    /// Latency from the intended publish time to the confirm.
     pub confirmed: Waits,
-    /// Offers of what was confirmed before. Must be 0.
+    /// Offers of deliveries that were already confirmed. Must be 0.
     pub again_after_confirm: u64,
-    /// Offers of what this person has seen, and whose ack was not confirmed: allowed after a lost connection, and only then.
+    /// Repeated offers of unconfirmed deliveries. These are allowed only after a lost connection.
     pub again_before_confirm: u64,
-    /// Connections that were opened anew.
+    /// Number of reconnects.
     pub reconnects: u64,
     errors: BTreeMap<String, u64>,
 }
@@ -36,7 +36,7 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Of a run in which nothing has happened.
+    /// Creates an empty tally.
     #[must_use]
     pub fn new() -> Tally {
         Tally {
@@ -59,13 +59,13 @@ impl Tally {
         *self.errors.entry(kind).or_default() += 1;
     }
 
-    /// The errors by their kind.
+    /// Returns the error counts by kind.
     #[must_use]
     pub fn errors(&self) -> &BTreeMap<String, u64> {
         &self.errors
     }
 
-    /// Adds what another counted.
+    /// Adds the results of another tally.
     pub fn merge(&mut self, other: Tally) {
         self.published.merge(&other.published);
         self.offered.merge(&other.offered);

@@ -1,33 +1,33 @@
-//! How long things took: as a whole, and over the time of the run. Counts and merges; measures nothing itself.
+//! Latency histograms for a whole run and for each time slot.
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-/// What a point of the plot stands for.
+/// The time covered by one point in the plot.
 pub const SLOT: Duration = Duration::from_millis(250);
-/// No run is longer.
+/// One hour. Later samples go into the last slot.
 const SLOTS_MAX: usize = 4 * 3_600;
 const LONGEST_US: u64 = 600_000_000;
 
-/// Waits in µs, from when they should have begun.
+/// Latencies in microseconds, measured from the intended start time.
 #[derive(Clone, Debug)]
 pub struct Waits {
     all: Histogram<u64>,
-    /// By the slot of the run in which they ended.
+    /// One histogram per slot, by completion time.
     slots: Vec<Option<Histogram<u64>>>,
 }
 
 /// A point of the plot.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Point {
-    /// When it began, in seconds of the run.
+    /// Start of the slot, in seconds since the start of the run.
     pub at_s: f64,
     /// The median.
     pub p50_ms: f64,
-    /// What one in a hundred exceeds.
+    /// The 99th percentile.
     pub p99_ms: f64,
-    /// The longest.
+    /// The maximum.
     pub max_ms: f64,
 }
 
@@ -38,13 +38,13 @@ impl Default for Waits {
 }
 
 impl Waits {
-    /// Of which none has ended yet.
+    /// Creates an empty set of latencies.
     #[must_use]
     pub fn new() -> Waits {
         Waits { all: histogram(3), slots: Vec::new() }
     }
 
-    /// Notes one that ended so long after the run began.
+    /// Records the latency `took` of an operation that completed `ended` after the start of the run.
     pub fn note(&mut self, ended: Duration, took: Duration) {
         let us = u64::try_from(took.as_micros()).unwrap_or(LONGEST_US).clamp(1, LONGEST_US);
         self.all.saturating_record(us);
@@ -55,10 +55,10 @@ impl Waits {
         self.slots[slot].get_or_insert_with(|| histogram(2)).saturating_record(us);
     }
 
-    /// Adds another's.
+    /// Adds the samples of `other`.
     ///
     /// # Panics
-    /// Never: all have the same bounds.
+    /// Never, because all histograms have the same bounds.
     pub fn merge(&mut self, other: &Waits) {
         self.all.add(&other.all).expect("both have the same bounds");
         if self.slots.len() < other.slots.len() {
@@ -71,25 +71,25 @@ impl Waits {
         }
     }
 
-    /// How many ended.
+    /// Returns the number of samples.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.all.len()
     }
 
-    /// In ms; 0 where nothing was noted.
+    /// Returns the quantile `part` (0 to 1), or 0 if there are no samples.
     #[must_use]
     pub fn quantile_ms(&self, part: f64) -> f64 {
         ms(self.all.value_at_quantile(part))
     }
 
-    /// The longest, in ms.
+    /// Returns the maximum latency.
     #[must_use]
     pub fn max_ms(&self) -> f64 {
         ms(self.all.max())
     }
 
-    /// The run in points.
+    /// Returns one point for each slot that has samples.
     #[must_use]
     pub fn points(&self) -> Vec<Point> {
         let slots = self.slots.iter().enumerate().filter_map(|(slot, waits)| Some((slot, waits.as_ref()?)));
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_of_two_threads_become_one() {
+    fn merge_combines_samples() {
         let (mut one, mut two) = (Waits::new(), Waits::new());
         for ms in 1..=50 {
             one.note(Duration::from_millis(100), Duration::from_millis(ms));

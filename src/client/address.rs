@@ -1,14 +1,14 @@
-//! Addresses: the parts of paths, and the WebSocket address that goes with a node's HTTP address. No IO.
+//! Builds request paths and WebSocket URLs.
 
-/// A node's address can't be used.
+/// The node URL is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not the address of a node; hint: like http://127.0.0.1:7400")]
+#[error("invalid node URL {0:?}; hint: use a URL such as http://127.0.0.1:7400")]
 pub struct AddressError(pub String);
 
-/// The node's address without a slash at the end.
+/// Returns the node URL without trailing slashes.
 ///
 /// # Errors
-/// [`AddressError`], unless it starts with `http://` or `https://`.
+/// Returns [`AddressError`] unless the URL starts with `http://` or `https://` and has a host.
 pub(super) fn base(url: &str) -> Result<String, AddressError> {
     let host = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
     match host {
@@ -17,17 +17,17 @@ pub(super) fn base(url: &str) -> Result<String, AddressError> {
     }
 }
 
-/// Where a WebSocket to that node goes.
+/// Returns the node's WebSocket URL.
 ///
 /// # Errors
-/// As [`base`].
+/// See [`base`].
 pub(super) fn websocket(url: &str) -> Result<String, AddressError> {
     let base = base(url)?;
     // `http` becomes `ws`, `https` becomes `wss`.
     Ok(format!("ws{}/v1/connect", &base["http".len()..]))
 }
 
-/// One segment of a path: all but RFC 3986's unreserved characters are percent-encoded.
+/// Percent-encodes a path segment, except for the unreserved characters of RFC 3986.
 pub(super) fn segment(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {
@@ -40,7 +40,7 @@ pub(super) fn segment(text: &str) -> String {
     out
 }
 
-/// A path with those of the parameters that have a value.
+/// Appends the parameters that have a value to `path` as a query string.
 pub(super) fn with_query(path: &str, parameters: &[(&str, Option<&str>)]) -> String {
     let mut out = path.to_owned();
     let given = parameters.iter().filter_map(|(name, value)| value.map(|value| (name, value)));
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_parameters_with_a_value_go_into_the_query() {
+    fn query_omits_unset_parameters() {
         assert_eq!(
             with_query("/v1/outcomes", &[("after", None), ("limit", Some("5")), ("wait", Some("3 s"))]),
             "/v1/outcomes?limit=5&wait=3%20s"
@@ -64,18 +64,18 @@ mod tests {
     }
 
     #[test]
-    fn a_user_with_any_characters_is_one_segment_of_a_path() {
+    fn segment_encodes_reserved_characters() {
         assert_eq!(segment("ann/b c+ä"), "ann%2Fb%20c%2B%C3%A4");
     }
 
     #[test]
-    fn the_websocket_address_follows_the_http_address() {
+    fn websocket_url_derives_from_http_url() {
         assert_eq!(websocket("http://127.0.0.1:7400/"), Ok("ws://127.0.0.1:7400/v1/connect".to_owned()));
         assert_eq!(websocket("https://node.example"), Ok("wss://node.example/v1/connect".to_owned()));
     }
 
     #[test]
-    fn an_address_without_a_scheme_is_refused() {
+    fn base_requires_scheme_and_host() {
         assert!(base("127.0.0.1:7400").is_err());
         assert!(base("http://").is_err());
     }

@@ -1,14 +1,14 @@
-//! What the API answers to readers: deliveries, users, outcomes, the cluster. Unknown fields are ignored, so that an older client reads a newer node.
+//! Response types for deliveries, users, outcomes and the cluster. Unknown fields are ignored.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// A delivery, as the delivery routes show it. What isn't known, or no longer, is none.
+/// The state of a delivery. Optional fields are `None` if the value is unknown or no longer retained.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Delivery {
     pub id: String,
     pub window: String,
-    /// Of a delivery of `scope: "device"`.
+    /// The device, if the delivery has `scope: "device"`.
     #[serde(default)]
     pub device: Option<String>,
     pub scope: String,
@@ -22,7 +22,7 @@ pub struct Delivery {
     pub steps: u32,
     #[serde(default)]
     pub data: Option<Value>,
-    /// How often it was offered.
+    /// Number of times the delivery has been offered.
     #[serde(default)]
     pub offers: Option<u32>,
     #[serde(default)]
@@ -33,7 +33,7 @@ pub struct Delivery {
     pub published_at: Option<u64>,
     #[serde(default)]
     pub expires_at: Option<u64>,
-    /// It is not offered before then.
+    /// The delivery is not offered before this time.
     #[serde(default)]
     pub waits_until: Option<u64>,
     #[serde(default)]
@@ -44,29 +44,29 @@ pub struct Delivery {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Deliveries {
     pub deliveries: Vec<Delivery>,
-    /// Where the next page starts; none at the end.
+    /// Cursor for the next page, or `None` on the last page.
     #[serde(default)]
     pub cursor: Option<String>,
 }
 
-/// One engagement of a user, with what happened to it.
+/// A user's engagement and its event history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timeline {
     /// The newest delivery.
     #[serde(flatten)]
     pub newest: Delivery,
-    /// All of them, where there may be several.
+    /// All deliveries of the engagement, if there can be several.
     #[serde(default)]
     pub deliveries: Option<Vec<Delivery>>,
     /// Oldest first.
     pub timeline: Vec<Event>,
 }
 
-/// A line of a timeline.
+/// An event in a [`Timeline`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Event {
     pub at: u64,
-    /// As in the outcome feed.
+    /// The outcome kind, named as in the outcome feed.
     pub outcome: String,
     #[serde(default)]
     pub device: Option<String>,
@@ -79,7 +79,7 @@ pub struct Event {
 /// Another name for [`WithdrawnEnd`].
 pub type Ended = WithdrawnEnd;
 
-/// How a withdrawn delivery ended, or had ended before.
+/// The final state of a delivery after a withdraw request. It may have settled before the request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WithdrawnEnd {
     pub state: String,
@@ -88,7 +88,7 @@ pub struct WithdrawnEnd {
     pub step: u32,
 }
 
-/// A user, as the ledger and the owner know them.
+/// A user's shard, owner, session window, connected devices and replay buffer usage.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct User {
     pub user: String,
@@ -111,14 +111,14 @@ pub struct UserDevice {
     pub connected_at: u64,
 }
 
-/// How much waits in a user's replay buffer.
+/// The size of a user's replay buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Buffered {
     pub deliveries: u64,
     pub bytes: u64,
 }
 
-/// A named reader of outcomes.
+/// A named reader of the outcome feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reader {
     pub name: String,
@@ -126,7 +126,7 @@ pub struct Reader {
     pub at_risk: bool,
 }
 
-/// A webhook.
+/// The status of a webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
     pub name: String,
@@ -136,13 +136,13 @@ pub struct Webhook {
     pub error: Option<String>,
 }
 
-/// One line of the outcome feed.
+/// An entry in the outcome feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
     pub cursor: String,
     pub at: u64,
     pub outcome: String,
-    /// None: the user was forgotten.
+    /// `None` if the user has been erased.
     #[serde(default)]
     pub user: Option<String>,
     #[serde(default)]
@@ -164,7 +164,7 @@ pub struct Cluster {
     pub shards: Vec<Shard>,
 }
 
-/// One node, as the answering node sees it.
+/// A node's status, as seen by the responding node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClusterNode {
     pub name: String,
@@ -176,15 +176,15 @@ pub struct ClusterNode {
     pub state: String,
     pub leaders: u64,
     pub replicas: u64,
-    /// Devices connected to it, where the node says so.
+    /// Number of connected devices, if reported.
     #[serde(default)]
     pub connections: Option<u64>,
-    /// By how many ms its wall clock is ahead of what all agree on, where the node says so.
+    /// How far the node's wall clock is ahead of the cluster's agreed time, if reported.
     #[serde(default)]
     pub clock_offset_ms: Option<i64>,
 }
 
-/// One shard, as the answering node sees it.
+/// A shard's status, as seen by the responding node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shard {
     pub shard: u32,
@@ -197,7 +197,7 @@ pub struct Shard {
     pub learners: Vec<String>,
     pub applied_index: u64,
     pub users: u64,
-    /// Log entries that the slowest replica is behind, where the node says so.
+    /// Lag of the slowest replica in log entries, if reported.
     #[serde(default)]
     pub lag: Option<u64>,
 }

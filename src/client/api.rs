@@ -1,4 +1,4 @@
-//! The HTTP API, one method for each call of CONTRACT §7. Sends each call once: whether to send again is the caller's to decide (it is always safe, by G3).
+//! The HTTP API client.
 
 use std::time::Duration;
 
@@ -12,12 +12,14 @@ use super::answer::{Cluster, Deliveries, Outcome, Reader, Timeline, User, Webhoo
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
-/// The longest wait for a connection to a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait for an answer: above what a node takes to say `unavailable`, and above the longest wait for outcomes.
+/// Longer than both the node's own request timeout and the longest wait for outcomes.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A node's API, with an API key. Cheap to clone; clones share their connections.
+/// A client for one node's HTTP API. Clones are cheap and share a connection pool.
+///
+/// Each method sends its request once and leaves retries to the caller. Retrying is safe: publishing the same
+/// engagement again returns [`Published::Duplicate`] (guarantee G3).
 #[derive(Clone, Debug)]
 pub struct Api {
     base: String,
@@ -25,55 +27,58 @@ pub struct Api {
     http: reqwest::Client,
 }
 
-/// Which outcomes to read.
+/// Parameters for [`Api::outcomes`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OutcomesQuery {
-    /// Those after this cursor; none: from the oldest kept.
+    /// Return outcomes after this cursor. `None` starts at the oldest retained outcome.
     pub after: Option<String>,
     pub limit: Option<u32>,
-    /// How long to wait for the first, like `30s`.
+    /// How long to wait for the first outcome, such as `30s`.
     pub wait: Option<String>,
 }
 
 impl Api {
-    /// An API at the address of a node, like `http://127.0.0.1:7400`. Connects at the first call.
+    /// Creates a client for the node at `url`, such as `http://127.0.0.1:7400`, with an optional API key.
+    ///
+    /// No connection is opened until the first request.
     ///
     /// # Errors
-    /// [`ApiError::Address`], [`ApiError::Key`] and [`ApiError::Client`].
+    /// Returns [`ApiError::Address`], [`ApiError::Key`] or [`ApiError::Client`].
     pub fn new(url: &str, key: Option<&str>) -> Result<Self, ApiError> {
         let base = address::base(url)?;
         if let Some(sign) = key.and_then(|key| key.chars().find(char::is_ascii_control)) {
             return Err(ApiError::Key(sign));
         }
         let mut builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).no_proxy();
-        // A key must not follow a redirect by itself, and would be left behind on the way to another node.
+        // The API key must not be sent to an arbitrary redirect target, and `reqwest` would drop it on a redirect to
+        // another node.
         builder = builder.redirect(reqwest::redirect::Policy::none());
         if base.starts_with("http:") {
-            // Without TLS the machine's root certificates are of no use; a machine that has none must still be able to speak to its own node.
+            // Plain HTTP needs no root certificates, and must work on a machine that has none.
             builder = builder.tls_certs_only([]);
         }
         let http = builder.build().map_err(|error| ApiError::Client(causes(&error)))?;
         Ok(Api { base, key: key.map(Credential::new), http })
     }
 
-    /// The address that calls go to.
+    /// Returns the node's base URL.
     #[must_use]
     pub fn url(&self) -> &str {
         &self.base
     }
 
-    /// `POST /v1/users/{user}/engagements`.
+    /// Publishes an engagement to one user: `POST /v1/users/{user}/engagements`.
     ///
     /// # Errors
-    /// [`ApiError`]; codes `different_engagement` and `buffer_full` among them.
+    /// Returns [`ApiError`]. Codes include `different_engagement` and `buffer_full`.
     pub async fn publish(&self, user: &str, publish: &Publish) -> Result<Published, ApiError> {
         self.json(self.request(Method::POST, &format!("/v1/users/{}/engagements", address::segment(user))).json(publish)).await
     }
 
-    /// `POST /v1/engagements`: one engagement to many users.
+    /// Publishes the same engagement to many users: `POST /v1/engagements`.
     ///
     /// # Errors
-    /// [`ApiError`], when the call as a whole failed; each item says for itself how it went.
+    /// Returns [`ApiError`] if the whole request fails. Each [`ManyItem`] reports its own result.
     pub async fn publish_to_many(&self, users: &[String], engagement: &Publish) -> Result<Vec<ManyItem>, ApiError> {
         #[derive(Serialize)]
         struct Same<'a> {
@@ -83,10 +88,10 @@ impl Api {
         self.many(&Same { users, engagement }).await
     }
 
-    /// `POST /v1/engagements`: each user an engagement of their own.
+    /// Publishes a batch of user and engagement pairs: `POST /v1/engagements`.
     ///
     /// # Errors
-    /// As [`Api::publish_to_many`].
+    /// See [`Api::publish_to_many`].
     pub async fn publish_items(&self, items: &[(String, Publish)]) -> Result<Vec<ManyItem>, ApiError> {
         #[derive(Serialize)]
         struct Items<'a> {
@@ -110,51 +115,53 @@ impl Api {
         Ok(answer.results)
     }
 
-    /// `GET /v1/users/{user}/engagements`: a page of the deliveries of the open windows, after the cursor of the page before.
+    /// Returns a page of a user's deliveries in open windows: `GET /v1/users/{user}/engagements`.
+    ///
+    /// Pass the previous page's cursor as `after`.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn deliveries(&self, user: &str, after: Option<&str>) -> Result<Deliveries, ApiError> {
         let path = format!("/v1/users/{}/engagements", address::segment(user));
         self.json(self.request(Method::GET, &address::with_query(&path, &[("after", after)]))).await
     }
 
-    /// `GET /v1/users/{user}/engagements/{id}`: one, with its timeline.
+    /// Returns one delivery with its timeline: `GET /v1/users/{user}/engagements/{id}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn delivery(&self, user: &str, id: &str) -> Result<Timeline, ApiError> {
         self.json(self.request(Method::GET, &engagement_path(user, id))).await
     }
 
-    /// `DELETE /v1/users/{user}/engagements/{id}`: withdraws it.
+    /// Withdraws an engagement from a user: `DELETE /v1/users/{user}/engagements/{id}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn withdraw(&self, user: &str, id: &str) -> Result<WithdrawnEnd, ApiError> {
         self.json(self.request(Method::DELETE, &engagement_path(user, id))).await
     }
 
-    /// `GET /v1/users/{user}`.
+    /// Returns a user's status: `GET /v1/users/{user}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn user(&self, user: &str) -> Result<User, ApiError> {
         self.json(self.request(Method::GET, &format!("/v1/users/{}", address::segment(user)))).await
     }
 
-    /// `DELETE /v1/users/{user}`: forgets the user.
+    /// Erases a user's data and closes their connections: `DELETE /v1/users/{user}`.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn forget(&self, user: &str) -> Result<(), ApiError> {
         self.send(self.request(Method::DELETE, &format!("/v1/users/{}", address::segment(user)))).await.map(drop)
     }
 
-    /// `GET /v1/outcomes`, as one batch.
+    /// Reads one batch from the outcome feed: `GET /v1/outcomes`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `cursor_expired` among them.
+    /// Returns [`ApiError`]. Codes include `cursor_expired`.
     pub async fn outcomes(&self, query: &OutcomesQuery) -> Result<Vec<Outcome>, ApiError> {
         let limit = query.limit.map(|limit| limit.to_string());
         let given = [("after", query.after.as_deref()), ("limit", limit.as_deref()), ("wait", query.wait.as_deref())];
@@ -165,18 +172,20 @@ impl Api {
         text.lines().filter(|line| !line.trim().is_empty()).map(|line| parse(status, line.as_bytes())).collect()
     }
 
-    /// `GET /v1/cluster`.
+    /// Returns the status of all nodes and shards: `GET /v1/cluster`.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn cluster(&self) -> Result<Cluster, ApiError> {
         self.json(self.request(Method::GET, "/v1/cluster")).await
     }
 
-    /// `GET /v1/outcomes/readers`. A node of the version before has none.
+    /// Lists the named readers of the outcome feed: `GET /v1/outcomes/readers`.
+    ///
+    /// The list is empty if the node is too old to have this endpoint.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn readers(&self) -> Result<Vec<Reader>, ApiError> {
         #[derive(Deserialize)]
         struct Readers {
@@ -186,10 +195,12 @@ impl Api {
         if_known(all.map(|all| all.readers))
     }
 
-    /// `GET /v1/webhooks`. A node of the version before has none.
+    /// Lists webhooks: `GET /v1/webhooks`.
+    ///
+    /// The list is empty if the node is too old to have this endpoint.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn webhooks(&self) -> Result<Vec<Webhook>, ApiError> {
         #[derive(Deserialize)]
         struct Webhooks {
@@ -199,24 +210,26 @@ impl Api {
         if_known(all.map(|all| all.webhooks))
     }
 
-    /// `POST /v1/messages`: client messages without an open connection; their confirms and errors. The device's token stands in the body, no API key is needed.
+    /// Sends device messages without an open connection: `POST /v1/messages`.
+    ///
+    /// Returns their confirms and errors. The request is authenticated with the device's token, not the API key.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn messages(&self, token: &str, device: &str, messages: &[ClientMessage]) -> Result<Vec<Value>, ApiError> {
         let body = json!({ "token": token, "device": device, "messages": messages });
         self.json(self.http.post(format!("{}/v1/messages", self.base)).json(&body)).await
     }
 
-    /// `GET /readyz`: whether the node serves.
+    /// Returns whether the node is ready to serve: `GET /readyz`.
     pub async fn is_ready(&self) -> bool {
         self.send(self.http.get(format!("{}/readyz", self.base))).await.is_ok()
     }
 
-    /// Any other route, as text: `/metrics`, `/openapi.json`.
+    /// Sends a `GET` request to any path, such as `/metrics`, and returns the body as text.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn text(&self, path: &str) -> Result<String, ApiError> {
         let response = self.send(self.request(Method::GET, path)).await?;
         response.text().await.map_err(|error| self.no_answer(&error))
@@ -237,13 +250,13 @@ impl Api {
         parse(status, &body)
     }
 
-    /// Sends; any status but a success is an error.
+    /// Sends a request and treats any status other than 2xx as an error.
     pub(super) async fn send(&self, request: RequestBuilder) -> Result<Response, ApiError> {
         let response = request.send().await.map_err(|error| self.no_answer(&error))?;
         self.checked(response).await
     }
 
-    /// Makes an error of any status but a success.
+    /// Converts a response with a status other than 2xx into an error.
     pub(super) async fn checked(&self, response: Response) -> Result<Response, ApiError> {
         let status = response.status();
         if status.is_success() {
@@ -272,7 +285,7 @@ fn parse<T: DeserializeOwned>(status: StatusCode, body: &[u8]) -> Result<T, ApiE
     serde_json::from_slice(body).map_err(|error| ApiError::Unreadable { status: status.as_u16(), cause: error.to_string() })
 }
 
-/// The innermost cause says what happened; the outer ones only where.
+/// Returns the innermost cause. The outer errors only add context.
 fn causes(error: &dyn std::error::Error) -> String {
     let mut cause = error;
     while let Some(inner) = cause.source() {
@@ -280,7 +293,7 @@ fn causes(error: &dyn std::error::Error) -> String {
     }
     cause.to_string().to_lowercase()
 }
-/// A list that is empty where the node knows no such route.
+/// Treats a 404 from a node without the endpoint as an empty list.
 fn if_known<T>(all: Result<Vec<T>, ApiError>) -> Result<Vec<T>, ApiError> {
     all.or_else(|error| if error.status() == Some(404) { Ok(Vec::new()) } else { Err(error) })
 }

@@ -1,4 +1,4 @@
-//! Reconnect delays: exponential backoff with full jitter, from 250 ms to 30 s (CONTRACT §8).
+//! Reconnect delays: exponential backoff with full jitter, from 250 ms to 30 s.
 
 use std::time::Duration;
 

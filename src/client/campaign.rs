@@ -1,4 +1,4 @@
-//! Campaigns, as a publisher has them.
+//! Campaign endpoints and types.
 
 use reqwest::header::ACCEPT;
 use reqwest::{Method, RequestBuilder};
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::pieces::{Pieces, WHOLE_TIMEOUT};
 use super::{Api, ApiError, ManyItem, address};
 
-/// A campaign, and how far it is.
+/// A campaign's settings, state and totals.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Campaign {
     pub id: String,
@@ -18,7 +18,7 @@ pub struct Campaign {
     pub revision: u64,
     /// `"everyone"`, `"listed"` or `{"tags":…}`.
     pub audience: Value,
-    /// None in lists. As the node has it, so that it can be put again.
+    /// The engagement as stored, so that it can be sent in another `PUT`. `None` in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engagement: Option<Box<RawValue>>,
     #[serde(default)]
@@ -31,12 +31,12 @@ pub struct Campaign {
     pub ended_by: Option<String>,
     pub created_at: u64,
     pub totals: CampaignTotals,
-    /// What its publisher may have meant otherwise.
+    /// Warnings about settings that may be mistakes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
 
-/// How many people it has reached, and how far each is.
+/// Counts of a campaign's deliveries by state and progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CampaignTotals {
     pub listed: i64,
@@ -57,42 +57,42 @@ fn path(id: &str) -> String {
 }
 
 impl Api {
-    /// `PUT /v1/campaigns/{id}`.
+    /// Creates or edits a campaign: `PUT /v1/campaigns/{id}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `different_engagement` among them.
+    /// Returns [`ApiError`]. Codes include `different_engagement`.
     pub async fn put_campaign(&self, id: &str, wanted: &RawValue) -> Result<Campaign, ApiError> {
         self.json(self.request(Method::PUT, &path(id)).json(wanted)).await
     }
 
-    /// `PATCH /v1/campaigns/{id}`: `{"paused":true}`.
+    /// Pauses or resumes a campaign: `PATCH /v1/campaigns/{id}` with a body such as `{"paused":true}`.
     ///
     /// # Errors
-    /// [`ApiError`]; codes `not_found` and `campaign_ended` among them.
+    /// Returns [`ApiError`]. Codes include `not_found` and `campaign_ended`.
     pub async fn patch_campaign(&self, id: &str, change: &Value) -> Result<Campaign, ApiError> {
         self.json(self.request(Method::PATCH, &path(id)).json(change)).await
     }
 
-    /// `DELETE /v1/campaigns/{id}`: takes it back.
+    /// Ends a campaign and withdraws its open deliveries: `DELETE /v1/campaigns/{id}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn end_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
         self.json(self.request(Method::DELETE, &path(id))).await
     }
 
-    /// `GET /v1/campaigns/{id}`.
+    /// Returns one campaign: `GET /v1/campaigns/{id}`.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign(&self, id: &str) -> Result<Campaign, ApiError> {
         self.json(self.request(Method::GET, &path(id))).await
     }
 
-    /// `GET /v1/campaigns`.
+    /// Lists campaigns, newest first: `GET /v1/campaigns`.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`] if the request fails.
     pub async fn campaigns(&self) -> Result<Vec<Campaign>, ApiError> {
         #[derive(Deserialize)]
         struct Campaigns {
@@ -101,10 +101,10 @@ impl Api {
         self.json::<Campaigns>(self.request(Method::GET, "/v1/campaigns")).await.map(|all| all.campaigns)
     }
 
-    /// `POST /v1/campaigns/{id}/users`: names people, up to 10,000.
+    /// Adds up to 10,000 users to a `"listed"` audience: `POST /v1/campaigns/{id}/users`.
     ///
     /// # Errors
-    /// [`ApiError`], when the call as a whole failed; each item says for itself how it went.
+    /// Returns [`ApiError`] if the whole request fails. Each [`ManyItem`] reports its own result.
     pub async fn list_people(&self, id: &str, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
         #[derive(Deserialize)]
         struct Results {
@@ -114,10 +114,12 @@ impl Api {
         self.json::<Results>(request).await.map(|answer| answer.results)
     }
 
-    /// `GET /v1/campaigns/{id}/answers`, as it comes: `application/x-ndjson`, or `text/csv` with a column for each question.
+    /// Streams a campaign's answers: `GET /v1/campaigns/{id}/answers`.
+    ///
+    /// `form` is the media type: `application/x-ndjson`, or `text/csv` for one column per question.
     ///
     /// # Errors
-    /// [`ApiError`]; code `not_found` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_answers(&self, id: &str, form: &str) -> Result<Pieces, ApiError> {
         self.pieces(self.ask_for_answers(id, form)).await
     }
@@ -134,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_answers_of_many_may_take_longer_than_any_other_call() {
+    fn answers_request_has_a_long_timeout() {
         let api = Api::new("http://127.0.0.1:7400", None).unwrap();
         let request = api.ask_for_answers("nps", "text/csv").build().unwrap();
         assert!(request.timeout().is_some_and(|timeout| *timeout > Duration::from_secs(3_600)), "{:?}", request.timeout());

@@ -1,14 +1,14 @@
-//! Makes the tokens that devices connect with (HS256). What the server accepts is not decided here.
+//! Signs the HS256 tokens that devices connect with.
 
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Whom a token is for.
+/// The claims of a device token (JWT).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Claims {
-    /// Who it is.
+    /// The user ID.
     #[serde(rename = "sub")]
     pub user: String,
     /// Binds the token to one device.
@@ -16,21 +16,21 @@ pub struct Claims {
     pub device: Option<String>,
     #[serde(rename = "iat")]
     issued_at_s: u64,
-    /// Until when it holds, in seconds since the epoch.
+    /// Expiry time in seconds since the Unix epoch.
     #[serde(rename = "exp")]
     pub expires_at_s: u64,
-    /// Who made the token, and for whom, where the node asks for it.
+    /// Required if the server sets `auth.issuer`. Likewise `audience` for `auth.audience`.
     #[serde(rename = "iss", skip_serializing_if = "Option::is_none")]
     issuer: Option<String>,
     #[serde(rename = "aud", skip_serializing_if = "Option::is_none")]
     audience: Option<String>,
-    /// What campaigns may ask for: keys, each with its values.
+    /// Tags for campaign targeting. Each key can have several values.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub tags: BTreeMap<String, Vec<String>>,
 }
 
 impl Claims {
-    /// Claims that hold from `now_ms` (since the epoch) on for so long.
+    /// Creates claims that are issued at `now_ms` (since the Unix epoch) and expire `ttl_ms` later.
     #[must_use]
     pub fn new(user: &str, device: Option<&str>, now_ms: u64, ttl_ms: u64) -> Claims {
         let expires_at_s = now_ms.saturating_add(ttl_ms).div_ceil(1_000);
@@ -45,7 +45,7 @@ impl Claims {
         }
     }
 
-    /// The same, with tags. A key may stand there again with another value.
+    /// Adds tags. Repeat a key to give it several values.
     #[must_use]
     pub fn with_tags(mut self, tags: impl IntoIterator<Item = (String, String)>) -> Claims {
         for (key, value) in tags {
@@ -54,34 +54,34 @@ impl Claims {
         self
     }
 
-    /// The same, by that issuer, for that audience.
+    /// Sets the `iss` and `aud` claims.
     #[must_use]
     pub fn from_to(self, issuer: Option<String>, audience: Option<String>) -> Claims {
         Claims { issuer, audience, ..self }
     }
 
-    /// The token.
+    /// Signs the claims with HS256 and returns the token.
     ///
     /// # Errors
-    /// What the library says; with claims of texts and numbers it doesn't fail.
+    /// Returns any error from `jsonwebtoken`. None is expected, because the claims always serialize.
     pub fn sign(&self, secret: &str) -> Result<String, jsonwebtoken::errors::Error> {
         encode(&Header::new(Algorithm::HS256), self, &EncodingKey::from_secret(secret.as_bytes()))
     }
 }
 
-/// A token or an API key. Its `Debug` shows nothing of it.
+/// A token or API key. Its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct Credential(String);
 
 impl Credential {
-    /// Takes it in.
+    /// Wraps a token or API key.
     #[must_use]
     pub fn new(text: impl Into<String>) -> Self {
         Credential(text.into())
     }
 
-    /// The text itself: to send, never to print.
+    /// Returns the secret text. Do not log or print it.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_that_is_given_twice_has_both_values() {
+    fn repeated_tag_key_keeps_both_values() {
         let tags = [("plan", "pro"), ("lang", "de"), ("plan", "team")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         let claims = serde_json::to_value(Claims::new("ann", None, 0, 1_000).with_tags(tags)).unwrap();
         assert_eq!(claims["tags"], serde_json::json!({"plan": ["pro", "team"], "lang": ["de"]}));

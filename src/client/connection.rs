@@ -1,5 +1,6 @@
-//! One device's WebSocket (CONTRACT §8). Opens, says hello, sends and reads; it neither reconnects nor acks by itself: see [`super::Outbox`] and
-//! [`super::Backoff`] for the parts that a device puts together.
+//! A device's WebSocket connection.
+//!
+//! The caller is responsible for sending acks and reconnecting. See [`super::Outbox`] and [`super::Backoff`].
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -19,31 +20,31 @@ use super::hello::{Ack, ClientMessage, Hello};
 use super::message::{Received, ServerMessage, parse_frame};
 use super::{ConnectError, Credential, address};
 
-/// The subprotocol of the contract.
+/// The WebSocket subprotocol that Engage uses.
 pub const SUBPROTOCOL: &str = "engage.v1.json";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long the other side has to answer a Close.
+/// Time to wait for the closing handshake to finish.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Until a welcome says otherwise.
+/// Heartbeat interval assumed until the welcome arrives.
 const HEARTBEAT_MS: u64 = 25_000;
-/// Small, so that a test or a bench can hold tens of thousands of connections.
+/// Kept small so that a test or benchmark can hold tens of thousands of connections.
 const BUFFER_BYTES: usize = 4 * 1024;
 const FRAME_MAX_BYTES: usize = 4 * 1024 * 1024;
-/// What a Close frame without a code counts as (RFC 6455, 7.1.5).
+/// The close code reported for a Close frame without one (RFC 6455, section 7.1.5).
 const NO_CODE: u16 = 1005;
 
-/// How to open a WebSocket.
+/// Options for the WebSocket handshake. See [`Connection::dial`].
 #[derive(Clone, PartialEq, Eq)]
 pub struct Dial {
-    /// The node's HTTP address, like `http://127.0.0.1:7400`.
+    /// The node's HTTP URL, such as `http://127.0.0.1:7400`.
     pub url: String,
     /// The subprotocols offered to the server.
     pub subprotocol: Option<String>,
-    /// More headers: `Authorization`, `Origin`.
+    /// Additional headers, such as `Authorization` or `Origin`.
     pub headers: Vec<(String, String)>,
 }
 
-/// Shows the names of the headers alone: a token may stand in one.
+/// Omits header values, which may contain a token.
 impl fmt::Debug for Dial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<&String> = self.headers.iter().map(|(name, _)| name).collect();
@@ -52,13 +53,13 @@ impl fmt::Debug for Dial {
 }
 
 impl Dial {
-    /// As every client should do it.
+    /// Creates options for `url` with the standard subprotocol and no additional headers.
     #[must_use]
     pub fn to(url: impl Into<String>) -> Self {
         Dial { url: url.into(), subprotocol: Some(SUBPROTOCOL.to_owned()), headers: Vec::new() }
     }
 
-    /// With one more header.
+    /// Adds a header.
     #[must_use]
     pub fn header(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.headers.push((name.into(), value.into()));
@@ -79,22 +80,22 @@ impl Dial {
     }
 }
 
-/// Why a connection is no more.
+/// The reason that a connection ended.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Left {
-    /// The server closed it.
+    /// The server sent a Close frame.
     #[error("closed by the server with {code} {reason}")]
     Closed { code: u16, reason: String },
-    /// It broke, or the server went silent.
+    /// The transport failed, or the server sent nothing for two heartbeat intervals.
     #[error("connection lost: {cause}")]
     Lost { cause: String },
-    /// The server sent what the contract doesn't know.
-    #[error("the server sent what can't be read: {cause}")]
+    /// The server sent a message that could not be parsed.
+    #[error("invalid message from the server: {cause}")]
     Unreadable { cause: String },
 }
 
 impl Left {
-    /// The close code, if there was one.
+    /// Returns the close code, if the server sent a Close frame.
     #[must_use]
     pub fn code(&self) -> Option<u16> {
         match self {
@@ -103,7 +104,10 @@ impl Left {
         }
     }
 
-    /// Whether to connect again as before: not when the client itself is at fault, its token is no good, or another connection took its place.
+    /// Returns whether the client should reconnect with the same settings.
+    ///
+    /// This is false after a bad message (4400), an invalid or expired token (4401), a forbidden request (4403), or
+    /// when the connection was replaced or its user was merged (4409).
     #[must_use]
     pub fn may_reconnect(&self) -> bool {
         !matches!(self.code(), Some(4400 | 4401 | 4403 | 4409))
@@ -114,20 +118,23 @@ impl Left {
     }
 }
 
-/// An open WebSocket. Dropping it ends it without a Close frame, as flaky Wi-Fi would.
+/// A device's open WebSocket connection.
+///
+/// Dropping it sends no Close frame, so the server treats the connection as lost and the device keeps its deliveries
+/// until the lease expires. Call [`Connection::close`] to release them immediately.
 pub struct Connection {
     socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
-    /// Messages of an array that were not asked for yet.
+    /// Messages that have been parsed but not yet returned by `next`.
     ready: VecDeque<Received>,
     /// Set by the welcome.
     heartbeat_ms: u64,
 }
 
 impl Connection {
-    /// Opens a WebSocket and says hello. The welcome is the first message then.
+    /// Opens a WebSocket and sends `hello`. If the server accepts it, the first message is the welcome.
     ///
     /// # Errors
-    /// [`ConnectError`].
+    /// Returns [`ConnectError`] if the handshake fails or the hello cannot be sent.
     pub async fn connect(url: &str, hello: Hello) -> Result<Connection, ConnectError> {
         let mut connection = Connection::dial(&Dial::to(url)).await?;
         let sent = connection.send(&ClientMessage::Hello(hello)).await;
@@ -135,10 +142,10 @@ impl Connection {
         Ok(connection)
     }
 
-    /// Opens a WebSocket and says nothing.
+    /// Opens a WebSocket without sending a hello.
     ///
     /// # Errors
-    /// [`ConnectError`].
+    /// Returns [`ConnectError`] if the handshake fails.
     pub async fn dial(dial: &Dial) -> Result<Connection, ConnectError> {
         let request = dial.request()?;
         let config = WebSocketConfig::default()
@@ -155,14 +162,16 @@ impl Connection {
             }
             Ok(Err(tungstenite::Error::Io(error))) => Err(failed(error.to_string())),
             Ok(Err(error)) => Err(failed(error.to_string())),
-            Err(_) => Err(failed(format!("no answer in {} s", CONNECT_TIMEOUT.as_secs()))),
+            Err(_) => Err(failed(format!("no response within {} s", CONNECT_TIMEOUT.as_secs()))),
         }
     }
 
-    /// The next message. Answers the server's pings on the way, so a device must keep asking. Cancelling it loses nothing.
+    /// Waits for the next message. This method is cancel safe.
+    ///
+    /// It also responds to the server's pings, so keep calling it even when no message is expected.
     ///
     /// # Errors
-    /// [`Left`]: there is no next message.
+    /// Returns [`Left`] when the connection has ended.
     pub async fn next(&mut self) -> Result<Received, Left> {
         loop {
             if let Some(received) = self.ready.pop_front() {
@@ -173,7 +182,7 @@ impl Connection {
             }
             let silence = Duration::from_millis(self.heartbeat_ms.saturating_mul(2));
             match timeout(silence, self.socket.next()).await {
-                Err(_) => return Err(Left::lost("silent for two heartbeats")),
+                Err(_) => return Err(Left::lost("no data for two heartbeat intervals")),
                 Ok(None) => return Err(Left::lost("end of stream")),
                 Ok(Some(Err(error))) => return Err(Left::lost(error)),
                 Ok(Some(Ok(Message::Text(text)))) => {
@@ -188,7 +197,7 @@ impl Connection {
     /// Sends one message.
     ///
     /// # Errors
-    /// [`Left::Lost`]; [`Connection::next`] may still say with which code the server closed.
+    /// Returns [`Left::Lost`] if the write fails. [`Connection::next`] may still return the server's close code.
     pub async fn send(&mut self, message: &ClientMessage) -> Result<(), Left> {
         self.send_json(message).await
     }
@@ -196,7 +205,7 @@ impl Connection {
     /// Sends several messages in one frame.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn send_all(&mut self, messages: &[ClientMessage]) -> Result<(), Left> {
         self.send_json(messages).await
     }
@@ -204,7 +213,7 @@ impl Connection {
     /// Sends an ack.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn ack(&mut self, ack: &Ack) -> Result<(), Left> {
         self.send(&ClientMessage::Ack(ack.clone())).await
     }
@@ -212,65 +221,67 @@ impl Connection {
     /// Dismisses an engagement.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn dismiss(&mut self, id: &str, window: &str) -> Result<(), Left> {
         self.send(&ClientMessage::Dismiss { id: id.to_owned(), window: window.to_owned(), reference: None }).await
     }
 
-    /// The device came into view.
+    /// Reports that the device is visible.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn show(&mut self) -> Result<(), Left> {
         self.send(&ClientMessage::Visible { visible: true }).await
     }
 
-    /// The device went out of view.
+    /// Reports that the device is hidden.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn hide(&mut self) -> Result<(), Left> {
         self.send(&ClientMessage::Visible { visible: false }).await
     }
 
-    /// Asks for a pong with the same number.
+    /// Sends a ping. The server echoes `reference` in its pong.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn ping(&mut self, reference: u64) -> Result<(), Left> {
         self.send(&ClientMessage::Ping { reference: Some(reference) }).await
     }
 
-    /// Renews the token.
+    /// Replaces the connection's token. Call this before the current token expires.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn token(&mut self, token: &str) -> Result<(), Left> {
         self.send(&ClientMessage::Token { token: Credential::new(token) }).await
     }
 
-    /// Sends a frame as it is: for tests of what must be refused.
+    /// Sends a raw frame. This is useful for testing how the server handles invalid input.
     ///
     /// # Errors
-    /// As [`Connection::send`].
+    /// See [`Connection::send`].
     pub async fn send_frame(&mut self, frame: Message) -> Result<(), Left> {
         self.socket.send(frame).await.map_err(Left::lost)
     }
 
-    /// Closes with a Close frame and waits for the server's: what this device holds is free at once.
+    /// Performs the closing handshake. The server immediately releases the deliveries that this device holds.
     pub async fn close(mut self) {
         let frame = CloseFrame { code: CloseCode::Normal, reason: "".into() };
         if self.socket.close(Some(frame)).await.is_ok() {
             let rest = async { while let Some(Ok(_)) = self.socket.next().await {} };
-            // A server that doesn't answer has the Close frame all the same.
+            // A timeout is harmless, because our Close frame has already been sent.
             let _ = timeout(CLOSE_TIMEOUT, rest).await;
         }
     }
 
-    /// Ends it at once, without a Close frame and with a reset: the server learns of it by an error, or not at all.
+    /// Aborts the connection without a Close frame, to simulate a network failure.
+    ///
+    /// A connection without TLS is ended with a TCP reset. The server may see an I/O error or nothing at all.
     pub fn cut(self) {
         if let MaybeTlsStream::Plain(socket) = self.socket.get_ref() {
-            // Where the system refuses it, the connection ends by its drop.
+            // If this fails, dropping the socket still ends the connection.
             let _ = socket.set_zero_linger();
         }
     }
@@ -280,7 +291,7 @@ impl Connection {
         self.send_frame(Message::text(text)).await
     }
 
-    /// The server's Close was read: sends ours back before the socket goes.
+    /// Completes the closing handshake after the server's Close frame.
     async fn closed(&mut self, frame: Option<CloseFrame>) -> Left {
         let rest = async { while let Some(Ok(_)) = self.socket.next().await {} };
         let _ = timeout(CLOSE_TIMEOUT, rest).await;
@@ -296,7 +307,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_client_at_fault_does_not_connect_again_and_any_other_does() {
+    fn reconnect_depends_on_close_code() {
         let closed = |code| Left::Closed { code, reason: String::new() };
         for code in [4400, 4401, 4403, 4409] {
             assert!(!closed(code).may_reconnect(), "{code}");

@@ -1,4 +1,4 @@
-//! What a device says: the hello that opens a connection, and the messages after it (CONTRACT §8).
+//! Messages from a device to the server.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -8,19 +8,19 @@ use super::Credential;
 /// The first message on a connection.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Hello {
-    /// The user's token; none where it went with the upgrade.
+    /// The user's token. Use `None` if it was sent in the `Authorization` header of the upgrade request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub token: Option<Credential>,
     pub device: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub visible: Option<bool>,
-    /// Most unsettled offers held at once.
+    /// Maximum number of unsettled offers that the connection holds at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_in_flight: Option<u16>,
-    /// Acks without a confirm; the server records them before it offers anything (G9).
+    /// Unconfirmed acks. The server commits them before it makes any offer (guarantee G9).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub acks: Vec<Ack>,
-    /// What is on the screen.
+    /// Deliveries that are still on the screen. The server does not offer them again.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<Key>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -28,21 +28,21 @@ pub struct Hello {
 }
 
 impl Hello {
-    /// A visible device with the server's defaults.
+    /// Creates a hello for a visible device with the server's defaults.
     #[must_use]
     pub fn new(token: impl Into<String>, device: impl Into<String>) -> Self {
         Hello { token: Some(Credential::new(token)), device: device.into(), ..Hello::default() }
     }
 }
 
-/// A delivery, as a device names it.
+/// Identifies a delivery by its engagement ID and window ID.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Key {
     pub id: String,
     pub window: String,
 }
 
-/// The device's word that an engagement was shown (`step` 0), or that its steps up to `step` are done.
+/// Reports that an engagement was shown (`step` 0), or that all steps up to `step` are complete.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ack {
     pub id: String,
@@ -50,19 +50,19 @@ pub struct Ack {
     pub step: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<Value>,
-    /// The client's own number, echoed in the answer.
+    /// A number chosen by the client. The server echoes it in the confirm or error.
     #[serde(rename = "ref", default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<u64>,
 }
 
 impl Ack {
-    /// An ack without data and number.
+    /// Creates an ack without data or a reference.
     #[must_use]
     pub fn new(id: impl Into<String>, window: impl Into<String>, step: u32) -> Self {
         Ack { id: id.into(), window: window.into(), step, data: None, reference: None }
     }
 
-    /// Which delivery it is for.
+    /// Returns the key of the delivery that this ack is for.
     #[must_use]
     pub fn key(&self) -> Key {
         Key { id: self.id.clone(), window: self.window.clone() }
@@ -84,11 +84,11 @@ pub enum ClientMessage {
     Visible {
         visible: bool,
     },
-    /// The answer to a notice.
+    /// Reports that a notice was shown.
     Seen {
         id: String,
     },
-    /// A new token, before the old one expires.
+    /// Replaces the token before it expires.
     Token {
         token: Credential,
     },

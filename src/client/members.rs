@@ -1,4 +1,4 @@
-//! The calls that change the members of a cluster, and those that copy its shards (CONTRACT §9).
+//! Endpoints for cluster membership and shard backups.
 
 use reqwest::header::LOCATION;
 use reqwest::{Method, StatusCode};
@@ -7,36 +7,36 @@ pub use super::pieces::Pieces;
 use super::pieces::WHOLE_TIMEOUT;
 use super::{Api, ApiError, Credential, address};
 
-/// What a node says when it is asked for a copy of a shard.
+/// The result of [`Api::copy_shard`].
 #[derive(Debug)]
 pub enum Copied {
-    /// It owns the shard.
+    /// The node owns the shard and is streaming the copy.
     Here(Pieces),
-    /// The node at this address does.
+    /// The node at this URL owns the shard. Repeat the request there with [`Api::at`].
     Elsewhere(String),
 }
 
 impl Api {
-    /// `POST /v1/cluster/nodes/{name}/drain`.
+    /// Starts draining a node: `POST /v1/cluster/nodes/{name}/drain`.
     ///
     /// # Errors
-    /// [`ApiError`]; codes `not_found`, `last_node` and `loses_majority` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`, `last_node` and `loses_majority`.
     pub async fn drain(&self, node: &str) -> Result<(), ApiError> {
         self.send(self.request(Method::POST, &format!("/v1/cluster/nodes/{}/drain", address::segment(node)))).await.map(drop)
     }
 
-    /// `DELETE /v1/cluster/nodes/{name}`.
+    /// Removes a node from the cluster: `DELETE /v1/cluster/nodes/{name}`.
     ///
     /// # Errors
-    /// [`ApiError`]; codes `not_found`, `not_drained`, `last_node` and `loses_majority` among them.
+    /// Returns [`ApiError`]. Codes include `not_found`, `not_drained`, `last_node` and `loses_majority`.
     pub async fn remove(&self, node: &str) -> Result<(), ApiError> {
         self.send(self.request(Method::DELETE, &format!("/v1/cluster/nodes/{}", address::segment(node)))).await.map(drop)
     }
 
-    /// `GET /v1/cluster/backup?shard=…`: a copy of a shard, or the address of the node that has it.
+    /// Requests a backup of one shard: `GET /v1/cluster/backup?shard=…`.
     ///
     /// # Errors
-    /// [`ApiError`].
+    /// Returns [`ApiError`], including [`ApiError::Unencrypted`] for a redirect from HTTPS to HTTP.
     pub async fn copy_shard(&self, shard: u32) -> Result<Copied, ApiError> {
         let request = self.request(Method::GET, &format!("/v1/cluster/backup?shard={shard}")).timeout(WHOLE_TIMEOUT);
         let response = request.send().await.map_err(|error| self.no_answer(&error))?;
@@ -47,16 +47,16 @@ impl Api {
         elsewhere(self.url(), location).map(Copied::Elsewhere)
     }
 
-    /// The same API, with the same key, at another node of the cluster.
+    /// Creates a client for another node, with the same API key.
     ///
     /// # Errors
-    /// As [`Api::new`].
+    /// See [`Api::new`].
     pub fn at(&self, url: &str) -> Result<Api, ApiError> {
         Api::new(url, self.key.as_ref().map(Credential::expose))
     }
 }
 
-/// The node that another one leads to. A key that came by TLS goes on by TLS alone.
+/// Returns the base URL of a redirect target. Rejects a downgrade from HTTPS, which would expose the API key.
 fn elsewhere(from: &str, location: &str) -> Result<String, ApiError> {
     let (url, _) = location.split_once("/v1/").unwrap_or((location, ""));
     let to = address::base(url)?;
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_that_came_by_tls_is_not_led_on_without() {
+    fn redirect_from_https_to_http_is_rejected() {
         let led = |from: &str, to: &str| elsewhere(from, &format!("{to}/v1/cluster/backup?shard=3"));
         for (from, to) in
             [("https://n1:7400", "https://n2:7400"), ("http://n1:7400", "http://n2:7400"), ("http://n1:7400", "https://n2:7400")]

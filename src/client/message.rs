@@ -1,14 +1,14 @@
-//! What the server says (CONTRACT §8). Unknown types and fields are no errors: a newer node may say more.
+//! Messages from the server to a device. Unknown types and fields are accepted for forward compatibility.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-/// A message as it came, with what it means.
+/// A parsed message together with its source text.
 #[derive(Clone, Debug)]
 pub struct Received {
     pub message: ServerMessage,
-    /// The JSON text, word for word.
+    /// The JSON text exactly as received.
     pub json: String,
 }
 
@@ -30,7 +30,7 @@ pub enum ServerMessage {
     },
     Bye(Bye),
     Update(Update),
-    /// A type that this client doesn't know.
+    /// A message type that this client does not recognize. Holds the type name.
     Unknown(String),
 }
 
@@ -42,7 +42,7 @@ pub struct Window {
     pub closes_at: u64,
 }
 
-/// The answer to a hello.
+/// The server's response to a [`Hello`](super::Hello), and the first message on a connection.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Welcome {
     pub user: String,
@@ -53,24 +53,24 @@ pub struct Welcome {
     pub server_time: u64,
     pub heartbeat_ms: u64,
     pub max_in_flight: u16,
-    /// A confirm or an error for each ack of the hello, in its order.
+    /// One confirm or error for each ack in the hello, in the same order.
     #[serde(deserialize_with = "answers")]
     pub acks: Vec<ServerMessage>,
 }
 
-/// A delivery that is this device's to show from now on.
+/// A delivery for this device to show.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Offer {
     pub id: String,
     pub window: String,
     pub scope: String,
-    /// How often this key was offered.
+    /// Number of times this delivery has been offered.
     pub offer: u32,
     /// The step to show next.
     pub step: u32,
     pub steps: u32,
     pub settle_on: String,
-    /// What was confirmed last; null when nothing was.
+    /// The most recently confirmed ack data, or null if there is none.
     pub data: Value,
     pub payload: Value,
     pub priority: i8,
@@ -78,7 +78,7 @@ pub struct Offer {
     pub at: u64,
 }
 
-/// The ack is recorded.
+/// Reports that an ack or dismiss has been committed.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Confirm {
     pub id: String,
@@ -86,7 +86,7 @@ pub struct Confirm {
     pub step: u32,
     pub steps: u32,
     pub state: String,
-    /// Whether this device's ack settled it.
+    /// Whether this device's ack settled the delivery.
     pub yours: bool,
     pub at: u64,
     #[serde(rename = "ref", default)]
@@ -101,7 +101,7 @@ impl Confirm {
     }
 }
 
-/// Another device went on with what this one shows.
+/// Reports that another device advanced a delivery that this device is showing.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Progress {
     pub id: String,
@@ -111,7 +111,7 @@ pub struct Progress {
     pub data: Value,
 }
 
-/// What is on the screen has another payload now.
+/// Replaces the payload of a delivery that this device holds. The step and data are unchanged.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Update {
     pub id: String,
@@ -120,7 +120,7 @@ pub struct Update {
     pub revision: u64,
 }
 
-/// Take it off the screen.
+/// Instructs the device to remove a delivery from the screen.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Withdraw {
     pub id: String,
@@ -130,7 +130,7 @@ pub struct Withdraw {
     pub at: u64,
 }
 
-/// Fire-and-forget: show it if you can, and answer `seen`.
+/// A fire-and-forget engagement. Show it if possible, then send [`Seen`](super::ClientMessage::Seen).
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Notice {
     pub id: String,
@@ -138,14 +138,14 @@ pub struct Notice {
     pub at: u64,
 }
 
-/// A message of this client was refused.
+/// The server rejected a message from this client.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, thiserror::Error)]
 #[error("{code}: {message}")]
 pub struct Refusal {
     pub code: String,
     #[serde(default)]
     pub message: String,
-    /// Whether to send the same again later.
+    /// Whether the client should send the same message again later.
     #[serde(default)]
     pub retry: bool,
     #[serde(rename = "ref", default)]
@@ -168,10 +168,10 @@ pub struct Bye {
     pub after_ms: u64,
 }
 
-/// The messages of a text frame: one, or an array of them.
+/// Parses a text frame, which contains one message or an array of messages.
 ///
 /// # Errors
-/// When it is not JSON, or a message of a known type lacks a field of the contract.
+/// Fails if the text is not valid JSON, or if a message of a known type lacks a required field.
 pub fn parse_frame(text: &str) -> Result<Vec<Received>, serde_json::Error> {
     if text.trim_start().starts_with('[') {
         let messages: Vec<&RawValue> = serde_json::from_str(text)?;
@@ -222,7 +222,7 @@ fn read(kind: String, json: &str) -> Result<ServerMessage, serde_json::Error> {
     })
 }
 
-/// The answers in a welcome are whole messages.
+/// Deserializes the `acks` of a welcome, each of which is a complete message.
 fn answers<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<ServerMessage>, D::Error> {
     let raw = Vec::<Box<RawValue>>::deserialize(deserializer)?;
     raw.iter().map(|one| parse(one.get()).map(|received| received.message).map_err(serde::de::Error::custom)).collect()
@@ -233,30 +233,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_frame_holds_one_message_or_an_array_of_them() {
-        let one = parse_frame(r#"{"type":"caught_up"}"#).expect("it is JSON");
+    fn frame_holds_one_message_or_an_array() {
+        let one = parse_frame(r#"{"type":"caught_up"}"#).expect("valid JSON");
         assert_eq!(one[0].message, ServerMessage::CaughtUp);
-        let two = parse_frame(r#" [{"type":"caught_up"},{"type":"pong","ref":9,"server_time":5}]"#).expect("it is JSON");
+        let two = parse_frame(r#" [{"type":"caught_up"},{"type":"pong","ref":9,"server_time":5}]"#).expect("valid JSON");
         assert_eq!(two.len(), 2);
         assert_eq!(two[1].message, ServerMessage::Pong { reference: Some(9), server_time: 5 });
     }
 
     #[test]
-    fn an_unknown_type_is_kept_and_unknown_fields_are_ignored() {
+    fn unknown_types_and_fields_are_accepted() {
         let frame = r#"{"type":"confetti","b":1,"a":2}"#;
-        let received = parse_frame(frame).expect("it is JSON");
+        let received = parse_frame(frame).expect("valid JSON");
         assert_eq!(received[0].message, ServerMessage::Unknown("confetti".to_owned()));
         assert_eq!(received[0].json, frame);
         assert!(parse_frame(r#"{"type":"bye","code":"draining","mood":"sad"}"#).is_ok());
     }
 
     #[test]
-    fn the_acks_of_a_welcome_are_confirms_and_errors() {
+    fn welcome_contains_confirms_and_errors() {
         let frame = r#"{"type":"welcome","user":"u","device":"d","connection":"c","node":"n1","window":{"id":"w","opened_at":1,"closes_at":2},"server_time":1,
             "heartbeat_ms":25000,"max_in_flight":16,"acks":[{"type":"confirm","id":"nps","window":"w","step":1,"steps":1,"state":"completed","yours":true,"at":1},
             {"type":"error","code":"unknown_delivery","message":"no such delivery","retry":false,"id":"x","window":"w"}]}"#;
-        let received = parse_frame(frame).expect("it is a welcome");
-        let ServerMessage::Welcome(welcome) = &received[0].message else { panic!("it is a welcome: {received:?}") };
+        let received = parse_frame(frame).expect("valid welcome");
+        let ServerMessage::Welcome(welcome) = &received[0].message else { panic!("expected a welcome: {received:?}") };
         assert!(matches!(&welcome.acks[0], ServerMessage::Confirm(confirm) if confirm.yours && confirm.is_settled()));
         assert!(matches!(&welcome.acks[1], ServerMessage::Error(refusal) if refusal.code == "unknown_delivery" && !refusal.retry));
     }

@@ -1,8 +1,26 @@
-//! A Rust client of the HTTP API and of the client protocol. The command line, the tests and the benches use it.
+//! Rust client for the HTTP API and the device protocol. The CLI, the tests and the benchmarks use it.
 //!
-//! Its types are written from the contract, not taken from the server's: it is a second opinion on what the wire says. So this room must import nothing of the
-//! server. [`Api`] is what a publisher or an operator calls; [`Connection`] is one device's WebSocket; [`Outbox`] is what a device needs to survive a
-//! lost connection: it keeps its unconfirmed acks, and puts them into its next [`Hello`] (G9).
+//! # Publishing and operating
+//!
+//! [`Api`] has one method per HTTP endpoint. Start with [`Api::new`] and [`Api::publish`], which takes a [`Publish`].
+//! Failures are reported as [`ApiError`]. The client does not retry on its own.
+//!
+//! # Receiving on a device
+//!
+//! 1. Get a token for the user. A backend that holds the JWT secret can sign one with [`Claims`].
+//! 2. Pass a [`Hello`] to [`Connection::connect`]. Use [`EventStream`] where WebSockets are unavailable.
+//! 3. Call [`Connection::next`] in a loop. Show each [`Offer`] and send an [`Ack`] for it.
+//! 4. Keep each ack in an [`Outbox`] until the server sends a [`Confirm`].
+//! 5. If the connection ends and [`Left::may_reconnect`] is true, wait for the delay from [`Backoff`]. Then reconnect
+//!    with the unconfirmed acks in [`Hello::acks`], so that the user is not shown the same engagement again.
+//!
+//! # Conventions
+//!
+//! Timestamps are milliseconds since the Unix epoch unless the name gives another unit. Unknown fields are ignored, so
+//! an older client works with a newer server.
+//!
+//! The types here are an independent implementation of the documented wire format, which lets tests detect unintended
+//! changes to it. This module must therefore not import server code.
 
 pub mod error;
 pub mod publish;

@@ -1,27 +1,34 @@
-//! The acks that have no confirm yet, for the next hello (G9). Memory only: a client that must survive its own end keeps them on disk instead.
+//! Keeps unconfirmed acks so that they can be resent in the next hello.
 
 use super::hello::Ack;
 use super::message::{Confirm, Refusal, ServerMessage};
 
-/// Most acks kept, so that they fit into one hello.
+/// Capacity of an [`Outbox`]. This is the most acks that one hello may contain.
 pub const OUTBOX_MAX: usize = 256;
 
-/// The outbox is full: stop showing things until something is confirmed.
+/// The outbox is full. Stop showing engagements until an ack is confirmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{OUTBOX_MAX} acks wait for a confirm; hint: connect, so that they can be confirmed")]
+#[error("outbox is full: {OUTBOX_MAX} acks are unconfirmed; hint: connect so that the server can confirm them")]
 pub struct OutboxFull;
 
-/// Unconfirmed acks, oldest first. Invariant: at most one for each key, and at most [`OUTBOX_MAX`].
+/// Unconfirmed acks, oldest first: at most one per delivery and [`OUTBOX_MAX`] in total.
+///
+/// The server commits the acks in a hello before it makes any offer (guarantee G9). Resending them there prevents a
+/// lost ack from causing a repeat. The outbox is held in memory, so a client that must survive a restart has to persist
+/// its acks itself.
 #[derive(Clone, Debug, Default)]
 pub struct Outbox {
     acks: Vec<Ack>,
 }
 
 impl Outbox {
-    /// Keeps an ack until it is answered. Acks of one key become one: the highest step, with the data sent last.
+    /// Stores an ack until the server responds to it.
+    ///
+    /// Acks for the same delivery are merged. The result has the highest step and the most recent data. An ack for a
+    /// lower step is ignored.
     ///
     /// # Errors
-    /// [`OutboxFull`]; the ack is not kept.
+    /// Returns [`OutboxFull`] if the outbox is full. The ack is not stored.
     pub fn keep(&mut self, ack: Ack) -> Result<(), OutboxFull> {
         if let Some(kept) = self.acks.iter_mut().find(|kept| kept.id == ack.id && kept.window == ack.window) {
             if ack.step >= kept.step {
@@ -37,7 +44,9 @@ impl Outbox {
         Ok(())
     }
 
-    /// Takes note of an answer, also of those in a welcome; other messages change nothing.
+    /// Removes the acks that `message` confirms or permanently rejects, including those in a welcome.
+    ///
+    /// Other messages are ignored, so every server message can be passed in.
     pub fn answered(&mut self, message: &ServerMessage) {
         match message {
             ServerMessage::Confirm(confirm) => self.confirmed(confirm),
@@ -47,7 +56,10 @@ impl Outbox {
         }
     }
 
-    /// What to put into the next hello, as far as it fits into one frame (64 KiB, unless the server is told otherwise): the rest is to follow as acks.
+    /// Returns the acks to include in the next hello.
+    ///
+    /// The hello must fit into one frame (`limits.max_frame`, 64 KiB by default). Send any acks that do not fit as
+    /// separate messages afterwards.
     #[must_use]
     pub fn unconfirmed(&self) -> &[Ack] {
         &self.acks
@@ -57,7 +69,7 @@ impl Outbox {
         self.acks.retain(|ack| ack.id != confirm.id || ack.window != confirm.window || (ack.step > confirm.step && !confirm.is_settled()));
     }
 
-    /// What is refused for good goes; what may be sent again stays.
+    /// Drops the rejected ack unless it can be retried.
     fn refused(&mut self, refusal: &Refusal) {
         if !refusal.retry {
             self.acks.retain(|ack| refusal.id.as_ref() != Some(&ack.id) || refusal.window.as_ref() != Some(&ack.window));
@@ -76,10 +88,10 @@ mod tests {
     }
 
     #[test]
-    fn an_ack_is_kept_until_its_step_is_confirmed() {
+    fn ack_is_kept_until_its_step_is_confirmed() {
         let mut outbox = Outbox::default();
-        outbox.keep(Ack::new("tour", "w", 1)).expect("there is room");
-        outbox.keep(Ack::new("tour", "w", 2)).expect("there is room");
+        outbox.keep(Ack::new("tour", "w", 1)).expect("the outbox has capacity");
+        outbox.keep(Ack::new("tour", "w", 2)).expect("the outbox has capacity");
         outbox.answered(&confirm("tour", 1, "in_progress"));
         assert_eq!(outbox.unconfirmed(), [Ack::new("tour", "w", 2)]);
         outbox.answered(&confirm("tour", 2, "in_progress"));
@@ -87,26 +99,26 @@ mod tests {
     }
 
     #[test]
-    fn a_settled_delivery_needs_no_more_acks() {
+    fn settled_delivery_drops_its_ack() {
         let mut outbox = Outbox::default();
-        outbox.keep(Ack::new("tour", "w", 3)).expect("there is room");
+        outbox.keep(Ack::new("tour", "w", 3)).expect("the outbox has capacity");
         outbox.answered(&confirm("tour", 1, "withdrawn"));
         assert!(outbox.unconfirmed().is_empty());
     }
 
     #[test]
-    fn acks_of_one_key_become_one_that_loses_no_data() {
+    fn merged_acks_keep_their_data() {
         let mut outbox = Outbox::default();
-        outbox.keep(Ack { data: Some(json!({"q1": 9})), ..Ack::new("nps", "w", 1) }).expect("there is room");
-        outbox.keep(Ack::new("nps", "w", 2)).expect("there is room");
-        outbox.keep(Ack::new("nps", "w", 1)).expect("there is room");
+        outbox.keep(Ack { data: Some(json!({"q1": 9})), ..Ack::new("nps", "w", 1) }).expect("the outbox has capacity");
+        outbox.keep(Ack::new("nps", "w", 2)).expect("the outbox has capacity");
+        outbox.keep(Ack::new("nps", "w", 1)).expect("the outbox has capacity");
         assert_eq!(outbox.unconfirmed(), [Ack { data: Some(json!({"q1": 9})), ..Ack::new("nps", "w", 2) }]);
     }
 
     #[test]
-    fn a_refused_ack_stays_only_if_it_may_be_sent_again() {
+    fn rejected_ack_is_kept_only_if_retryable() {
         let mut outbox = Outbox::default();
-        outbox.keep(Ack::new("nps", "w", 0)).expect("there is room");
+        outbox.keep(Ack::new("nps", "w", 0)).expect("the outbox has capacity");
         let refusal = |retry| Refusal {
             code: "unavailable".to_owned(),
             message: String::new(),
@@ -122,10 +134,10 @@ mod tests {
     }
 
     #[test]
-    fn a_full_outbox_says_so() {
+    fn full_outbox_rejects_new_keys() {
         let mut outbox = Outbox::default();
         for n in 0..OUTBOX_MAX {
-            outbox.keep(Ack::new(n.to_string(), "w", 0)).expect("there is room");
+            outbox.keep(Ack::new(n.to_string(), "w", 0)).expect("the outbox has capacity");
         }
         assert_eq!(outbox.keep(Ack::new("one more", "w", 0)), Err(OutboxFull));
         assert_eq!(outbox.keep(Ack::new("0", "w", 1)), Ok(()));

@@ -1,4 +1,4 @@
-//! Answers of any length: all of one may take long, and its next piece may not.
+//! Streaming of response bodies of any length, with a timeout per chunk.
 
 use std::time::Duration;
 
@@ -7,12 +7,12 @@ use reqwest::{RequestBuilder, Response};
 
 use super::{Api, ApiError};
 
-/// The longest time that such an answer may take. What a node has to say comes sooner, or not at all: see [`PIECE_TIMEOUT`].
+/// Timeout for a whole streamed response. [`PIECE_TIMEOUT`] detects a stalled node much sooner.
 pub(super) const WHOLE_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
-/// The longest wait for the next piece.
+/// Timeout for the next chunk.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// An answer that is on its way.
+/// A response body that is read one chunk at a time.
 #[derive(Debug)]
 pub struct Pieces {
     response: Response,
@@ -20,26 +20,26 @@ pub struct Pieces {
 }
 
 impl Pieces {
-    /// What follows the head of a good answer from there.
+    /// Wraps a successful response from `url`.
     pub(super) fn of(response: Response, url: &str) -> Pieces {
         Pieces { response, url: url.to_owned() }
     }
 
-    /// The next piece; none at the end.
+    /// Returns the next chunk, or `None` at the end of the body.
     ///
     /// # Errors
-    /// [`ApiError::NoAnswer`], when the answer was cut, or nothing came for a minute.
+    /// Returns [`ApiError::NoAnswer`] if the response is interrupted or no data arrives for a minute.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ApiError> {
         match tokio::time::timeout(PIECE_TIMEOUT, self.response.chunk()).await {
             Ok(Ok(piece)) => Ok(piece),
-            Ok(Err(error)) => Err(ApiError::NoAnswer { url: self.url.clone(), cause: format!("the answer was cut: {error}") }),
+            Ok(Err(error)) => Err(ApiError::NoAnswer { url: self.url.clone(), cause: format!("response interrupted: {error}") }),
             Err(_) => Err(silent(&self.url)),
         }
     }
 }
 
 impl Api {
-    /// Sends a request that may take up to [`WHOLE_TIMEOUT`]; its answer must begin as soon as any piece must come.
+    /// Sends a request with a streamed response. The headers must arrive within [`PIECE_TIMEOUT`].
     pub(super) async fn pieces(&self, request: RequestBuilder) -> Result<Pieces, ApiError> {
         let response = tokio::time::timeout(PIECE_TIMEOUT, self.send(request)).await.map_err(|_| silent(self.url()))?;
         Ok(Pieces::of(response?, self.url()))
@@ -47,5 +47,5 @@ impl Api {
 }
 
 fn silent(url: &str) -> ApiError {
-    ApiError::NoAnswer { url: url.to_owned(), cause: format!("nothing came for {PIECE_TIMEOUT:?}") }
+    ApiError::NoAnswer { url: url.to_owned(), cause: format!("no data received for {PIECE_TIMEOUT:?}") }
 }

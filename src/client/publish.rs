@@ -1,14 +1,17 @@
-//! What a publisher says, and what it is answered.
+//! Publish requests and their results.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 
-/// A publish. Only `id` and `payload` are needed; the server knows the defaults of the rest. Durations are strings like `"24h"`.
+/// A request to publish an engagement.
+///
+/// Only `id` and `payload` are required. The server applies defaults for the other fields. Durations are strings such
+/// as `"24h"`.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Publish {
     pub id: String,
-    /// Goes out as it was written: who shows it may heed the order of its fields.
+    /// Sent verbatim, because the app that renders the payload may depend on its field order.
     pub payload: Box<RawValue>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub steps: Option<u8>,
@@ -28,7 +31,7 @@ pub struct Publish {
     pub window: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<String>,
-    /// Ms since the epoch, by the server's clock.
+    /// Earliest time of the first offer, in milliseconds since the Unix epoch on the server's clock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_before: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -37,7 +40,7 @@ pub struct Publish {
     pub max_offers: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snooze: Option<String>,
-    /// A higher one replaces the payload of what is open.
+    /// Publishing again with a higher revision replaces the payload of an unsettled delivery.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,7 +52,7 @@ pub struct Publish {
 }
 
 impl Publish {
-    /// The least that can be published.
+    /// Creates a request with only the required fields.
     #[must_use]
     pub fn new(id: impl Into<String>, payload: impl IntoPayload) -> Self {
         Publish { id: id.into(), payload: payload.into_payload(), ..Publish::default() }
@@ -81,35 +84,35 @@ impl IntoPayload for Value {
     }
 }
 
-/// What became of a publish.
+/// The result of a publish.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "status", rename_all = "snake_case")]
 pub enum Published {
-    /// It is the first of its key, and committed (201).
+    /// A new delivery was created and committed (201).
     Queued {
         user: String,
         id: String,
         window: String,
         state: String,
         closes_at: u64,
-        /// What the ready-made views would not draw as it was meant.
+        /// Parts of the payload that the built-in views cannot render as intended.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
-    /// The key was known; nothing changed, and this is how the first one is (200).
+    /// The delivery already exists and is unchanged (200). The fields describe the existing delivery.
     Duplicate {
         user: String,
         id: String,
         window: String,
         state: String,
         step: u32,
-        /// None: never.
+        /// `None` if the window never closes.
         #[serde(default)]
         closes_at: Option<u64>,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
-    /// The payload of what is open is this one now (200).
+    /// A higher revision replaced the payload of the unsettled delivery (200).
     Updated {
         user: String,
         id: String,
@@ -119,12 +122,12 @@ pub enum Published {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         warnings: Vec<String>,
     },
-    /// Fire-and-forget: sent to so many devices (202).
+    /// A fire-and-forget engagement was sent to this many devices (202).
     Sent { devices: u64 },
 }
 
 impl Published {
-    /// The window of the delivery; none for fire-and-forget.
+    /// Returns the delivery's window ID, or `None` for fire-and-forget.
     #[must_use]
     pub fn window(&self) -> Option<&str> {
         match self {
@@ -133,7 +136,7 @@ impl Published {
         }
     }
 
-    /// What the ready-made views would not draw as it was meant.
+    /// Returns warnings about parts of the payload that the built-in views cannot render as intended.
     #[must_use]
     pub fn warnings(&self) -> &[String] {
         match self {
@@ -143,13 +146,13 @@ impl Published {
     }
 }
 
-/// What became of one item of a publish to many.
+/// The result for one item of a batch request.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ManyItem {
-    /// None, where the item's user can't be read.
+    /// `None` if the item's user ID could not be parsed.
     pub user: Option<String>,
     pub id: Option<String>,
-    /// `queued`, `duplicate`, `sent`, or `error`: then `code` and `detail` say which.
+    /// For example `queued`, `duplicate`, `sent` or `error`. For `error`, see `code` and `detail`.
     pub status: String,
     #[serde(default)]
     pub window: Option<String>,

@@ -1,4 +1,4 @@
-//! A call that hands on what it is given and gives back what is answered, word for word: for programs that stand between a person and a node.
+//! Untyped requests, for programs that proxy the API.
 
 use bytes::Bytes;
 use reqwest::Method;
@@ -6,7 +6,7 @@ use reqwest::header::{ACCEPT, CONTENT_TYPE};
 
 use super::{Api, ApiError, address};
 
-/// An answer as it came, errors included.
+/// An unparsed HTTP response with any status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub status: u16,
@@ -14,7 +14,7 @@ pub struct Answer {
     pub body: Bytes,
 }
 
-/// Which call.
+/// An HTTP method for [`Api::call`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verb {
     Get,
@@ -23,10 +23,10 @@ pub enum Verb {
 }
 
 impl Api {
-    /// Calls the path that these segments make (each is percent-encoded as needed), with a body of JSON if there is one.
+    /// Sends a request with an optional JSON body. The path is built from `segments`, which are percent-encoded.
     ///
     /// # Errors
-    /// [`ApiError::NoAnswer`]; an answer that says no is an answer.
+    /// Returns [`ApiError::NoAnswer`] if no response arrives. A response with an error status is returned as `Ok`.
     pub async fn call(&self, verb: Verb, segments: &[&str], body: Option<Bytes>) -> Result<Answer, ApiError> {
         let path: String = segments.iter().map(|segment| format!("/{}", address::segment(segment))).collect();
         let method = match verb {

@@ -1,4 +1,6 @@
-//! The fallback for clients that cannot hold a WebSocket: `POST /v1/stream`, a hello up and an event stream down. What the device says goes by
+//! A fallback transport for clients that cannot use WebSockets.
+//!
+//! The client posts a hello to `/v1/stream` and receives server-sent events. It sends all later messages with
 //! [`super::Api::messages`].
 
 use std::collections::VecDeque;
@@ -14,26 +16,25 @@ use super::message::{Received, parse_frame};
 use super::{ApiError, Left, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Two heartbeats of the server.
+/// Two heartbeat intervals at the server's default.
 const SILENCE: Duration = Duration::from_secs(50);
-/// The longest line that is taken.
 const LINE_MAX_BYTES: usize = 4 * 1024 * 1024;
 
-/// An open event stream. Dropping it ends the connection.
+/// A device's open stream of server-sent events. Dropping it closes the connection.
 pub struct EventStream {
     body: Pin<Box<dyn Stream<Item = reqwest::Result<Bytes>> + Send>>,
-    /// Bytes of a line that has not ended yet.
+    /// Bytes of the current, incomplete line.
     line: Vec<u8>,
-    /// The data lines of an event that has not ended yet.
+    /// Data lines of the current, incomplete event.
     data: String,
     ready: VecDeque<Received>,
 }
 
 impl EventStream {
-    /// Says hello; the welcome is the first message then.
+    /// Sends `hello` and opens the stream. If the server accepts it, the first message is the welcome.
     ///
     /// # Errors
-    /// [`ApiError`], as of any call.
+    /// Returns [`ApiError`] if the request fails.
     pub async fn open(url: &str, hello: Hello) -> Result<EventStream, ApiError> {
         let base = address::base(url)?;
         let mut builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).no_proxy();
@@ -54,17 +55,18 @@ impl EventStream {
         Ok(EventStream { body: Box::pin(response.bytes_stream()), line: Vec::new(), data: String::new(), ready: VecDeque::new() })
     }
 
-    /// The next message. Cancelling it loses nothing.
+    /// Waits for the next message. This method is cancel safe.
     ///
     /// # Errors
-    /// [`Left`]: there is no next message. A stream has no close codes; its last messages (`error`, `bye`) say why.
+    /// Returns [`Left`] when the stream has ended. Streams have no close codes, so look for the reason in a preceding
+    /// `error` or `bye` message.
     pub async fn next(&mut self) -> Result<Received, Left> {
         loop {
             if let Some(received) = self.ready.pop_front() {
                 return Ok(received);
             }
             match tokio::time::timeout(SILENCE, self.body.next()).await {
-                Err(_) => return Err(Left::Lost { cause: "silent for two heartbeats".to_owned() }),
+                Err(_) => return Err(Left::Lost { cause: "no data for two heartbeat intervals".to_owned() }),
                 Ok(None) => return Err(Left::Lost { cause: "end of stream".to_owned() }),
                 Ok(Some(Err(error))) => return Err(Left::Lost { cause: error.to_string() }),
                 Ok(Some(Ok(bytes))) => self.take(&bytes)?,
@@ -78,7 +80,7 @@ impl EventStream {
                 let line = std::mem::take(&mut self.line);
                 self.take_line(&String::from_utf8_lossy(&line))?;
             } else if self.line.len() == LINE_MAX_BYTES {
-                return Err(Left::Unreadable { cause: "a line without an end".to_owned() });
+                return Err(Left::Unreadable { cause: "line exceeds the size limit".to_owned() });
             } else {
                 self.line.push(byte);
             }
@@ -86,7 +88,7 @@ impl EventStream {
         Ok(())
     }
 
-    /// An empty line ends an event; a comment (the heartbeat) and fields but `data` mean nothing here.
+    /// An empty line ends an event. Comments (heartbeats) and fields other than `data` are ignored.
     fn take_line(&mut self, line: &str) -> Result<(), Left> {
         let line = line.trim_end_matches('\r');
         if let Some(data) = line.strip_prefix("data:") {
@@ -109,15 +111,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn events_are_read_however_they_are_cut_into_pieces() {
+    async fn events_parse_at_any_chunk_size() {
         let text = ": beat\n\ndata: {\"type\":\"caught_up\"}\n\nid: 1\r\ndata:[{\"type\":\"caught_up\"},{\"type\":\"pong\",\"server_time\":1}]\r\n\r\n";
         for size in 1..text.len() {
             let mut stream = empty();
             for piece in text.as_bytes().chunks(size) {
-                stream.take(piece).expect("it is an event stream");
+                stream.take(piece).expect("valid event stream");
             }
-            assert_eq!(stream.ready.len(), 3, "in pieces of {size} bytes");
-            assert_eq!(stream.next().await.expect("there is one").message, ServerMessage::CaughtUp);
+            assert_eq!(stream.ready.len(), 3, "in chunks of {size} bytes");
+            assert_eq!(stream.next().await.expect("a message is ready").message, ServerMessage::CaughtUp);
         }
     }
 }

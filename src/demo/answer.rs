@@ -1,4 +1,4 @@
-//! What the demo's server answers when it says no: a problem document, as the nodes do.
+//! Error responses of the demo server.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use serde_json::json;
 use super::DemoError;
 use crate::client::ApiError;
 
-/// See the file's comment.
+/// An error that is sent as a problem document, like those of the nodes.
 #[derive(Debug)]
 pub(super) struct Refusal {
     status: StatusCode,
@@ -18,17 +18,17 @@ pub(super) struct Refusal {
 }
 
 impl Refusal {
-    /// The request is not one of the demo's page.
+    /// The request did not come from the demo page.
     pub(super) fn foreign(detail: &str) -> Refusal {
         Refusal { status: StatusCode::FORBIDDEN, code: "forbidden".to_owned(), detail: detail.to_owned() }
     }
 
-    /// There is no such thing.
+    /// The named resource or action does not exist.
     pub(super) fn unknown(what: &str) -> Refusal {
-        Refusal { status: StatusCode::NOT_FOUND, code: "not_found".to_owned(), detail: format!("there is no {what}") }
+        Refusal { status: StatusCode::NOT_FOUND, code: "not_found".to_owned(), detail: format!("unknown {what}") }
     }
 
-    /// No node could do it.
+    /// No node could handle the request.
     pub(super) fn unavailable(detail: impl fmt::Display) -> Refusal {
         Refusal { status: StatusCode::SERVICE_UNAVAILABLE, code: "unavailable".to_owned(), detail: detail.to_string() }
     }

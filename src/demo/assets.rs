@@ -1,6 +1,5 @@
-//! The page, as it stands in `page/`, inside the binary.
+//! The files of the demo page, embedded from `web/demo`.
 
-/// A file of the page.
 pub(super) struct Asset {
     pub(super) path: &'static str,
     pub(super) content_type: &'static str,
@@ -18,7 +17,6 @@ macro_rules! asset {
     };
 }
 
-/// All of them.
 pub(super) const ASSETS: &[Asset] = &[
     asset!("/", HTML, "index.html"),
     asset!("/announce.js", SCRIPT, "announce.js"),
@@ -55,21 +53,21 @@ pub(super) const ASSETS: &[Asset] = &[
 mod tests {
     use super::*;
 
-    /// A file that is not in the table is not served: a page that imports it stays blank.
+    /// A file that is missing from `ASSETS` is not served, and a page that imports it stays blank.
     #[test]
-    fn every_file_of_the_page_is_served() {
+    fn assets_include_every_page_file() {
         let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("web/demo");
         let served: Vec<&str> = ASSETS.iter().map(|asset| if asset.path == "/" { "index.html" } else { &asset.path[1..] }).collect();
-        for file in std::fs::read_dir(folder).expect("the page is there") {
-            let name = file.expect("it can be read").file_name().into_string().expect("a plain name");
+        for file in std::fs::read_dir(folder).expect("web/demo exists") {
+            let name = file.expect("readable entry").file_name().into_string().expect("a plain name");
             assert!(served.contains(&name.as_str()), "{name} is not in the table");
         }
     }
 
     #[test]
-    fn nothing_in_the_page_is_inline_or_comes_from_elsewhere() {
+    fn pages_have_no_inline_or_external_code() {
         for asset in ASSETS.iter().filter(|asset| asset.content_type == HTML) {
-            let text = std::str::from_utf8(asset.body).expect("it is text");
+            let text = std::str::from_utf8(asset.body).expect("valid UTF-8");
             for banned in ["<style", " style=\"", " onclick=", "<script>", "https://", "//cdn"] {
                 assert!(!text.contains(banned), "{}: {banned}", asset.path);
             }

@@ -1,4 +1,4 @@
-//! What the page's buttons do to nodes and lines, and the tokens of its devices. Who may press them is the guard's business.
+//! Handlers that control nodes and lines and issue device tokens. Access control is in `guard`.
 
 use actix_web::{HttpResponse, web};
 use serde_json::json;
@@ -16,31 +16,32 @@ pub(super) async fn state(shared: web::Data<Shared>) -> web::Json<View> {
 
 /// `POST /demo/devices/{device}/token`
 pub(super) async fn token(shared: web::Data<Shared>, device: web::Path<String>) -> Result<HttpResponse, Refusal> {
-    let device = shared.lines.of(&device).ok_or_else(|| Refusal::unknown("such device"))?;
+    let device = shared.lines.of(&device).ok_or_else(|| Refusal::unknown("device"))?;
     Ok(HttpResponse::Ok().json(json!({ "token": person::token(&shared.nodes, device.name)? })))
 }
 
-/// `POST /demo/devices/{device}/{what}`: `cut` its wire, `mend` it, or `tear` off what goes over it now.
+/// `POST /demo/devices/{device}/{what}`: `cut` disconnects the device, `mend` lets it reconnect, and `tear` resets only
+/// its current connections.
 pub(super) async fn wire(shared: web::Data<Shared>, path: web::Path<(String, String)>) -> Result<HttpResponse, Refusal> {
     let (device, what) = path.into_inner();
-    let wire = &shared.lines.of(&device).ok_or_else(|| Refusal::unknown("such device"))?.wire;
+    let wire = &shared.lines.of(&device).ok_or_else(|| Refusal::unknown("device"))?.wire;
     match what.as_str() {
         "cut" => wire.cut(),
         "mend" => wire.mend(),
         "tear" => wire.tear(),
-        _ => return Err(Refusal::unknown("such thing to do to a wire")),
+        _ => return Err(Refusal::unknown("network action")),
     }
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// `POST /demo/nodes/{node}/{what}`: `kill` it, as a crash does, or `start` it again on its disk.
+/// `POST /demo/nodes/{node}/{what}`: `kill` simulates a crash, and `start` restarts the node with its data.
 pub(super) async fn node(shared: web::Data<Shared>, path: web::Path<(String, String)>) -> Result<HttpResponse, Refusal> {
     let (node, what) = path.into_inner();
-    let process = shared.nodes.named(&node).ok_or_else(|| Refusal::unknown("such node"))?;
+    let process = shared.nodes.named(&node).ok_or_else(|| Refusal::unknown("node"))?;
     match what.as_str() {
         "kill" => process.kill(),
         "start" => process.start(&["serve"]).map_err(DemoError::from)?,
-        _ => return Err(Refusal::unknown("such thing to do to a node")),
+        _ => return Err(Refusal::unknown("node action")),
     }
     Ok(HttpResponse::NoContent().finish())
 }

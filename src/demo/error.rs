@@ -1,23 +1,23 @@
-//! Why there is no demo, or why it can't do what its page asks.
+//! Demo errors.
 
 use std::io;
 
 use crate::client::ApiError;
 use crate::fleet::FleetError;
 
-/// See the file's comment.
+/// The demo failed to start or to handle a request from its page.
 #[derive(Debug, thiserror::Error)]
 pub enum DemoError {
-    #[error("port {port} of 127.0.0.1 is taken: {error}; hint: choose another with --port, or leave it out to get a free one")]
+    #[error("cannot listen on 127.0.0.1:{port}: {error}; hint: choose another port with --port, or omit --port to use a free one")]
     Port { port: u16, error: io::Error },
     #[error(transparent)]
     Fleet(#[from] FleetError),
     #[error(transparent)]
     Api(#[from] ApiError),
-    #[error("no port is free on 127.0.0.1 for the page: {0}")]
+    #[error("no free port on 127.0.0.1 for the demo page: {0}")]
     NoPort(io::Error),
-    #[error("no token can be made: {0}")]
+    #[error("cannot sign a token: {0}")]
     Token(#[from] jsonwebtoken::errors::Error),
-    #[error("the page's server failed: {0}")]
+    #[error("the demo server failed: {0}")]
     Site(io::Error),
 }

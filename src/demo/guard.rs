@@ -1,5 +1,7 @@
-//! Who may ask the demo's server anything: its own page, and nobody else. A page from elsewhere that a person has open must neither end nodes nor read tokens: not by asking for
-//! 127.0.0.1 itself (then its `Origin` tells), nor under a name of its own that it had the resolver point here (then the `Host` tells).
+//! Accepts requests only from the demo's own page.
+//!
+//! Other websites must not be able to kill nodes or read tokens. The `Origin` check blocks direct requests to
+//! 127.0.0.1, and the `Host` check blocks DNS rebinding.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -10,7 +12,7 @@ use actix_web::{Error, HttpRequest, ResponseError as _, web};
 
 use super::answer::Refusal;
 
-/// What the server is called, and what its page may reach.
+/// The accepted host names and the page's content security policy.
 pub(super) struct Guard {
     /// `127.0.0.1:7480` and `localhost:7480`.
     hosts: [String; 2],
@@ -18,17 +20,17 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    /// Of a page on this port, which may connect to these addresses.
+    /// Creates a guard for a page on `port` that may connect to the URLs in `reaches`.
     pub(super) fn new(port: u16, reaches: &[String]) -> Guard {
         let sockets = reaches.iter().map(|url| url.replacen("http://", "ws://", 1));
         let reaches: Vec<String> = reaches.iter().cloned().chain(sockets).collect();
-        // `frame-src` is for the devices, which are pages of their own in the page.
+        // `frame-src` is needed because each device is an iframe.
         let policy = format!(
             "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' {}; frame-src 'self'; frame-ancestors 'self'; \
              base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
             reaches.join(" ")
         );
-        let content_security_policy = HeaderValue::from_str(&policy).expect("a policy of words and addresses is a header's value");
+        let content_security_policy = HeaderValue::from_str(&policy).expect("the policy is a valid header value");
         Guard { hosts: hosts(port), content_security_policy }
     }
 
@@ -36,25 +38,25 @@ impl Guard {
         let headers = request.headers();
         let host = only(headers, &header::HOST);
         if !host.is_some_and(|host| self.hosts.iter().any(|own| own == host)) {
-            return Err(Refusal::foreign("the demo answers to 127.0.0.1 and localhost alone"));
+            return Err(Refusal::foreign("the demo only accepts requests for 127.0.0.1 and localhost"));
         }
         let is_own = |origin: &str| origin.strip_prefix("http://") == host;
-        // A browser names the origin with everything that may change something.
+        // Browsers send `Origin` with every method other than GET and HEAD.
         let may_lack = [Method::GET, Method::HEAD].contains(request.method());
         let is_from_here = match only(headers, &header::ORIGIN) {
             Some(origin) => is_own(origin),
             None => may_lack && !headers.contains_key(header::ORIGIN),
         };
-        // Opening the page by a link from elsewhere is fine; asking for data from elsewhere is not.
+        // Other sites may link to the page but must not fetch data.
         let site = headers.get("sec-fetch-site").and_then(|value| value.to_str().ok());
         let is_same_site = matches!(site, None | Some("same-origin" | "none")) || request.path() == "/";
         if is_from_here && is_same_site {
             return Ok(());
         }
-        Err(Refusal::foreign("the demo answers to its own page alone"))
+        Err(Refusal::foreign("the demo only accepts requests from its own page"))
     }
 
-    fn dress(&self, headers: &mut HeaderMap) {
+    fn add_security_headers(&self, headers: &mut HeaderMap) {
         let mut say = |name: HeaderName, value: &'static str| headers.insert(name, HeaderValue::from_static(value));
         say(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
         say(header::REFERRER_POLICY, "no-referrer");
@@ -65,7 +67,7 @@ impl Guard {
     }
 }
 
-/// What pages of a demo on this port are called by browsers.
+/// Returns the browser origins of a demo on `port`.
 pub(super) fn origins(port: u16) -> Vec<String> {
     hosts(port).iter().map(|host| format!("http://{host}")).collect()
 }
@@ -74,15 +76,15 @@ fn hosts(port: u16) -> [String; 2] {
     [format!("127.0.0.1:{port}"), format!("localhost:{port}")]
 }
 
-/// The one value of a header; none where there are several, of which nobody could say which counts.
+/// Returns a header's value, or `None` if it is missing or repeated.
 fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let mut values = headers.get_all(name);
     let first = values.next()?.to_str().ok()?;
     values.next().is_none().then_some(first)
 }
 
-/// Lets a request through, or not, and dresses the answer.
-pub(super) async fn stand(
+/// Middleware that checks the request and adds security headers to the response.
+pub(super) async fn middleware(
     guard: web::Data<Guard>,
     request: ServiceRequest,
     next: Next<impl MessageBody + 'static>,
@@ -91,7 +93,7 @@ pub(super) async fn stand(
         Ok(()) => next.call(request).await?.map_into_boxed_body(),
         Err(refusal) => request.into_response(refusal.error_response()),
     };
-    guard.dress(answer.headers_mut());
+    guard.add_security_headers(answer.headers_mut());
     Ok(answer)
 }
 
@@ -114,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pages_own_requests_pass() {
+    fn same_origin_requests_pass() {
         for host in ["127.0.0.1:7480", "localhost:7480"] {
             assert!(passes(get(host)));
             assert!(passes(get(host).insert_header(("sec-fetch-site", "same-origin"))));
@@ -123,24 +125,24 @@ mod tests {
     }
 
     #[test]
-    fn a_page_from_elsewhere_is_refused() {
+    fn cross_origin_requests_are_rejected() {
         let own = "127.0.0.1:7480";
         for origin in ["https://evil.example", "http://127.0.0.1:7481", "http://localhost:7480", "null", "https://127.0.0.1:7480", ""] {
             assert!(!passes(post(own).insert_header((header::ORIGIN, origin))), "{origin}");
             assert!(!passes(get(own).insert_header((header::ORIGIN, origin))), "{origin}");
         }
-        assert!(!passes(post(own)), "a change without an origin");
+        assert!(!passes(post(own)), "a POST without an origin");
         let both = post(own).insert_header((header::ORIGIN, format!("http://{own}")));
         assert!(!passes(both.append_header((header::ORIGIN, "https://evil.example"))));
         for site in ["cross-site", "same-site"] {
             assert!(!passes(get(own).insert_header(("sec-fetch-site", site))), "{site}");
         }
         let link = TestRequest::get().uri("/").insert_header((header::HOST, own)).insert_header(("sec-fetch-site", "cross-site"));
-        assert!(passes(link), "a link to the page may stand anywhere");
+        assert!(passes(link), "any site may link to the page");
     }
 
     #[test]
-    fn a_name_that_somebody_points_here_is_refused() {
+    fn unknown_hosts_are_rejected() {
         for host in ["evil.example", "evil.example:7480", "127.0.0.1:7481", "127.0.0.1", "localhost", "127.0.0.1:7480.evil.example"] {
             assert!(!passes(get(host)), "{host}");
             assert!(!passes(post(host).insert_header((header::ORIGIN, format!("http://{host}")))), "{host}");

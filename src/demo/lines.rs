@@ -1,5 +1,7 @@
-//! The lines: for each device, and each node, a port that hands on bytes to that node as long as the device's wire is whole. Looks into nothing of what goes through. When the wire is torn
-//! both ends are reset: neither hears a Close frame, which is what a lift, a tunnel or a dead battery looks like.
+//! TCP proxies, one for each pair of device and node.
+//!
+//! A proxy forwards bytes without inspecting them. When the device's wire is cut, both sides get a TCP reset and no
+//! Close frame, as if the device had lost its signal.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -15,10 +17,10 @@ use super::DemoError;
 use super::wire::{Watch, Wire};
 use crate::fleet::Settings;
 
-/// Connections that one line carries at once; others wait. A page has two or three.
+/// Concurrent connections per line. Further connections wait. A page uses two or three.
 const CONNECTIONS_MAX: usize = 64;
 
-/// Where a device reaches a node.
+/// The proxy address at which a device reaches a node.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Line {
     pub(super) node: String,
@@ -32,14 +34,14 @@ pub(super) struct Device {
     pub(super) lines: Vec<Line>,
 }
 
-/// All lines. They end with this value.
+/// All proxies. Dropping this stops them.
 pub(super) struct Lines {
     devices: Vec<Device>,
     _tasks: JoinSet<()>,
 }
 
 impl Lines {
-    /// Lays the lines of these devices to these nodes.
+    /// Starts a proxy for each pair of device and node.
     pub(super) async fn lay(devices: &[&'static str], nodes: &[&Settings]) -> Result<Lines, DemoError> {
         let mut tasks = JoinSet::new();
         let mut laid = Vec::with_capacity(devices.len());
@@ -71,7 +73,7 @@ async fn carry_all(listener: TcpListener, node: SocketAddr, wire: Arc<Wire>) {
     let mut carried = JoinSet::new();
     loop {
         let Ok(place) = places.clone().acquire_owned().await else { return };
-        // An error is one of that connection, gone before it was taken, or a lack that passes.
+        // Accept errors are transient: an aborted connection or a temporary lack of resources.
         match listener.accept().await {
             Ok((device, _)) => drop(carried.spawn(carry(device, node, wire.watch(), place))),
             Err(_) => tokio::task::yield_now().await,
@@ -80,10 +82,10 @@ async fn carry_all(listener: TcpListener, node: SocketAddr, wire: Arc<Wire>) {
     }
 }
 
-/// Carries one connection. `place` is given back at its end.
+/// Proxies one connection and then releases its permit.
 async fn carry(mut device: TcpStream, node: SocketAddr, mut watch: Watch, place: OwnedSemaphorePermit) {
     if carry_until_torn(&mut device, node, &mut watch).await.is_err() {
-        // Dropped now, it is reset.
+        // With zero linger, dropping the socket sends a reset.
         let _ = device.set_zero_linger();
     }
     drop(place);
@@ -118,7 +120,7 @@ mod tests {
 
     const DEADLINE: Duration = Duration::from_secs(10);
 
-    /// A node that says back what it is told, and the lines of a device to it.
+    /// Starts an echo server and a line to it.
     async fn echo() -> (Lines, SocketAddr) {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a free port");
         let http_port = listener.local_addr().expect("an address").port();
@@ -131,30 +133,30 @@ mod tests {
             }
         });
         let settings = Settings { name: "n1".to_owned(), http_port, cluster_port: 0, folder: PathBuf::new(), data_dir: PathBuf::new() };
-        let lines = Lines::lay(&["phone"], &[&settings]).await.expect("there are ports");
-        let url = &lines.of("phone").expect("it was laid").lines[0].url;
+        let lines = Lines::lay(&["phone"], &[&settings]).await.expect("free ports");
+        let url = &lines.of("phone").expect("the device exists").lines[0].url;
         let address = url.strip_prefix("http://").expect("a URL").parse().expect("an address");
         (lines, address)
     }
 
-    async fn says_it_back(address: SocketAddr) -> io::Result<TcpStream> {
+    async fn echo_once(address: SocketAddr) -> io::Result<TcpStream> {
         let mut stream = TcpStream::connect(address).await?;
         stream.write_all(b"x").await?;
-        let back = timeout(DEADLINE, stream.read_u8()).await.expect("something comes back, or an end")?;
+        let back = timeout(DEADLINE, stream.read_u8()).await.expect("echo or close before the deadline")?;
         assert_eq!(back, b'x');
         Ok(stream)
     }
 
     #[tokio::test]
-    async fn a_cut_line_is_reset_at_both_ends_and_carries_nothing_until_it_is_mended() {
+    async fn cut_line_resets_connections_until_restored() {
         let (lines, address) = echo().await;
-        let wire = &lines.of("phone").expect("it was laid").wire;
-        let mut stream = says_it_back(address).await.expect("the line is whole");
+        let wire = &lines.of("phone").expect("the device exists").wire;
+        let mut stream = echo_once(address).await.expect("the line is connected");
         wire.cut();
-        let torn = timeout(DEADLINE, stream.read_u8()).await.expect("it ends").expect_err("nothing comes any more");
+        let torn = timeout(DEADLINE, stream.read_u8()).await.expect("closes before the deadline").expect_err("the connection is reset");
         assert_eq!(torn.kind(), io::ErrorKind::ConnectionReset);
-        assert!(says_it_back(address).await.is_err());
+        assert!(echo_once(address).await.is_err());
         wire.mend();
-        says_it_back(address).await.expect("the line is whole again");
+        echo_once(address).await.expect("the line is restored");
     }
 }

@@ -1,10 +1,14 @@
-//! `engage demo`: three real nodes on loopback, each a process of this binary, and a page with a phone and a laptop to try them with.
+//! `engage demo`: a local three-node cluster and a web page with a simulated phone and laptop. Start with [`Demo`].
 //!
-//! The rules of the room: nothing of it outlives the process that runs it, however that one ends; no API key and no secret reaches the page; everything listens on loopback,
-//! and answers to the demo's own page alone. It speaks to its nodes as anybody does, over HTTP, and knows nothing of their inside.
+//! Devices reach the nodes through TCP proxies, so that the page can cut a connection without a Close frame. A *line*
+//! is the proxy from one device to one node. A device's *wire* is the switch that cuts all its lines.
 //!
-//! Words: a **line** is the wire between one device and one node. Devices reach the nodes through lines, so that a network can really be cut: without a Close frame, without a
-//! word to anybody. Names of the contract mean what they mean there.
+//! The demo maintains these invariants:
+//!
+//! - Nothing outlives the demo process, however it exits.
+//! - No API key or secret reaches the page.
+//! - Everything listens on loopback, and the demo server accepts requests only from its own page.
+//! - The nodes are controlled through the public HTTP API.
 
 mod error;
 mod ports;

@@ -1,23 +1,23 @@
-//! The port of the page: low and easy to remember where it is free.
+//! Chooses the port of the demo page.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 
 use super::DemoError;
 
-/// Where the page is, unless it is told otherwise.
+/// The default port of the page.
 pub(super) const PAGE_PORT: u16 = 7480;
 
-/// Where to look first for the ports of the nodes of a demo whose page is on this one: beside the usual page. Only one demo can have that, so no other one takes the port of a node
-/// that is dead for a while.
+/// Returns where to search for node ports: directly after the page's port, if that is the default. Only one demo can
+/// hold the default port, so a second demo does not take the ports of a node that is temporarily down.
 pub(super) fn beside(page: u16) -> Option<u16> {
     (page == PAGE_PORT).then_some(PAGE_PORT + 1)
 }
 
-/// Takes the port of the page: the one that was asked for, and no other; else the usual one, else a free one.
-pub(super) fn listen(wished: Option<u16>) -> Result<TcpListener, DemoError> {
-    let port = wished.unwrap_or(PAGE_PORT);
-    match (bind(port), wished) {
+/// Binds the requested port or fails. Without a request, binds the default port or else any free port.
+pub(super) fn listen(requested: Option<u16>) -> Result<TcpListener, DemoError> {
+    let port = requested.unwrap_or(PAGE_PORT);
+    match (bind(port), requested) {
         (Ok(listener), _) => Ok(listener),
         (Err(error), Some(port)) => Err(DemoError::Port { port, error }),
         (Err(_), None) => bind(0).map_err(DemoError::NoPort),
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_port_that_was_asked_for_is_that_one_or_none() {
+    fn requested_port_has_no_fallback() {
         let taken = bind(0).expect("a free port");
         let port = taken.local_addr().expect("an address").port();
         assert!(matches!(listen(Some(port)), Err(DemoError::Port { port: refused, .. }) if refused == port));

@@ -1,5 +1,6 @@
-//! The publisher's calls, made for the page with the key that the page must not have. A call goes to any node that runs, and to the next one when that dies over it: every call is safe to send
-//! again (G3).
+//! Proxies publisher requests for the page, which must not have the API key.
+//!
+//! A request goes to the first running node, and to the next if that node fails. Retrying is safe (G3).
 
 use std::sync::atomic::Ordering;
 
@@ -14,9 +15,9 @@ use super::site::Shared;
 use crate::client::{Answer, ApiError, OutcomesQuery, Verb};
 use crate::clock;
 
-/// Says which node answered.
+/// Names the node that responded.
 const NODE_HEADER: &str = "engage-demo-node";
-/// How long a call for outcomes waits for the first.
+/// How long an outcomes request waits for the first outcome.
 const OUTCOMES_WAIT: &str = "10s";
 const OUTCOMES_MAX: u32 = 500;
 
@@ -40,23 +41,23 @@ pub(super) async fn withdraw(shared: web::Data<Shared>, id: web::Path<String>) -
     forward(&shared, Verb::Delete, &["v1", "users", USER, "engagements", &id], None).await
 }
 
-/// `POST /demo/forget`: forgets the user, and with them all that was published.
+/// `POST /demo/forget`: erases the user and everything that was published to them.
 pub(super) async fn forget(shared: web::Data<Shared>) -> Result<HttpResponse, Refusal> {
     let answer = forward(&shared, Verb::Delete, &["v1", "users", USER], None).await?;
     shared.forgotten_at.store(clock::wall_ms(), Ordering::Relaxed);
     Ok(answer)
 }
 
-/// Where the reader of outcomes is.
+/// The page's cursor in the outcome feed.
 #[derive(Deserialize)]
 pub(super) struct After {
     after: Option<String>,
 }
 
-/// `GET /demo/outcomes?after=…`: the next outcomes; waits for one.
+/// `GET /demo/outcomes?after=…`: long-polls for the next outcomes.
 pub(super) async fn outcomes(shared: web::Data<Shared>, query: web::Query<After>) -> Result<HttpResponse, Refusal> {
     let query = OutcomesQuery { after: query.into_inner().after, limit: Some(OUTCOMES_MAX), wait: Some(OUTCOMES_WAIT.to_owned()) };
-    let mut last = Refusal::unavailable("no node runs");
+    let mut last = Refusal::unavailable("no node is running");
     for (_, api) in shared.nodes.running() {
         match api.outcomes(&query).await {
             Ok(outcomes) => return Ok(HttpResponse::Ok().json(outcomes)),
@@ -68,17 +69,17 @@ pub(super) async fn outcomes(shared: web::Data<Shared>, query: web::Query<After>
 }
 
 async fn forward(shared: &Shared, verb: Verb, path: &[&str], body: Option<Bytes>) -> Result<HttpResponse, Refusal> {
-    let mut last = Refusal::unavailable("no node runs");
+    let mut last = Refusal::unavailable("no node is running");
     for (process, api) in shared.nodes.running() {
         match api.call(verb, path, body.clone()).await {
-            Ok(answer) => return hand_on(answer, &process.settings().name),
+            Ok(answer) => return relay(answer, &process.settings().name),
             Err(error) => last = error.into(),
         }
     }
     Err(last)
 }
 
-fn hand_on(answer: Answer, node: &str) -> Result<HttpResponse, Refusal> {
+fn relay(answer: Answer, node: &str) -> Result<HttpResponse, Refusal> {
     let status = StatusCode::from_u16(answer.status).map_err(Refusal::unavailable)?;
     let mut handed = HttpResponse::build(status);
     handed.insert_header((NODE_HEADER, node));

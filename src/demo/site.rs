@@ -1,4 +1,4 @@
-//! The demo's server: the page, and what the page asks of the demo, under `/demo/`. On loopback, on one thread, with small bounds: it serves one person.
+//! The demo's HTTP server: static files and the `/demo/` API. It serves one user, so it has one thread and low limits.
 
 use std::net::TcpListener;
 use std::sync::OnceLock;
@@ -15,24 +15,25 @@ use super::lines::Lines;
 use super::{DemoError, control, publisher};
 use crate::fleet::Fleet;
 
-/// The largest publish: above what a node takes, whose own answer shall be seen.
+/// Above the node's own limit, so that an oversized publish shows the node's error.
 const BODY_MAX_BYTES: usize = 128 * 1024;
 const CONNECTIONS_MAX: usize = 256;
 
-/// What the routes act on.
+/// State shared by all routes.
 pub(super) struct Shared {
     pub(super) nodes: Fleet,
     pub(super) lines: Lines,
     /// The shard that the user is on, once it is known.
     pub(super) shard: OnceLock<u32>,
-    /// When the user was last forgotten, ms since the epoch. Outcomes of before are still in the feed, and no longer of interest.
+    /// When the user was last erased, in milliseconds since the Unix epoch. The page hides earlier outcomes, which
+    /// remain in the feed.
     pub(super) forgotten_at: AtomicU64,
 }
 
-/// A server on this listener, which runs while it is awaited.
+/// Creates a server on `listener`. It runs while it is awaited.
 pub(super) fn serve(listener: TcpListener, shared: web::Data<Shared>, guard: Guard) -> Result<Server, DemoError> {
     let guard = web::Data::new(guard);
-    let app = move || App::new().app_data(shared.clone()).app_data(guard.clone()).wrap(from_fn(guard::stand)).configure(routes);
+    let app = move || App::new().app_data(shared.clone()).app_data(guard.clone()).wrap(from_fn(guard::middleware)).configure(routes);
     let server = HttpServer::new(app).disable_signals().workers(1).max_connections(CONNECTIONS_MAX).shutdown_timeout(0);
     Ok(server.listen(listener).map_err(DemoError::Site)?.run())
 }
@@ -60,5 +61,5 @@ async fn file(asset: &'static Asset) -> HttpResponse {
 }
 
 async fn nothing(request: HttpRequest) -> Result<HttpResponse, Refusal> {
-    Err(Refusal::unknown(&format!("{} {}", request.method(), request.path())))
+    Err(Refusal::unknown(&format!("route {} {}", request.method(), request.path())))
 }

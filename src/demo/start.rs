@@ -1,4 +1,4 @@
-//! The demo as a whole: everything is put up in order, runs until it is told to end, and is taken down so that nothing is left.
+//! Starts, runs and stops the demo.
 
 use std::path::Path;
 use std::sync::OnceLock;
@@ -14,19 +14,19 @@ use super::site::{self, Shared};
 use super::{DemoError, person, ports, view};
 use crate::fleet::{Fleet, Plan, Progress};
 
-/// Short, so that one sees a device lose what it holds; longer than two elections take.
+/// Short enough to watch a device lose its delivery, but longer than two elections.
 pub(super) const LEASE: Duration = Duration::from_secs(4);
-/// Two for each node to lead.
+/// Each of the three nodes leads two shards.
 const SHARDS: u16 = 6;
 
-/// What a person may choose.
+/// Options for [`Demo::start`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct DemoOptions {
     /// The port of the page.
     pub port: Option<u16>,
 }
 
-/// A demo that is up. It ends with this value.
+/// A running demo. Dropping it stops the nodes.
 pub struct Demo {
     server: Server,
     port: u16,
@@ -34,10 +34,10 @@ pub struct Demo {
 }
 
 impl Demo {
-    /// Puts everything up; takes some seconds, and says how far it is.
+    /// Starts the cluster and the page server. This takes a few seconds and reports progress through `say`.
     ///
     /// # Errors
-    /// [`DemoError`]; nothing is left then.
+    /// Returns [`DemoError`] after stopping everything that was started.
     pub async fn start(options: DemoOptions, say: impl Fn(Progress)) -> Result<Demo, DemoError> {
         let listener = ports::listen(options.port)?;
         let port = listener.local_addr().map_err(DemoError::NoPort)?.port();
@@ -52,19 +52,19 @@ impl Demo {
         Ok(Demo { server, port, shared })
     }
 
-    /// Where its page is.
+    /// Returns the URL of the page.
     #[must_use]
     pub fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port)
     }
 
-    /// Whether the page is where it usually is.
+    /// Returns whether the page uses the default port.
     #[must_use]
     pub fn has_usual_port(&self) -> bool {
         self.port == ports::PAGE_PORT
     }
 
-    /// Where the nodes' files are.
+    /// Returns the directory that contains the nodes' files.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.shared.nodes.folder()
@@ -76,17 +76,17 @@ impl Demo {
         self.shared.nodes.all().map(|(process, _)| (process.settings().name.clone(), process.settings().url())).collect()
     }
 
-    /// Serves until `end` comes, and takes everything down.
+    /// Serves the page until `end` completes, then stops the nodes.
     ///
     /// # Errors
-    /// [`DemoError::Site`], when the page's server ended by itself.
+    /// Returns [`DemoError::Site`] if the page server fails.
     pub async fn run(self, end: impl Future<Output = ()>) -> Result<(), DemoError> {
         let Demo { server, shared, .. } = self;
         let ended = tokio::select! {
             () = end => Ok(()),
             ended = server => ended.map_err(DemoError::Site),
         };
-        // Without mercy: their data goes with the folder, and nobody shall wait for a demo to end.
+        // Kill the nodes for a fast exit. Their data is about to be deleted anyway.
         shared.nodes.end();
         ended
     }

@@ -1,4 +1,4 @@
-//! What the page is told of the nodes, the lines and the person, a few times a second. Asks the nodes; decides nothing.
+//! Collects the state of the nodes, lines and user, which the page polls a few times per second.
 
 use std::sync::atomic::Ordering;
 
@@ -13,19 +13,19 @@ use super::start::LEASE;
 use crate::client::{Api, Cluster, UserDevice};
 use crate::fleet::{ANSWER_TIMEOUT, Fleet, Process, is_ready};
 
-/// See the file's comment.
+/// The response to `GET /demo/state`.
 #[derive(Debug, Serialize)]
 pub(super) struct View {
     user: &'static str,
     lease_ms: u64,
     nodes: Vec<NodeView>,
-    /// The node that owns the user; none while there is none, or nobody can say.
+    /// The node that owns the user. `None` if there is no owner or it is unknown.
     owner: Option<String>,
     shard: Option<u32>,
     devices: Vec<DeviceView>,
-    /// When the user was last forgotten, ms since the epoch.
+    /// When the user was last erased, in milliseconds since the Unix epoch.
     forgotten_at: u64,
-    /// The user's connected devices, as the owner sees them; none while nobody can say.
+    /// The user's connected devices according to the owner. `None` if unknown.
     connected: Option<Vec<UserDevice>>,
 }
 
@@ -35,7 +35,7 @@ struct NodeView {
     url: String,
     state: NodeState,
     pid: Option<u32>,
-    /// Shards that it leads.
+    /// Number of shards that the node leads.
     leads: Option<u64>,
 }
 
@@ -43,7 +43,7 @@ struct NodeView {
 #[serde(rename_all = "snake_case")]
 enum NodeState {
     Up,
-    /// It runs, and does not serve yet.
+    /// The process is running but not ready yet.
     Starting,
     Down,
 }
@@ -55,7 +55,7 @@ struct DeviceView {
     lines: Vec<Line>,
 }
 
-/// Looks at everything.
+/// Queries the nodes for the current state.
 pub(super) async fn look(shared: &Shared) -> View {
     let nodes = &shared.nodes;
     let states = join_all(nodes.all().map(|(process, api)| state(process, api))).await;
@@ -67,7 +67,7 @@ pub(super) async fn look(shared: &Shared) -> View {
         }
         None => (None, None),
     };
-    // A user stays on one shard: what was said once holds while nobody can say.
+    // A user's shard never changes, so the cached value is valid while no node responds.
     let shard = user.as_ref().map(|user| *shared.shard.get_or_init(|| user.shard)).or_else(|| shared.shard.get().copied());
     View {
         user: USER,
@@ -89,7 +89,7 @@ async fn state(process: &Process, api: &Api) -> NodeState {
     }
 }
 
-/// The leader of the shard. The others may still believe in one that was killed a moment ago; the demo knows better.
+/// Returns the shard's leader if it is running. Other nodes may still report a leader that was just killed.
 fn owner(nodes: &Fleet, cluster: &Cluster, shard: u32) -> Option<String> {
     let leader = cluster.shards.iter().find(|known| known.shard == shard)?.leader.clone()?;
     nodes.named(&leader)?.runs().then_some(leader)
@@ -116,7 +116,7 @@ fn devices(shared: &Shared) -> Vec<DeviceView> {
     shared.lines.all().iter().map(view).collect()
 }
 
-/// The shard of the user, where the cluster can say it: asked once at the start.
+/// Looks up the user's shard. Called once at startup.
 pub(super) async fn shard(nodes: &Fleet) -> Option<u32> {
     let (_, api) = nodes.running().next()?;
     timeout(ANSWER_TIMEOUT, person::shard(api)).await.ok().flatten()

@@ -1,68 +1,67 @@
-//! A device's connection to the world, which can be cut. Says when; the lines do the cutting.
+//! A switch for a device's simulated network. The proxies in `lines` watch it and reset their connections.
 
 use tokio::sync::watch;
 
-/// See the file's comment.
+/// The simulated network of one device.
 pub(super) struct Wire {
-    strand: watch::Sender<WireState>,
+    state: watch::Sender<WireState>,
 }
 
-/// How the wire is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct WireState {
     is_cut: bool,
-    /// How often what went over it was torn off, whether or not it was whole again at once.
+    /// Number of times that the connections were reset, whether or not the wire stayed cut.
     torn_count: u64,
 }
 
-/// What one connection knows of its wire.
+/// One connection's subscription to a [`Wire`].
 pub(super) struct Watch {
-    strand: watch::Receiver<WireState>,
+    state: watch::Receiver<WireState>,
     at_first: WireState,
 }
 
 impl Wire {
     pub(super) fn new() -> Wire {
-        Wire { strand: watch::Sender::new(WireState::default()) }
+        Wire { state: watch::Sender::new(WireState::default()) }
     }
 
-    /// Tears off every connection, and lets no other through until it is mended.
+    /// Resets all connections and blocks new ones until [`Wire::mend`] is called.
     pub(super) fn cut(&self) {
-        self.strand.send_modify(|strand| *strand = WireState { is_cut: true, torn_count: strand.torn_count + 1 });
+        self.state.send_modify(|state| *state = WireState { is_cut: true, torn_count: state.torn_count + 1 });
     }
 
-    /// Tears off every connection; the next one gets through.
+    /// Resets all connections but allows new ones.
     pub(super) fn tear(&self) {
-        self.strand.send_modify(|strand| strand.torn_count += 1);
+        self.state.send_modify(|state| state.torn_count += 1);
     }
 
-    /// Lets connections through again.
+    /// Allows new connections again.
     pub(super) fn mend(&self) {
-        self.strand.send_modify(|strand| strand.is_cut = false);
+        self.state.send_modify(|state| state.is_cut = false);
     }
 
     pub(super) fn is_cut(&self) -> bool {
-        self.strand.borrow().is_cut
+        self.state.borrow().is_cut
     }
 
     pub(super) fn watch(&self) -> Watch {
-        let strand = self.strand.subscribe();
-        let at_first = *strand.borrow();
-        Watch { strand, at_first }
+        let state = self.state.subscribe();
+        let at_first = *state.borrow();
+        Watch { state, at_first }
     }
 }
 
 impl Watch {
-    /// Whether nothing gets through from the start.
+    /// Returns whether the wire was cut when this watch was created.
     pub(super) fn is_cut(&self) -> bool {
         self.at_first.is_cut
     }
 
-    /// Comes back when a connection that began with this watch must end.
+    /// Completes when the connection that this watch belongs to must be reset.
     pub(super) async fn torn(&mut self) {
         let torn_count = self.at_first.torn_count;
-        // A wire that is gone is torn too.
-        let _ = self.strand.wait_for(|strand| strand.is_cut || strand.torn_count != torn_count).await;
+        // A dropped wire also resets the connection.
+        let _ = self.state.wait_for(|state| state.is_cut || state.torn_count != torn_count).await;
     }
 }
 
@@ -72,7 +71,7 @@ mod tests {
     use futures_util::FutureExt as _;
 
     #[test]
-    fn what_goes_over_a_wire_ends_when_it_is_torn_and_the_next_gets_through() {
+    fn tear_resets_only_existing_connections() {
         let wire = Wire::new();
         let mut before = wire.watch();
         assert_eq!(before.torn().now_or_never(), None);
@@ -84,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wire_that_is_cut_lets_nothing_through_until_it_is_mended() {
+    fn cut_blocks_connections_until_restored() {
         let wire = Wire::new();
         let mut before = wire.watch();
         wire.cut();

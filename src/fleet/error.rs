@@ -1,4 +1,4 @@
-//! Why there are no nodes.
+//! Fleet errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,18 +6,18 @@ use std::path::PathBuf;
 use crate::client::ApiError;
 use crate::config::secrets::SecretsError;
 
-/// Why there are no nodes.
+/// A local cluster failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum FleetError {
-    #[error("no temporary folder can be made in {}: {error}; hint: TMPDIR names another place", place.display())]
+    #[error("cannot create a temporary directory in {}: {error}; hint: set TMPDIR to another location", place.display())]
     Folder { place: PathBuf, error: io::Error },
-    #[error("{} can't be written: {error}", path.display())]
+    #[error("cannot write {}: {error}", path.display())]
     File { path: PathBuf, error: io::Error },
-    #[error("no ports are free on 127.0.0.1: {0}")]
+    #[error("no free ports on 127.0.0.1: {0}")]
     NoPorts(io::Error),
-    #[error("node {name} can't be started: {error}")]
+    #[error("cannot start node {name}: {error}")]
     Spawn { name: String, error: io::Error },
-    #[error("node {name} ended by itself ({how}); its log ends:\n{log}")]
+    #[error("node {name} exited unexpectedly ({how}); last lines of its log:\n{log}")]
     NodeEnded { name: String, how: String, log: String },
     #[error("{what} took longer than {seconds} s; hint: this machine may be too busy")]
     TooSlow { what: &'static str, seconds: u64 },

@@ -1,4 +1,4 @@
-//! The nodes: brings them up as one cluster, brings one back that was killed. What they are doing is asked in `health`.
+//! Starts a local cluster and restarts killed nodes. The readiness checks are in `health`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,45 +12,45 @@ use super::settings::Settings;
 use crate::client::Api;
 use crate::config::secrets::{self, Secrets};
 
-/// The number of the node whose syncs can be slowed down: not the first, which makes the cluster.
+/// The one-based number of the node whose syncs can be slowed down. This is not the bootstrap node.
 pub(crate) const SLOW_NODE: usize = 2;
-/// Somebody else may take a port between its choice and its use.
+/// Startup is retried because another process may take a port after it was chosen.
 const ATTEMPTS: usize = 3;
-const START_PATIENCE: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// How far the start is.
+/// Startup progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Progress {
-    /// The first node starts.
+    /// The bootstrap node is starting.
     First,
-    /// The others join it.
+    /// The other nodes are joining.
     Joining,
-    /// So many of all shards are on all nodes that are to hold them.
+    /// `done` of `all` shards are fully replicated.
     Spreading { done: usize, all: usize },
 }
 
-/// What nodes are wanted.
+/// The configuration of a [`Fleet`].
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// What their temporary folder's name begins with.
+    /// Name prefix of the temporary directories.
     pub prefix: &'static str,
     pub count: usize,
     pub shards: u16,
     pub lease: Duration,
     pub commit_delay: Duration,
-    /// With a log that is synced to disk, or in memory.
+    /// Whether the log is synced to disk rather than kept in memory.
     pub is_durable: bool,
-    /// Web pages that may connect.
+    /// Browser origins that may connect.
     pub origins: Vec<String>,
-    /// Where to look first for their ports; none: anywhere.
+    /// Where the search for free ports starts. `None` picks a random port.
     pub first_port: Option<u16>,
-    /// Threads of each node for connections, and for shards; 0 is the default.
+    /// Connection threads and shard threads per node. 0 selects the default.
     pub threads: Option<(u16, u16)>,
-    /// Where each node has its data, in a folder of its own that goes with it; none: with all else.
+    /// Parent directory for each node's temporary data directory. Nodes without an entry use the fleet's directory.
     pub disks: Vec<PathBuf>,
-    /// So much longer each sync of the second node takes; none: as long as its disk does.
+    /// Extra latency added to each sync on the second node.
     pub slower_syncs: Option<Duration>,
-    /// More of their configuration, as TOML.
+    /// Additional TOML appended to each node's configuration.
     pub more: String,
 }
 
@@ -73,26 +73,26 @@ impl Default for Plan {
     }
 }
 
-/// The nodes, and the key to them. They end with this value.
+/// A running local cluster and its credentials. Dropping it stops the nodes.
 pub struct Fleet {
     processes: Vec<Process>,
     secrets: Secrets,
     apis: Vec<Api>,
-    /// These go last: the nodes have their data in them.
+    /// The directories hold the nodes' data, so they must be dropped after the processes.
     folder: Folder,
     _disks: Vec<Folder>,
 }
 
 impl Fleet {
-    /// Starts them, and waits until each shard is on all that are to hold it.
+    /// Starts the nodes and waits until every shard is fully replicated.
     ///
     /// # Errors
-    /// [`FleetError`]; nothing is left then.
+    /// Returns [`FleetError`] after stopping the nodes and removing their files.
     pub async fn start(plan: Plan, say: &dyn Fn(Progress)) -> Result<Fleet, FleetError> {
         let mut first_port = plan.first_port.unwrap_or_else(ports::anywhere);
         for _ in 1..ATTEMPTS {
             match Fleet::attempt(&plan, first_port, say).await {
-                // Most likely another program took one of the ports just now.
+                // Most likely another process has just taken one of the ports.
                 Err(FleetError::NodeEnded { .. }) => first_port = ports::anywhere(),
                 done => return done,
             }
@@ -104,11 +104,11 @@ impl Fleet {
         let folder = Folder::make(plan.prefix)?;
         let disks = plan.disks.iter().map(|place| Folder::make_in(place, plan.prefix)).collect::<Result<Vec<_>, _>>()?;
         let processes = places(&folder, &disks, plan, first_port)?;
-        let patience = WaitLimit::new(START_PATIENCE);
+        let limit = WaitLimit::new(START_TIMEOUT);
         let (first, others) = processes.split_first().expect("a fleet has a node");
         say(Progress::First);
         first.start(&["serve"])?;
-        let (api, secrets) = health::ready(first, patience).await?;
+        let (api, secrets) = health::ready(first, limit).await?;
         let mut apis = vec![api];
         say(Progress::Joining);
         let peer = format!("127.0.0.1:{}", first.settings().cluster_port);
@@ -118,18 +118,18 @@ impl Fleet {
             process.start(&["join", &peer, "--secrets", &secrets_file])?;
         }
         for process in others {
-            apis.push(health::ready(process, patience).await?.0);
+            apis.push(health::ready(process, limit).await?.0);
         }
-        health::whole(&apis[0], (plan.count, patience), say).await?;
+        health::whole(&apis[0], (plan.count, limit), say).await?;
         Ok(Fleet { processes, secrets, apis, folder, _disks: disks })
     }
 
-    /// Each with the API to call it by, in the order of their names.
+    /// Returns each node with its API client, ordered by name.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&Process, &Api)> {
         self.processes.iter().zip(&self.apis)
     }
 
-    /// Those whose process runs.
+    /// Returns the nodes whose process is running.
     pub(crate) fn running(&self) -> impl Iterator<Item = (&Process, &Api)> {
         self.all().filter(|(process, _)| process.runs())
     }
@@ -138,31 +138,31 @@ impl Fleet {
         self.processes.iter().find(|process| process.settings().name == name)
     }
 
-    /// What devices' tokens are signed with.
+    /// Returns the secret that signs device tokens.
     pub(crate) fn jwt_secret(&self) -> &str {
         self.secrets.auth.jwt_secret.expose()
     }
 
-    /// An API key with which everything may be done.
+    /// Returns an API key with full access.
     pub(crate) fn key(&self) -> &str {
         self.secrets.auth.api_keys[0].key.expose()
     }
 
-    /// Where their files are.
+    /// Returns the directory that contains the nodes' files.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Starts a node again on its disk, and waits until the cluster is whole.
+    /// Restarts a node with its existing data and waits until every shard is fully replicated.
     pub(crate) async fn bring_back(&self, place: usize) -> Result<(), FleetError> {
-        let patience = WaitLimit::new(START_PATIENCE);
+        let limit = WaitLimit::new(START_TIMEOUT);
         self.processes[place].start(&["serve"])?;
-        drop(health::ready(&self.processes[place], patience).await?);
-        health::whole(&self.apis[place], (self.processes.len(), patience), &|_| ()).await
+        drop(health::ready(&self.processes[place], limit).await?);
+        health::whole(&self.apis[place], (self.processes.len(), limit), &|_| ()).await
     }
 
-    /// Ends all of them at once.
+    /// Kills all nodes.
     pub(crate) fn end(&self) {
         for process in &self.processes {
             process.kill();
@@ -174,7 +174,7 @@ fn name(number: usize) -> String {
     format!("n{number}")
 }
 
-/// The nodes, configured and not yet started.
+/// Writes each node's configuration without starting it.
 fn places(folder: &Folder, disks: &[Folder], plan: &Plan, first_port: u16) -> Result<Vec<Process>, FleetError> {
     let ports = ports::free(first_port, 2 * plan.count)?;
     let (http_ports, cluster_ports) = ports.split_at(plan.count);

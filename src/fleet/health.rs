@@ -1,4 +1,4 @@
-//! Waits, with a bound, for nodes and for their cluster.
+//! Waits for nodes and the cluster to become ready.
 
 use std::time::{Duration, Instant};
 
@@ -9,39 +9,39 @@ use crate::client::{Api, Cluster, Shard};
 use crate::clock;
 use crate::config::secrets::{self, Secrets};
 
-/// How many nodes hold each shard, at most.
+/// Maximum number of replicas per shard.
 const REPLICATION: usize = 3;
-const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// A node that doesn't answer for so long is not there.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// A node that does not respond within this time is considered down.
 pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
-/// How long leadership may take to be spread; nodes without that serve as well.
-const SPREAD_PATIENCE: Duration = Duration::from_secs(3);
+/// How long to wait for leaders to be balanced. An unbalanced cluster is still usable.
+const BALANCE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long is waited.
+/// A deadline for a polling loop.
 #[derive(Clone, Copy)]
 pub(crate) struct WaitLimit {
     until: Instant,
-    for_so_long: Duration,
+    duration: Duration,
 }
 
 impl WaitLimit {
-    pub(crate) fn new(for_so_long: Duration) -> WaitLimit {
-        WaitLimit { until: clock::monotonic() + for_so_long, for_so_long }
+    pub(crate) fn new(duration: Duration) -> WaitLimit {
+        WaitLimit { until: clock::monotonic() + duration, duration }
     }
 
-    /// Lets a moment pass; an error when the time is over.
+    /// Sleeps for one polling interval, or fails if the deadline has passed.
     async fn moment(&self, what: &'static str) -> Result<(), FleetError> {
         if clock::monotonic() >= self.until {
-            return Err(FleetError::TooSlow { what, seconds: self.for_so_long.as_secs() });
+            return Err(FleetError::TooSlow { what, seconds: self.duration.as_secs() });
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         Ok(())
     }
 }
 
-/// Waits until a node serves, and gives its API. One that ended by itself is an error at once.
-pub(crate) async fn ready(process: &Process, patience: WaitLimit) -> Result<(Api, Secrets), FleetError> {
+/// Waits until a node is ready and returns a client for it. Fails immediately if the process has exited.
+pub(crate) async fn ready(process: &Process, limit: WaitLimit) -> Result<(Api, Secrets), FleetError> {
     loop {
         if let Some(why) = process.has_ended() {
             return Err(why);
@@ -54,23 +54,23 @@ pub(crate) async fn ready(process: &Process, patience: WaitLimit) -> Result<(Api
                 return Ok((api, secrets));
             }
         }
-        patience.moment("the start of a node").await?;
+        limit.moment("node startup").await?;
     }
 }
 
-/// Whether what answers there knows our key. Where two programs start nodes at the same moment and choose the same ports, the other's node may have been faster; ours ends then.
+/// Checks that the responding node accepts our API key. If two programs choose the same ports concurrently, the other
+/// program's node may bind first, and ours then exits.
 async fn is_ours(api: &Api) -> bool {
     tokio::time::timeout(ANSWER_TIMEOUT, api.cluster()).await.is_ok_and(|cluster| cluster.is_ok())
 }
 
-/// Whether a node serves now.
 pub(crate) async fn is_ready(api: &Api) -> bool {
     tokio::time::timeout(ANSWER_TIMEOUT, api.is_ready()).await.unwrap_or(false)
 }
 
-/// Waits until every shard is led, and held by all nodes; and for a while until leadership is spread, so that the owner doesn't change by itself while a person looks for the first
-/// time.
-pub(crate) async fn whole(api: &Api, (count, patience): (usize, WaitLimit), say: &dyn Fn(Progress)) -> Result<(), FleetError> {
+/// Waits until every shard has a leader and all its replicas. Then waits briefly for leaders to be balanced, so that
+/// the owner does not change just as the user opens the demo.
+pub(crate) async fn whole(api: &Api, (count, limit): (usize, WaitLimit), say: &dyn Fn(Progress)) -> Result<(), FleetError> {
     let mut whole_at = None;
     loop {
         if let Ok(Ok(cluster)) = tokio::time::timeout(ANSWER_TIMEOUT, api.cluster()).await {
@@ -79,12 +79,12 @@ pub(crate) async fn whole(api: &Api, (count, patience): (usize, WaitLimit), say:
             say(Progress::Spreading { done, all });
             if done == all && all > 0 {
                 let since = clock::monotonic() - *whole_at.get_or_insert_with(clock::monotonic);
-                if is_even(&cluster, count) || since > SPREAD_PATIENCE {
+                if is_even(&cluster, count) || since > BALANCE_TIMEOUT {
                     return Ok(());
                 }
             }
         }
-        patience.moment("the start of the cluster").await?;
+        limit.moment("cluster startup").await?;
     }
 }
 

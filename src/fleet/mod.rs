@@ -1,7 +1,7 @@
-//! Nodes on this machine: several processes of this binary as one cluster, for the demo and the benches.
+//! Runs a local cluster of child processes for the demo and the benchmarks.
 //!
-//! The rules of the room: nothing of it outlives the process that runs it, however that one ends; everything listens on loopback. It speaks to its nodes as anybody does, over
-//! HTTP, and knows nothing of their inside.
+//! Start with [`Fleet::start`], which takes a [`Plan`]. The nodes listen only on loopback and never outlive the parent
+//! process, however it exits. This module controls them through the public HTTP API and does not use their internals.
 
 mod error;
 mod folder;
@@ -9,7 +9,7 @@ mod ports;
 mod settings;
 mod process;
 mod health;
-#[allow(clippy::module_inception, reason = "the room is named for its main type")]
+#[allow(clippy::module_inception, reason = "the module is named after its main type")]
 mod fleet;
 
 pub use error::FleetError;

@@ -1,4 +1,4 @@
-//! Ports for nodes: below the range that systems give to outgoing connections, so that a node that was killed finds its port free when it comes back.
+//! Chooses node ports below the ephemeral range, so that a killed node finds its port free when it restarts.
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -8,19 +8,19 @@ use rand::RngExt as _;
 use super::FleetError;
 use crate::rng::rng;
 
-/// Where nodes are that were not told otherwise.
+/// The range from which a random first port is chosen.
 const ANYWHERE: std::ops::Range<u16> = 10_000..30_000;
-/// So many ports are looked at before giving up.
+/// Number of ports to try before giving up.
 const TRIED_MAX: u16 = 10_000;
 
-/// Where to look, when there is no better place.
+/// Returns a random port at which to start the search.
 pub(super) fn anywhere() -> u16 {
     rng().random_range(ANYWHERE)
 }
 
-/// So many ports, from `first` on, on which nobody listens.
+/// Finds `count` free ports, starting at `first`.
 pub(super) fn free(first: u16, count: usize) -> Result<Vec<u16>, FleetError> {
-    // Each is held until all are found, so that none is found twice.
+    // Keep each listener open until all are found, so that no port is returned twice.
     let mut held = Vec::with_capacity(count);
     let mut last = io::Error::from(io::ErrorKind::AddrInUse);
     for port in first..first.saturating_add(TRIED_MAX) {
@@ -41,7 +41,7 @@ mod tests {
 
     #[test]
     fn free_ports_are_free_and_different() {
-        let mut ports = free(20_000, 6).expect("some are free");
+        let mut ports = free(20_000, 6).expect("enough free ports");
         assert!(ports.iter().all(|port| *port >= 20_000));
         ports.dedup();
         assert_eq!(ports.len(), 6);

@@ -1,6 +1,8 @@
-//! One node as a child process: started, killed without mercy, started again. It never outlives this process: it is started on a leash, a pipe that the system closes when this process
-//! ends, however it does, and at whose end the child ends itself (`src/cli/leash.rs`). A signal at the parent's death would be another way, but that one comes when the
-//! *thread* that started the child ends, and only Linux has it.
+//! Runs a node as a child process.
+//!
+//! The child never outlives this process. Its stdin is a pipe that the operating system closes when this process exits,
+//! and the child then exits too (see `src/cli/parent_watch.rs`). A parent-death signal is not suitable: it exists only
+//! on Linux, and fires when the *thread* that spawned the child exits.
 
 use std::fs::File;
 use std::io;
@@ -13,20 +15,20 @@ use super::FleetError;
 use super::settings::Settings;
 use crate::clock;
 
-/// The option of `serve` and `join` that puts a node on the leash.
-const LEASH: &str = "--until-stdin-closes";
-/// The option that makes their syncs longer.
+/// The flag of `serve` and `join` that makes a node exit when its stdin closes.
+const UNTIL_STDIN_CLOSES: &str = "--until-stdin-closes";
+/// The flag that adds latency to a node's syncs.
 const SLOWER_SYNCS: &str = "--slower-syncs";
-/// The one variable of ours that a child needs: a build with deliberate bugs does not start without (docs/testing.md). The demo needs no other configuration, so a person's own
-/// settings must not reach its nodes.
-const PASSED_ON: &str = "ENGAGE_MUTANT";
-/// So much of a log is shown when a node ended by itself.
+/// The only `ENGAGE_` variable that children inherit, because a mutant build does not start without it (see
+/// `docs/internals/testing.md`). The others are removed so that the user's settings do not affect these nodes.
+const INHERITED_VARIABLE: &str = "ENGAGE_MUTANT";
+/// Number of log lines to show when a node exits unexpectedly.
 const LOG_LINES: usize = 12;
-/// A node that has not ended so long after its leash is killed.
-const END_PATIENCE: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// A node that is still running this long after its stdin closed is killed.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A node's process, or the place of one.
+/// A node's process, which may or may not be running.
 pub(crate) struct Process {
     settings: Settings,
     slower_syncs: Option<Duration>,
@@ -34,7 +36,7 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// One whose syncs take so much longer than its disk does.
+    /// Creates a stopped node. `slower_syncs` is extra latency added to each sync.
     pub(crate) fn new(settings: Settings, slower_syncs: Option<Duration>) -> Process {
         Process { settings, slower_syncs, child: Mutex::new(None) }
     }
@@ -43,7 +45,7 @@ impl Process {
         &self.settings
     }
 
-    /// Starts it with a verb of this program: `serve`, or `join` and what that needs. One that runs is left alone.
+    /// Starts the node with a subcommand (`serve`, or `join` and its arguments). Does nothing if it is running.
     pub(crate) fn start(&self, verb: &[&str]) -> Result<(), FleetError> {
         let mut child = self.child();
         if child.as_mut().is_some_and(runs) {
@@ -58,34 +60,34 @@ impl Process {
         let log = File::options().create(true).append(true).open(self.settings.log())?;
         let mut command = Command::new(std::env::current_exe()?);
         for (name, _) in std::env::vars_os() {
-            if name.to_string_lossy().starts_with("ENGAGE_") && name != PASSED_ON {
+            if name.to_string_lossy().starts_with("ENGAGE_") && name != INHERITED_VARIABLE {
                 command.env_remove(name);
             }
         }
-        command.args(verb).arg("--config").arg(self.settings.file()).arg(LEASH);
+        command.args(verb).arg("--config").arg(self.settings.file()).arg(UNTIL_STDIN_CLOSES);
         if let Some(delay) = self.slower_syncs {
             command.arg(SLOWER_SYNCS).arg(format!("{}ms", delay.as_millis()));
         }
-        // A group of its own: a ctrl-c in the terminal is for the demo, which then ends its nodes itself.
+        // Use a separate process group so that Ctrl-C reaches only the parent, which then stops its nodes.
         command.process_group(0);
         command.stdin(Stdio::piped()).stdout(log.try_clone()?).stderr(log).spawn()
     }
 
-    /// Ends it at once, as a crash does, and waits until it has ended: that is a moment.
+    /// Kills the process and waits for it to exit. This blocks only briefly.
     pub(crate) fn kill(&self) {
         if let Some(mut child) = self.child().take() {
-            // An error means that it has ended by itself.
+            // An error means that the process has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }
     }
 
-    /// Lets go of the leash, and gives the process a moment to end by itself: one that is killed writes no profile for `packaging/pgo`.
-    fn let_go(&self) {
+    /// Closes stdin and waits briefly for a clean exit. A killed process writes no profile for `packaging/pgo`.
+    fn close_stdin(&self) {
         drop(self.child().as_mut().and_then(|child| child.stdin.take()));
-        let deadline = clock::monotonic() + END_PATIENCE;
+        let deadline = clock::monotonic() + EXIT_TIMEOUT;
         while self.runs() && clock::monotonic() < deadline {
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -93,12 +95,12 @@ impl Process {
         self.child().as_mut().is_some_and(runs)
     }
 
-    /// Its process id, while it runs.
+    /// Returns the process ID while the node is running.
     pub(crate) fn id(&self) -> Option<u32> {
         self.child().as_mut().and_then(|child| runs(child).then(|| child.id()))
     }
 
-    /// Why it ended, if it did so by itself.
+    /// Returns an error with the end of the log if the node exited unexpectedly.
     pub(crate) fn has_ended(&self) -> Option<FleetError> {
         let status = self.child().as_mut().and_then(ended)?;
         let log = std::fs::read_to_string(self.settings.log()).unwrap_or_default();
@@ -108,19 +110,19 @@ impl Process {
     }
 
     fn child(&self) -> MutexGuard<'_, Option<Child>> {
-        self.child.lock().expect("no holder of this lock panics")
+        self.child.lock().expect("lock is not poisoned")
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
-        self.let_go();
+        self.close_stdin();
         self.kill();
     }
 }
 
 fn ended(child: &mut Child) -> Option<ExitStatus> {
-    // A status that can't be read is that of a process which can't be asked any more.
+    // An unreadable status is treated as no status.
     child.try_wait().unwrap_or_default()
 }
 

@@ -1,10 +1,10 @@
-//! One connection, as its client saw it. Decides nothing.
+//! A connection as observed by its client.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::record::{Key, Leave, Session, Transport};
 
-/// An ack or a dismiss that was sent on a connection, and the answer.
+/// An ack or dismiss, with the time of its response.
 #[derive(Clone, Debug)]
 pub struct AckAndAnswer<'a> {
     pub t: u64,
@@ -13,50 +13,50 @@ pub struct AckAndAnswer<'a> {
     pub answered: Option<u64>,
 }
 
-/// One connection.
+/// A summary of one connection's entries.
 #[derive(Clone, Debug)]
 pub struct Connection<'a> {
     pub session: Session,
     pub user: &'a str,
     pub device: &'a str,
     pub node: &'a str,
-    /// When it said hello.
+    /// Time of the hello.
     pub hello: u64,
-    /// The place of the hello.
+    /// Index of the hello entry.
     pub place: usize,
-    /// Among the connections of its device.
+    /// Position among the connections of the same device.
     pub index: usize,
     pub open: &'a [Key],
     pub max_in_flight: usize,
     pub transport: Transport,
     pub welcome: Option<u64>,
-    /// By the client.
+    /// When and how the client ended the connection.
     pub end: Option<(u64, Leave)>,
-    /// By the other side, with the code of its Close frame.
+    /// When the server or network ended the connection, with the close code if there was one.
     pub ended: Option<(u64, Option<u16>)>,
-    /// When it first said that it is hidden.
+    /// When the client first reported that it was hidden.
     pub hidden: Option<u64>,
-    /// By their references.
+    /// Acks and dismisses by reference.
     pub asked: BTreeMap<i64, AckAndAnswer<'a>>,
-    /// Time, code, and whether to try again.
+    /// The time, code and retry flag of each error.
     pub errors: Vec<(u64, &'a str, bool)>,
-    /// When it read it, and ledger time.
+    /// The receive time and ledger time of each withdraw.
     pub withdraws: HashMap<&'a Key, Vec<(u64, u64)>>,
-    /// When it sent a dismiss, and when that was confirmed. One that does not settle puts the delivery off, and frees it.
+    /// When each dismiss was sent and confirmed. A dismiss that does not settle a delivery snoozes and releases it.
     pub dismisses: HashMap<&'a Key, Vec<u64>>,
-    /// The places of all its entries, in their order.
+    /// Indexes of the connection's entries, in order.
     pub seen: Vec<usize>,
 }
 
 impl Connection<'_> {
-    /// When it was over, if it was.
+    /// Returns when the connection ended, if it did.
     #[must_use]
     pub fn over(&self) -> Option<u64> {
         let ends = [self.end.map(|(t, _)| t), self.ended.map(|(t, _)| t)];
         ends.into_iter().flatten().min()
     }
 
-    /// Whether the answer to what bore this reference came by a post of its own.
+    /// Returns whether the response for this reference arrived through a separate POST rather than the stream.
     #[must_use]
     pub fn is_posted(&self, reference: Option<i64>) -> bool {
         self.transport == Transport::Stream && reference.is_some()

@@ -1,17 +1,17 @@
-//! Which nodes had a fault when, and a while after. What a rule excuses by it, the rule says.
+//! The time spans during which faults were active. Each rule decides what they excuse.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::record::Fault;
 
-/// From and to, both included.
+/// An inclusive time range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     pub from: u64,
     pub to: u64,
 }
 
-/// Spans that don't overlap, in their order.
+/// Sorted spans that do not overlap.
 #[derive(Clone, Debug, Default)]
 pub struct Spans(Vec<Span>);
 
@@ -28,14 +28,14 @@ impl Spans {
         Spans(merged)
     }
 
-    /// Whether one of them, made longer by `grace`, overlaps a time.
+    /// Returns whether any span, extended by `grace`, overlaps `from..=to`.
     #[must_use]
     pub fn meets(&self, from: u64, to: u64, grace: u64) -> bool {
         let later = self.0.partition_point(|span| span.to.saturating_add(grace) < from);
         self.0.get(later).is_some_and(|span| span.from <= to)
     }
 
-    /// When the one began that goes on at a time, or was over less than `grace` before.
+    /// Returns the start of the span that contains `t`, after extending each span by `grace`.
     #[must_use]
     pub fn since(&self, t: u64, grace: u64) -> Option<u64> {
         let later = self.0.partition_point(|span| span.to.saturating_add(grace) < t);
@@ -43,7 +43,7 @@ impl Spans {
     }
 }
 
-/// A fault, as it was noted.
+/// A recorded fault.
 #[derive(Clone, Copy, Debug)]
 pub struct Noted {
     pub t: u64,
@@ -59,12 +59,12 @@ pub struct Faults {
     slow: Spans,
     of_links: Spans,
     shaky: Spans,
-    /// Times at which some wall clock jumped.
+    /// Whether any wall clock jumped.
     has_jumps: bool,
 }
 
 impl Faults {
-    /// Of faults in their order; what has not ended by `last` lasted until then.
+    /// Indexes faults given in time order. A fault that never ends lasts until `last`.
     #[must_use]
     pub fn of(noted: &[(u64, String, Fault)], last: u64) -> Faults {
         let mut of_node: HashMap<String, Vec<Noted>> = HashMap::new();
@@ -92,31 +92,31 @@ impl Faults {
         }
     }
 
-    /// The times in which a node was not as it should be.
+    /// Returns whether a node had a fault during a time range, or up to `grace` before it.
     #[must_use]
     pub fn disturbs(&self, node: &str, (from, to): (u64, u64), grace: u64) -> bool {
         self.disturbed.get(node).is_some_and(|spans| spans.meets(from, to, grace))
     }
 
-    /// The times without a majority.
+    /// Returns the spans without a quorum.
     #[must_use]
     pub fn without_majority(&self) -> &Spans {
         &self.without_majority
     }
 
-    /// The times in which links or disks were slow, wherever.
+    /// Returns the spans in which any link or disk was slow.
     #[must_use]
     pub fn slow(&self) -> &Spans {
         &self.slow
     }
 
-    /// The times in which links between nodes broke, or were silent.
+    /// Returns the spans in which links between nodes were broken or unresponsive.
     #[must_use]
     pub fn of_links(&self) -> &Spans {
         &self.of_links
     }
 
-    /// The times in which links broke between nodes that went on.
+    /// Returns the spans in which links between running nodes were unreliable.
     #[must_use]
     pub fn shaky(&self) -> &Spans {
         &self.shaky
@@ -128,14 +128,14 @@ impl Faults {
         self.has_jumps
     }
 
-    /// The faults of a node from a time on, in their order.
+    /// Returns a node's faults from time `t` onwards, in order.
     pub fn since(&self, node: &str, t: u64) -> impl Iterator<Item = Noted> {
         let faults = self.of_node.get(node).map_or(&[][..], Vec::as_slice);
         faults[faults.partition_point(|noted| noted.t < t)..].iter().copied()
     }
 }
 
-/// From each fault that counts to its end.
+/// Returns the span of each fault that `counts` selects.
 fn spans(faults: &[Noted], last: u64, counts: impl Fn(Fault) -> bool) -> Vec<Span> {
     let mut spans = Vec::new();
     let mut began: BTreeMap<Fault, u64> = BTreeMap::new();
@@ -152,18 +152,23 @@ fn spans(faults: &[Noted], last: u64, counts: impl Fn(Fault) -> bool) -> Vec<Spa
     spans
 }
 
-#[test]
-fn spans_are_met_with_their_grace_and_no_later() {
-    let noted: Vec<_> = [(10, Fault::Kill), (20, Fault::Start), (40, Fault::ClockJump), (50, Fault::Delay), (60, Fault::Heal)]
-        .map(|(t, kind)| (t, "n1".to_owned(), kind))
-        .to_vec();
-    let faults = Faults::of(&noted, 100);
-    let disturbs: Vec<bool> = [5, 15, 24, 30, 45, 55, 70].map(|t| faults.disturbs("n1", (t, t), 5)).to_vec();
-    assert_eq!(disturbs, [false, true, true, false, false, true, false]);
-    assert!(faults.slow().meets(58, 59, 0) && !faults.slow().meets(15, 16, 0) && faults.has_jumps());
-    assert!(!faults.disturbs("n2", (0, 100), 0));
-    assert_eq!([49, 55, 65, 66].map(|t| faults.shaky().since(t, 5)), [None, Some(50), Some(50), None]);
-    let broken = Faults::of(&[(10, "n1".to_owned(), Fault::DropClients)], 100);
-    assert!(broken.disturbs("n1", (0, 15), 0) && !broken.disturbs("n1", (16, 100), 5));
-    assert_eq!(faults.since("n1", 45).map(|noted| noted.t).collect::<Vec<_>>(), [50, 60]);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_extend_by_their_grace_period() {
+        let noted: Vec<_> = [(10, Fault::Kill), (20, Fault::Start), (40, Fault::ClockJump), (50, Fault::Delay), (60, Fault::Heal)]
+            .map(|(t, kind)| (t, "n1".to_owned(), kind))
+            .to_vec();
+        let faults = Faults::of(&noted, 100);
+        let disturbs: Vec<bool> = [5, 15, 24, 30, 45, 55, 70].map(|t| faults.disturbs("n1", (t, t), 5)).to_vec();
+        assert_eq!(disturbs, [false, true, true, false, false, true, false]);
+        assert!(faults.slow().meets(58, 59, 0) && !faults.slow().meets(15, 16, 0) && faults.has_jumps());
+        assert!(!faults.disturbs("n2", (0, 100), 0));
+        assert_eq!([49, 55, 65, 66].map(|t| faults.shaky().since(t, 5)), [None, Some(50), Some(50), None]);
+        let broken = Faults::of(&[(10, "n1".to_owned(), Fault::DropClients)], 100);
+        assert!(broken.disturbs("n1", (0, 15), 0) && !broken.disturbs("n1", (16, 100), 5));
+        assert_eq!(faults.since("n1", 45).map(|noted| noted.t).collect::<Vec<_>>(), [50, 60]);
+    }
 }

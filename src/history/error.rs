@@ -1,19 +1,19 @@
-//! Why a file is no history. Each names the file, and the line where there is one.
+//! Errors from reading history files.
 
 use std::io;
 use std::path::PathBuf;
 
-/// What is wrong with a history's files.
+/// The history files are unreadable, malformed or too large.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
-    #[error("{path} can't be read: {error}", path = path.display())]
+    #[error("cannot read {path}: {error}", path = path.display())]
     Io { path: PathBuf, error: io::Error },
     #[error("{path}:{line}: {reason}", path = path.display())]
     Line { path: PathBuf, line: usize, reason: String },
-    #[error("{path} was made with another {what} than {first}; hint: give the files of one run", path = path.display(), first = first.display())]
+    #[error("{path} has a different {what} than {first}; hint: pass only files from the same run", path = path.display(), first = first.display())]
     OtherRun { path: PathBuf, first: PathBuf, what: &'static str },
-    #[error("the files hold more than {max} entries; hint: judge a part of the run, or a shorter one")]
+    #[error("the files contain more than {max} entries; hint: check part of the run, or a shorter run")]
     TooLong { max: usize },
-    #[error("these are more files than {max}; hint: give the files of one run")]
+    #[error("more than {max} files given; hint: pass only files from the same run")]
     TooMany { max: usize },
 }

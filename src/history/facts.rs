@@ -1,5 +1,7 @@
-//! What the rules want to know of a history, sorted by what it is about: connections, keys, names, calls, faults. Made in one walk; decides nothing, but for one thing: entries that
-//! speak of what the history never told are no history, and are said to be so.
+//! Indexes a history by connection, delivery, engagement, call and fault, in one pass.
+//!
+//! The only check made here is for malformed histories, such as an entry for a session that never started. Throughout
+//! the checker, a `place` is an index into the entries.
 
 use std::collections::HashMap;
 
@@ -11,31 +13,31 @@ use super::order::{Moment, Order};
 use super::record::{Entry, Event, Fault, Key, Publish, Run, Scope, Session, Targets};
 use super::violation::{Violation, call_of, session_of};
 
-/// A call of a publisher, with all its tries.
+/// A publisher's call, including all retries.
 #[derive(Clone, Debug)]
 pub struct Call<'a> {
     pub call: u64,
-    /// The place of its first entry.
+    /// Index of the call's first entry.
     pub place: usize,
     pub name: usize,
-    /// None for a withdrawal.
+    /// `None` for a withdrawal.
     pub publish: Option<&'a Publish>,
-    /// The place of the answer for good.
+    /// Index of the final response.
     pub answered: Option<usize>,
-    /// The code that it was refused with.
+    /// The error code, if the call was rejected.
     pub refused: Option<&'a str>,
-    /// A try had no answer: it may have happened, and may still happen.
+    /// An attempt got no response. It may have taken effect, or may still do so.
     pub is_unknown: bool,
 }
 
-/// A user and an engagement's id: all deliveries of it, whatever their window.
+/// A user and engagement ID, with its deliveries in all windows.
 #[derive(Clone, Debug)]
 pub struct Name<'a> {
     pub user: &'a str,
     pub id: &'a str,
-    /// Places in [`Facts::calls`], in their order: publishes and withdrawals.
+    /// Indexes into [`Facts::calls`] of the publishes and withdrawals, in order.
     pub calls: Vec<usize>,
-    /// Places in [`Facts::keys`].
+    /// Indexes into [`Facts::keys`].
     pub keys: Vec<usize>,
     pub scope: Scope,
     pub targets: Targets,
@@ -46,11 +48,11 @@ pub struct Name<'a> {
 pub struct Delivery<'a> {
     pub key: &'a Key,
     pub name: usize,
-    /// The places of all entries about it, in their order.
+    /// Indexes of all entries about this delivery, in order.
     pub seen: Vec<usize>,
 }
 
-/// What is known of a history.
+/// An indexed history.
 pub struct Facts<'a> {
     pub entries: &'a [Entry],
     pub order: Order,
@@ -61,14 +63,14 @@ pub struct Facts<'a> {
     pub names: Vec<Name<'a>>,
     pub calls: Vec<Call<'a>>,
     pub connections: Vec<Connection<'a>>,
-    /// The connections of each device, in their order.
+    /// The connections of each user and device, in order.
     pub devices: HashMap<(&'a str, &'a str), Vec<usize>>,
     pub faults: Faults,
-    /// The payloads of campaigns, by their ids: when each is first on its way to the API.
+    /// For each campaign ID, the payloads and when each was sent to the API.
     pub campaigns: HashMap<&'a str, Vec<(&'a Value, Moment)>>,
-    /// It was brought to its end: the feed was read.
+    /// Whether the run finished and the outcome feed was read.
     pub has_end: bool,
-    /// Why it is no history.
+    /// Violations of the `history` rule.
     pub oddities: Vec<Violation>,
     index: Index<'a>,
 }
@@ -106,7 +108,7 @@ impl<'a> Facts<'a> {
             run: run.clone().unwrap_or_default(),
         };
         if run.is_none() {
-            facts.oddities.push(Violation::new("history", 0, "it has no entry of its run".to_owned()));
+            facts.oddities.push(Violation::new("history", 0, "the history has no run entry".to_owned()));
         }
         let mut noted: Vec<(u64, String, Fault)> = Vec::new();
         for (place, entry) in entries.iter().enumerate() {
@@ -145,7 +147,7 @@ impl<'a> Facts<'a> {
                 if let Some(session) = session_of(what) {
                     match self.index.sessions.get(&session) {
                         Some(index) => on_connection(&mut self.connections[*index], place, entry),
-                        None => self.odd(*t, format!("session {session} says no hello before its {}", what.kind())),
+                        None => self.odd(*t, format!("session {session} has no hello before its {} entry", what.kind())),
                     }
                 }
             }
@@ -178,7 +180,8 @@ impl<'a> Facts<'a> {
     fn publish(&mut self, place: usize, publish: &'a Publish) {
         let name = self.name(&publish.user, &publish.id);
         let known = &mut self.names[name];
-        // One that is for all, or for each device, tells of deliveries that several may hold, even if another was to be for one.
+        // If any publish targets all devices or is device-scoped, several devices may hold the engagement, even if
+        // another publish targeted only one.
         known.scope = if publish.scope == Scope::Device { Scope::Device } else { known.scope };
         known.targets = if publish.targets == Targets::All { Targets::All } else { known.targets };
         let call = publish.call;
@@ -189,14 +192,14 @@ impl<'a> Facts<'a> {
         let t = self.entries[call.place].t;
         self.names[call.name].calls.push(self.calls.len());
         if self.index.calls.insert(call.call, self.calls.len()).is_some() {
-            self.odd(t, format!("call {} begins twice", call.call));
+            self.odd(t, format!("call {} starts twice", call.call));
         }
         self.calls.push(call);
     }
 
     fn on_call(&mut self, place: usize, call: u64, Entry { t, what, .. }: &'a Entry) {
         let Some(known) = self.index.calls.get(&call) else {
-            return self.odd(*t, format!("call {call} is {} before it was made", what.kind()));
+            return self.odd(*t, format!("call {call} has not started before its {} entry", what.kind()));
         };
         let known = &mut self.calls[*known];
         match what {
@@ -232,30 +235,30 @@ impl<'a> Facts<'a> {
         };
         sessions.push(self.connections.len());
         if self.index.sessions.insert(*session, self.connections.len()).is_some() {
-            self.odd(*t, format!("session {session} says hello twice"));
+            self.odd(*t, format!("session {session} has two hello entries"));
         }
         self.connections.push(connection);
     }
 
-    /// The moment of a place.
+    /// Returns the moment of the entry at index `place`.
     #[must_use]
     pub fn moment(&self, place: usize) -> Moment {
         self.order.moment(self.entries, place)
     }
 
-    /// A connection; none where it never said hello.
+    /// Returns a session's connection, or `None` if it has no hello.
     #[must_use]
     pub fn connection(&self, session: Session) -> Option<&Connection<'a>> {
         self.index.sessions.get(&session).map(|index| &self.connections[*index])
     }
 
-    /// A call by its number.
+    /// Looks up a call by its number.
     #[must_use]
     pub fn call_of(&self, call: u64) -> Option<&Call<'a>> {
         self.index.calls.get(&call).map(|index| &self.calls[*index])
     }
 
-    /// A delivery by its key.
+    /// Looks up a delivery by its key.
     #[must_use]
     pub fn delivery(&self, key: &Key) -> Option<&Delivery<'a>> {
         self.index.keys.get(key).map(|index| &self.keys[*index])
@@ -267,12 +270,12 @@ impl<'a> Facts<'a> {
         self.devices.get(&(user, device)).map_or(&[], Vec::as_slice)
     }
 
-    /// The publishes of a name, in their order.
+    /// Returns the publishes of an engagement to a user, in order.
     pub fn publishes<'f>(&'f self, name: &'f Name<'a>) -> impl Iterator<Item = (&'f Call<'a>, &'a Publish)> {
         name.calls.iter().map(|call| &self.calls[*call]).filter_map(|call| Some((call, call.publish?)))
     }
 
-    /// Whether a key is a delivery: not the engagement of scope device that devices get deliveries of.
+    /// Returns false for the key of a device-scoped engagement itself, whose deliveries have per-device keys.
     #[must_use]
     pub fn is_delivery(&self, delivery: &Delivery<'_>) -> bool {
         delivery.key.device.is_some() || self.names[delivery.name].scope == Scope::User
@@ -294,7 +297,7 @@ fn on_connection<'a>(connection: &mut Connection<'a>, place: usize, Entry { t, w
         }
         Event::Confirm { key, reference: Some(reference), .. } => {
             connection.answer(*reference, *t);
-            // An offer that was under way when the client dismissed the one before: the answer puts it off too.
+            // The confirm of a dismiss also snoozes an offer that was in flight when the client sent the dismiss.
             if connection.asked.get(reference).is_some_and(|asked| asked.is_dismiss) {
                 connection.dismisses.entry(key).or_default().push(*t);
             }

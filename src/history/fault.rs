@@ -1,55 +1,55 @@
-//! What was done to the nodes while a history was made: the only thing that the checker knows of them.
+//! Faults injected during a run. They are all that the checker knows about the nodes.
 
 use serde::{Deserialize, Serialize};
 
-/// What was done to a node.
+/// The start or end of a fault on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
-    /// It is ended at once.
+    /// The process is killed.
     Kill,
-    /// It is stopped in its tracks.
+    /// The process is suspended.
     Pause,
-    /// It goes on after a pause.
+    /// The process resumes after a pause.
     Resume,
-    /// It is told to stop.
+    /// The node is asked to shut down.
     Stop,
-    /// It was started again, or has joined, and is ready.
+    /// The node has restarted or joined, and is ready.
     Start,
-    /// It is told to give its leaders and connections away.
+    /// The node is asked to hand over its leadership and connections.
     Drain,
-    /// It is cut off from some or all of the others.
+    /// The node is partitioned from some or all of the others.
     Cut,
-    /// It is cut off from the others in one direction.
+    /// The node is partitioned from the others in one direction.
     CutOneWay,
-    /// It is cut off from some of the others, which reach each other.
+    /// The node is partitioned from some of the others, which can still reach each other.
     PartialCut,
-    /// The last cut, delay, loss or slow disk is over.
+    /// The node's partition, delay, loss or slow disk ends.
     Heal,
-    /// So many nodes are about to be lost that no majority is left. Named for the cluster as a whole.
+    /// The cluster is about to lose its quorum. Recorded for the node `all`.
     NoMajority,
-    /// There is a majority again.
+    /// The cluster has a quorum again.
     Majority,
-    /// Its wall clock jumps. That changes nothing for anybody (G6): it excuses nothing.
+    /// The node's wall clock jumps. This must not affect any guarantee (G6), so it excuses nothing.
     ClockJump,
-    /// It is ended at once and loses its disk.
+    /// The process is killed and its data is deleted.
     Wipe,
-    /// It is new and joins the cluster.
+    /// A new node joins the cluster.
     Join,
-    /// It is taken out of the cluster for good.
+    /// The node is permanently removed from the cluster.
     Remove,
-    /// Its links are slow.
+    /// The node's links are slow.
     Delay,
-    /// Its links lose messages or connections.
+    /// The node's links lose messages or connections.
     Loss,
-    /// Its disk is slow.
+    /// The node's disk is slow.
     SlowDisk,
-    /// The lines to its clients break, all at once; that has no end.
+    /// All client connections of the node are broken. This fault has no duration.
     DropClients,
 }
 
 impl Fault {
-    /// All of them.
+    /// Every variant.
     pub const ALL: [Fault; 20] = [
         Fault::Kill,
         Fault::Pause,
@@ -73,7 +73,7 @@ impl Fault {
         Fault::DropClients,
     ];
 
-    /// What else it ends, where it is the end of others.
+    /// Returns the faults that this entry ends.
     #[must_use]
     pub fn ends(self) -> &'static [Fault] {
         match self {
@@ -85,43 +85,43 @@ impl Fault {
         }
     }
 
-    /// Links between nodes may break by it, and what was under way on them is lost. One that is too slow is taken for broken.
+    /// Returns whether links between nodes may break and lose messages. A link that is too slow counts as broken.
     #[must_use]
     pub fn breaks_links(self) -> bool {
         self.silences() || matches!(self, Fault::Loss | Fault::Delay | Fault::Stop)
     }
 
-    /// Links between nodes that go on break by it, and may break again as soon as they are back.
+    /// Returns whether links between running nodes may break repeatedly.
     #[must_use]
     pub fn shakes_links(self) -> bool {
         matches!(self, Fault::Loss | Fault::Delay)
     }
 
-    /// Its node can't speak for its clients, nor with the owners of its users.
+    /// Returns whether the node may be unable to reach the owners on behalf of its clients.
     #[must_use]
     pub fn silences(self) -> bool {
         matches!(self, Fault::Kill | Fault::Wipe | Fault::Pause | Fault::Cut | Fault::CutOneWay | Fault::PartialCut)
     }
 
-    /// Its node sends its clients away.
+    /// Returns whether the node disconnects its clients.
     #[must_use]
     pub fn sends_away(self) -> bool {
         matches!(self, Fault::Stop | Fault::Drain | Fault::Remove)
     }
 
-    /// It makes everything slow that its node takes part in, whichever node a client is at.
+    /// Returns whether the fault can slow down clients on any node.
     #[must_use]
     pub fn slows(self) -> bool {
         matches!(self, Fault::Delay | Fault::Loss | Fault::SlowDisk)
     }
 
-    /// It is over when it has happened.
+    /// Returns whether the fault has no duration.
     #[must_use]
     pub fn is_momentary(self) -> bool {
         matches!(self, Fault::DropClients)
     }
 
-    /// It disturbs no client.
+    /// Returns whether the fault must have no effect on clients.
     #[must_use]
     pub fn is_harmless(self) -> bool {
         matches!(self, Fault::ClockJump)

@@ -1,4 +1,6 @@
-//! Histories as files: JSON lines, one entry each, one file for each process. Read back whole and merged by time, or refused: an entry that is not understood might be the one that matters.
+//! Reads and writes history files: JSON Lines, with one file per process.
+//!
+//! Any invalid line fails the whole read, because a skipped entry could hide a violation.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
@@ -10,18 +12,18 @@ use serde_json::{Map, Value};
 use super::error::HistoryError;
 use super::record::{Entry, Event, Run};
 
-/// No history of ours comes near.
+/// Far more than any test produces.
 const ENTRIES_MAX: usize = 20_000_000;
 const FILES_MAX: usize = 1_000;
-/// An entry with the largest payload that a publish may bring takes a fraction of it.
+/// Well above the size of an entry with the largest allowed payload.
 const LINE_BYTES_MAX: u64 = 1024 * 1024;
-/// Sessions and calls are numbered by each process for itself: merged, the numbers of the second file begin here, those of the third at twice that.
-const NUMBERS_OF_A_FILE: u64 = 1_000_000_000;
+/// Each process numbers its own sessions and calls. Merging adds this offset times the file's index.
+const NUMBERS_PER_FILE: u64 = 1_000_000_000;
 
 /// Writes the history of one process.
 ///
 /// # Errors
-/// The file can't be written.
+/// Fails if the file cannot be written.
 pub fn write(path: &Path, entries: &[Entry]) -> io::Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     for entry in entries {
@@ -31,10 +33,10 @@ pub fn write(path: &Path, entries: &[Entry]) -> io::Result<()> {
     file.flush()
 }
 
-/// Reads the files of one run, each written by one process, and merges them: in the order of time, `t` counting from the earliest start.
+/// Reads the files of one run and merges them in time order, with `t` relative to the earliest start.
 ///
 /// # Errors
-/// [`HistoryError`], which names the file and the line.
+/// Returns a [`HistoryError`] that names the file and line.
 pub fn read_files(paths: &[impl AsRef<Path>]) -> Result<Vec<Entry>, HistoryError> {
     if paths.len() > FILES_MAX {
         return Err(HistoryError::TooMany { max: FILES_MAX });
@@ -59,17 +61,17 @@ pub fn read_files(paths: &[impl AsRef<Path>]) -> Result<Vec<Entry>, HistoryError
             entry.t = t.ok_or_else(|| HistoryError::Line {
                 path: path.clone(),
                 line: line + 1,
-                reason: "its time is out of all range".to_owned(),
+                reason: "timestamp is out of range".to_owned(),
             })?;
         }
         merged.extend(entries);
     }
-    // Stable: entries of one process stay in their order.
+    // The sort is stable, so entries from one process keep their order.
     merged.sort_by_key(|entry| (entry.t, entry.process));
     Ok(merged)
 }
 
-/// What must be the same in all files of a run.
+/// Checks the settings that must match in all files of a run.
 fn same_run((first_path, first): (&Path, &Run), (path, run): (&Path, &Run)) -> Result<(), HistoryError> {
     let differences = [
         ("lease_ms", first.lease_ms == run.lease_ms),
@@ -98,40 +100,40 @@ fn read_file(path: &Path, process: u16, most: usize) -> Result<(Run, Vec<Entry>)
             break;
         }
         if text.pop() != Some(b'\n') {
-            let reason = if length as u64 == LINE_BYTES_MAX { "it is too long" } else { "it was cut: its end is missing" };
+            let reason = if length as u64 == LINE_BYTES_MAX { "line is too long" } else { "line is truncated: missing newline" };
             return Err(wrong(line, reason.to_owned()));
         }
         let mut entry = parse(&text).map_err(|reason| wrong(line, reason))?;
         match (&entry.what, line) {
             (Event::Run(first), 1) => run = Some(first.clone()),
-            (Event::Run(_), _) => return Err(wrong(line, "a second `run`; hint: each process writes a file of its own".to_owned())),
-            (_, 1) => return Err(wrong(line, "the first line is no `run`".to_owned())),
+            (Event::Run(_), _) => return Err(wrong(line, "duplicate `run` entry; hint: each process must write its own file".to_owned())),
+            (_, 1) => return Err(wrong(line, "the first line must be a `run` entry".to_owned())),
             _ => {}
         }
         if entries.last().is_some_and(|earlier: &Entry| earlier.t > entry.t) {
-            return Err(wrong(line, "its `t` is before that of the line above".to_owned()));
+            return Err(wrong(line, "`t` is earlier than on the previous line".to_owned()));
         }
         if entries.len() == most {
             return Err(HistoryError::TooLong { max: ENTRIES_MAX });
         }
         entry.process = process;
-        renumber(&mut entry.what, process).map_err(|number| wrong(line, format!("the number {number} is too large")))?;
+        renumber(&mut entry.what, process).map_err(|number| wrong(line, format!("session or call number {number} is too large")))?;
         entries.push(entry);
     }
-    let run = run.ok_or_else(|| wrong(1, "the file is empty; its first line is to be a `run`".to_owned()))?;
+    let run = run.ok_or_else(|| wrong(1, "the file is empty; its first line must be a `run` entry".to_owned()))?;
     Ok((run, entries))
 }
 
 fn parse(text: &[u8]) -> Result<Entry, String> {
     let mut fields: Map<String, Value> = serde_json::from_slice(text).map_err(|error| error.to_string())?;
-    let t = fields.remove("t").ok_or("there is no `t`")?;
-    let t = t.as_u64().ok_or_else(|| format!("`t` is {t}, which is no number of microseconds"))?;
-    // Apart from `t`, since what is flattened can't refuse unknown fields.
+    let t = fields.remove("t").ok_or("missing field `t`")?;
+    let t = t.as_u64().ok_or_else(|| format!("`t` is {t}, expected a non-negative integer in microseconds"))?;
+    // `t` is parsed separately because serde cannot combine `flatten` with `deny_unknown_fields`.
     let what = Event::deserialize(Value::Object(fields)).map_err(|error| error.to_string())?;
     Ok(Entry::at(t, what))
 }
 
-/// Makes numbers that are one process's own the history's own. The number that is too large, if one is.
+/// Makes a session or call number unique across files. Returns the number as an error if it is too large.
 fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
     let number = match what {
         Event::Publish(publish) => &mut publish.call,
@@ -166,10 +168,10 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
             return Ok(());
         }
     };
-    if *number >= NUMBERS_OF_A_FILE {
+    if *number >= NUMBERS_PER_FILE {
         return Err(*number);
     }
-    *number += u64::from(process) * NUMBERS_OF_A_FILE;
+    *number += u64::from(process) * NUMBERS_PER_FILE;
     Ok(())
 }
 

@@ -1,19 +1,21 @@
-//! What came before what. Entries of one process are ordered by their places. Of two processes only their clocks tell, as well as they agree: what lies closer together than
-//! that has no order, and no rule may need one.
+//! The happens-before order of entries.
+//!
+//! Entries from one process are ordered by index. Entries from different processes are ordered by timestamp, but only
+//! if they are further apart than the clock error. Otherwise they are concurrent, and no rule may assume an order.
 
 use super::record::{Entry, Event};
 
-/// The wall clock that a file begins with is read in ms.
+/// A file's start time has millisecond precision.
 const ROUNDING_US: u64 = 1_000;
 
 /// The order of a history's entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Order {
-    /// None where all entries are one process's.
+    /// The clock uncertainty. `None` if all entries come from one process.
     slack_us: Option<u64>,
 }
 
-/// A point of that order: comparable with others of the same history.
+/// A position in the order. Only comparable within one history.
 pub type Moment = u64;
 
 impl Order {
@@ -28,41 +30,41 @@ impl Order {
         Order { slack_us: several.then_some(worst.saturating_mul(2)) }
     }
 
-    /// Whether the entries are of several processes.
+    /// Returns whether the entries come from several processes.
     #[must_use]
     pub fn is_loose(self) -> bool {
         self.slack_us.is_some()
     }
 
-    /// The moment of the entry at a place. Never falls from one place to the next.
+    /// Returns the moment of the entry at index `place`. Moments never decrease with the index.
     #[must_use]
     pub fn moment(self, entries: &[Entry], place: usize) -> Moment {
         if self.is_loose() { entries[place].t } else { place as Moment }
     }
 
-    /// Whether the first moment surely came before the second.
+    /// Returns whether `first` definitely happened before `second`.
     #[must_use]
     pub fn is_before(self, first: Moment, second: Moment) -> bool {
         first.saturating_add(self.slack_us.unwrap_or(0)) < second
     }
 }
 
-/// The highest value so far, at any moment: filled in order, looked up by bisection.
+/// A running maximum that can be queried for any moment by binary search.
 #[derive(Clone, Debug, Default)]
 pub struct Highest {
-    /// Invariant: neither moments nor values fall.
+    /// Invariant: moments and values never decrease.
     steps: Vec<(Moment, u64)>,
 }
 
 impl Highest {
-    /// Takes a value of a moment that is not earlier than the last one.
+    /// Adds a value. `moment` must not be earlier than the previous one.
     pub fn push(&mut self, moment: Moment, value: u64) {
         if self.steps.last().is_none_or(|(_, highest)| value > *highest) {
             self.steps.push((moment, value));
         }
     }
 
-    /// The highest value that surely came before a moment.
+    /// Returns the highest value that was definitely added before `moment`.
     #[must_use]
     pub fn before(&self, order: Order, moment: Moment) -> Option<u64> {
         let count = self.steps.partition_point(|(earlier, _)| order.is_before(*earlier, moment));
@@ -70,13 +72,18 @@ impl Highest {
     }
 }
 
-#[test]
-fn the_highest_before_a_moment_is_found() {
-    let mut highest = Highest::default();
-    for (moment, value) in [(1, 5), (2, 3), (4, 8)] {
-        highest.push(moment, value);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn highest_returns_the_earlier_maximum() {
+        let mut highest = Highest::default();
+        for (moment, value) in [(1, 5), (2, 3), (4, 8)] {
+            highest.push(moment, value);
+        }
+        let order = Order::of(&[]);
+        let found: Vec<Option<u64>> = (0..6).map(|moment| highest.before(order, moment)).collect();
+        assert_eq!(found, [None, None, Some(5), Some(5), Some(5), Some(8)]);
     }
-    let order = Order::of(&[]);
-    let found: Vec<Option<u64>> = (0..6).map(|moment| highest.before(order, moment)).collect();
-    assert_eq!(found, [None, None, Some(5), Some(5), Some(5), Some(8)]);
 }

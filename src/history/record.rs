@@ -1,4 +1,4 @@
-//! The entries of a history. `docs/history.md` says what each means; this file decides nothing.
+//! The entries of a history. `docs/reference/history-format.md` describes each kind.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::Value;
 pub use super::fault::Fault;
 pub use super::key::Key;
 
-/// One connection of one device.
+/// Identifies one connection of one device.
 pub type Session = u64;
 
 /// How a client ended its connection.
@@ -17,11 +17,11 @@ pub type Session = u64;
 pub enum Leave {
     /// With a Close frame.
     Closed,
-    /// Without a word.
+    /// Without a Close frame.
     Lost,
 }
 
-/// Whom an engagement is for.
+/// Whether an engagement goes to the active device or to all devices.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Targets {
@@ -30,7 +30,7 @@ pub enum Targets {
     All,
 }
 
-/// For whom there is a delivery of an engagement.
+/// Whether an engagement has one delivery per user or per device.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Scope {
@@ -45,11 +45,12 @@ pub enum Scope {
 pub enum Transport {
     #[default]
     Websocket,
-    /// By server-sent events. What it says goes out by posts of their own, whose answers have no order with what is streamed.
+    /// Server-sent events. The client posts its messages separately, and their responses are not ordered relative to
+    /// the stream.
     Stream,
 }
 
-/// What a full replay buffer does with a publish.
+/// How a full replay buffer handles a publish.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Overflow {
@@ -58,23 +59,22 @@ pub enum Overflow {
     DropOldest,
 }
 
-/// Whether wall clocks can be compared: those of the processes that note, and those of the nodes.
+/// Whether the wall clocks of the recording processes and the nodes can be compared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Clocks {
-    /// To the ms, as on one machine.
+    /// The clocks agree to the millisecond, as on a single machine.
     #[default]
     Agree,
     Apart,
 }
 
-/// Something that somebody saw or did.
+/// A timestamped event.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Entry {
     /// Microseconds since the start.
     pub t: u64,
-    /// Which process noted it: the place of its file among those that were merged. Entries of one process are ordered by their place; those of two only as well as
-    /// their clocks agree.
+    /// Index of the file that the entry was read from. See [`super::order`] for how this affects ordering.
     #[serde(skip)]
     pub process: u16,
     #[serde(flatten)]
@@ -82,14 +82,14 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// One of a history that one process has noted.
+    /// Creates an entry for a single-process history.
     #[must_use]
     pub fn at(t: u64, what: Event) -> Entry {
         Entry { t, process: 0, what }
     }
 }
 
-/// The first entry: what the cluster was told, and when time began.
+/// The first entry: the start time and the cluster's settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
@@ -98,33 +98,33 @@ pub struct Run {
     pub lease_ms: u64,
     pub request_timeout_ms: u64,
     pub seed: u64,
-    /// How far this process's times may be from those of the others, beside the rounding of `wall_ms`.
+    /// Maximum clock offset from the other processes, in addition to the rounding of `wall_ms`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub clock_error_us: u64,
-    /// Of this process and the nodes.
+    /// Whether this process's clock agrees with those of the nodes.
     #[serde(default)]
     pub clocks: Clocks,
-    /// `buffer.max_deliveries`; none where it is not known.
+    /// `buffer.max_deliveries`, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub buffer_max: Option<u64>,
     #[serde(default)]
     pub overflow: Overflow,
-    /// `window.carry`; none where it is not known.
+    /// `window.carry`, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub carry_ms: Option<u64>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_websocket(transport: &Transport) -> bool {
     *transport == Transport::Websocket
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-/// A call of a publisher.
+/// A publish request.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Publish {
@@ -135,18 +135,18 @@ pub struct Publish {
     #[serde(default)]
     pub scope: Scope,
     pub payload: Value,
-    /// The length of a window of its own; none in the session window.
+    /// Length of the engagement's own window. `None` for the session window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window_ms: Option<u64>,
-    /// How often it may be offered; 0 without a limit.
+    /// Maximum number of offers. 0 means no limit.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub max_offers: u64,
-    /// Put off, instead of settled, by a dismiss.
+    /// If set, a dismiss snoozes the delivery for this long instead of settling it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snooze_ms: Option<u64>,
 }
 
-/// A window, as a client was told of it.
+/// A session window as reported to a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Window {
@@ -155,7 +155,7 @@ pub struct Window {
     pub closes_at: u64,
 }
 
-/// What it was.
+/// The content of an [`Entry`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "e", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Event {
@@ -311,7 +311,7 @@ pub enum Event {
 }
 
 impl Event {
-    /// The word for it in the history.
+    /// Returns the value of the `e` field.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -347,7 +347,7 @@ impl Event {
         }
     }
 
-    /// The delivery that it is about, where it is about one.
+    /// Returns the delivery that the event refers to, if any.
     #[must_use]
     pub fn key(&self) -> Option<&Key> {
         match self {

@@ -1,4 +1,4 @@
-//! Takes down a history, from many tasks, in the order in which this process sees it. Bounded: a run that has more to say than that is a fault of the run.
+//! Records a history from many tasks, in the order that this process observes it. Exceeding the entry limit panics.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,7 +9,7 @@ use super::record::{Entry, Event, Fault, Run, Session};
 
 const ENTRIES_MAX: usize = 4_000_000;
 
-/// The shared record.
+/// A shared handle to a history that is being recorded.
 #[derive(Clone)]
 pub struct Recorder(Arc<Inner>);
 
@@ -22,13 +22,13 @@ struct Inner {
 }
 
 impl Recorder {
-    /// Begins a history in real time.
+    /// Starts a history in real time.
     #[must_use]
     pub fn begin(lease_ms: u64, request_timeout_ms: u64, seed: u64) -> Recorder {
         Recorder::begin_now(Run { lease_ms, request_timeout_ms, seed, ..Run::default() })
     }
 
-    /// Begins a history in real time; the wall clock is read here.
+    /// Starts a history in real time and sets `run.wall_ms` from the wall clock.
     #[must_use]
     pub fn begin_now(run: Run) -> Recorder {
         let start = clock::monotonic();
@@ -36,8 +36,8 @@ impl Recorder {
         Recorder::begin_at(Run { wall_ms: clock::wall_ms(), ..run }, now_us)
     }
 
-    /// Begins a history in a time of the caller's: `now_us` gives microseconds since the start, at which the wall clock showed `run.wall_ms`. It is called under the
-    /// record's lock, and must not note anything itself.
+    /// Starts a history with a custom clock. `now_us` returns microseconds since `run.wall_ms`. It is called under the
+    /// recorder's lock and must not record entries.
     #[must_use]
     pub fn begin_at(run: Run, now_us: impl Fn() -> u64 + Send + Sync + 'static) -> Recorder {
         let entries = Mutex::new(vec![Entry::at(0, Event::Run(run))]);
@@ -47,45 +47,45 @@ impl Recorder {
     /// Appends an entry.
     pub fn note(&self, what: Event) {
         let mut entries = self.entries_now();
-        // Under the lock, so that time and place agree.
+        // Read the clock under the lock so that timestamps follow the entry order.
         append(&mut entries, (self.0.now_us)(), what);
     }
 
-    /// Appends an entry of a time that the caller knows; one before the last entry's counts as the last one's, since what is noted later is not earlier.
+    /// Appends an entry with an explicit time. A time before the previous entry is raised to that entry's time.
     pub fn note_at(&self, t_us: u64, what: Event) {
         append(&mut self.entries_now(), t_us, what);
     }
 
-    /// Notes what is done to a node.
+    /// Records a fault on a node.
     pub fn fault(&self, node: &str, kind: Fault) {
         self.note(Event::Fault { node: node.to_owned(), kind });
     }
 
-    /// The number of the next connection.
+    /// Allocates a session number.
     #[must_use]
     pub fn next_session(&self) -> Session {
         self.0.sessions.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// The number of the next call.
+    /// Allocates a call number.
     #[must_use]
     pub fn next_call(&self) -> u64 {
         self.0.calls.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// All of it so far.
+    /// Returns a copy of all entries.
     #[must_use]
     pub fn entries(&self) -> Vec<Entry> {
         self.entries_now().clone()
     }
 
-    /// All of it so far, taken out: for a run that is over, whose history need not be copied.
+    /// Removes and returns all entries. This avoids a copy at the end of a run.
     #[must_use]
     pub fn take(&self) -> Vec<Entry> {
         std::mem::take(&mut *self.entries_now())
     }
 
-    /// Looks at what was added since a place in the history; the place to look from the next time.
+    /// Visits the entries from index `place` onwards and returns the index to continue from.
     pub fn since(&self, place: usize, mut look: impl FnMut(&Entry)) -> usize {
         let entries = self.entries_now();
         entries.iter().skip(place).for_each(&mut look);
@@ -93,7 +93,7 @@ impl Recorder {
     }
 
     fn entries_now(&self) -> MutexGuard<'_, Vec<Entry>> {
-        self.0.entries.lock().expect("no writer panics")
+        self.0.entries.lock().expect("lock is not poisoned")
     }
 }
 
@@ -103,15 +103,20 @@ fn append(entries: &mut Vec<Entry>, t_us: u64, what: Event) {
     entries.push(Entry::at(t, what));
 }
 
-#[test]
-fn time_can_be_given_from_outside_and_never_runs_back() {
-    let now = Arc::new(AtomicU64::new(0));
-    let seen = Arc::clone(&now);
-    let recorder = Recorder::begin_at(Run { wall_ms: 5, ..Run::default() }, move || seen.load(Ordering::Relaxed));
-    now.store(700, Ordering::Relaxed);
-    recorder.note(Event::CaughtUp { session: recorder.next_session() });
-    recorder.note_at(300, Event::CaughtUp { session: recorder.next_session() });
-    recorder.note_at(900, Event::CaughtUp { session: recorder.next_session() });
-    let times: Vec<u64> = recorder.entries().iter().map(|entry| entry.t).collect();
-    assert_eq!(times, [0, 700, 700, 900]);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timestamps_never_decrease() {
+        let now = Arc::new(AtomicU64::new(0));
+        let seen = Arc::clone(&now);
+        let recorder = Recorder::begin_at(Run { wall_ms: 5, ..Run::default() }, move || seen.load(Ordering::Relaxed));
+        now.store(700, Ordering::Relaxed);
+        recorder.note(Event::CaughtUp { session: recorder.next_session() });
+        recorder.note_at(300, Event::CaughtUp { session: recorder.next_session() });
+        recorder.note_at(900, Event::CaughtUp { session: recorder.next_session() });
+        let times: Vec<u64> = recorder.entries().iter().map(|entry| entry.t).collect();
+        assert_eq!(times, [0, 700, 700, 900]);
+    }
 }

@@ -1,4 +1,4 @@
-//! A promise that was broken, and what to show beside it.
+//! Violations, and the entries that explain them.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -7,16 +7,16 @@ use serde::Serialize;
 
 use super::record::{Entry, Event, Key, Session};
 
-/// A promise that was broken.
+/// A violation of a guarantee or another rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Violation {
-    /// `G1`, or the name of a rule that has no number in the contract.
+    /// A guarantee number such as `G1`, or a rule name.
     pub rule: &'static str,
-    /// When, in microseconds of the history.
+    /// Microseconds since the start of the history.
     pub t: u64,
-    /// The delivery that it is about, where it is about one.
+    /// The affected delivery, if any.
     pub key: Option<Key>,
-    /// The connection that it is about, where it is about one.
+    /// The affected connection, if any.
     pub session: Option<Session>,
     pub text: String,
 }
@@ -27,13 +27,13 @@ impl Violation {
         Violation { rule, t, key: None, session: None, text }
     }
 
-    /// It is about this delivery.
+    /// Sets the affected delivery.
     #[must_use]
     pub fn of(self, key: &Key) -> Violation {
         Violation { key: Some(key.clone()), ..self }
     }
 
-    /// It is about this connection.
+    /// Sets the affected connection.
     #[must_use]
     pub fn on(self, session: Session) -> Violation {
         Violation { session: Some(session), ..self }
@@ -46,7 +46,8 @@ impl fmt::Display for Violation {
     }
 }
 
-/// What is known of the key or the connection of a violation: its entries, the calls for it, how the connections that saw it came and went, and all faults.
+/// Returns the entries that are relevant to a violation: those of its key or connection, the related calls, the
+/// lifecycle of each connection that saw the key, and all faults.
 #[must_use]
 pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> {
     let Some(key) = &violation.key else {

@@ -1,4 +1,4 @@
-//! Files are read whole, merged by time, or refused with their name and the line.
+//! Tests for reading, merging and validating history files.
 
 use std::path::PathBuf;
 
@@ -21,7 +21,7 @@ fn write_text(folder: &tempfile::TempDir, name: &str, text: &str) -> PathBuf {
 const RUN: &str = r#"{"t":0,"e":"run","wall_ms":1000,"lease_ms":1,"request_timeout_ms":1,"seed":1}"#;
 
 #[test]
-fn what_is_written_reads_back() {
+fn history_round_trips() {
     let folder = folder();
     let path = folder.path().join("one");
     let entries = Sample::whole().replica("n1", 7, "aa").refused(1).entries;
@@ -30,7 +30,7 @@ fn what_is_written_reads_back() {
 }
 
 #[test]
-fn files_are_merged_by_time_and_their_numbers_kept_apart() {
+fn files_merge_by_time_with_distinct_numbers() {
     let folder = folder();
     let later = RUN.replace("1000", "1002");
     let one = write_text(&folder, "one", &format!("{RUN}\n{}\n{}\n", at(500, 1), at(2_500, 2)));
@@ -53,24 +53,24 @@ fn at(t: u64, session: u64) -> String {
 }
 
 #[test]
-fn what_is_no_history_is_refused_by_file_and_line() {
+fn errors_name_the_file_and_line() {
     let cases = [
         ("", "1: the file is empty"),
         ("{\n", "1: EOF while parsing"),
-        (&at(0, 1), "1: it was cut"),
-        (&format!("{}\n", at(0, 1)), "1: the first line is no `run`"),
-        (&format!("{RUN}\n{RUN}\n"), "2: a second `run`"),
-        (&format!("{RUN}\n{}\n{}\n", at(5, 1), at(4, 1)), "3: its `t` is before"),
+        (&at(0, 1), "1: line is truncated"),
+        (&format!("{}\n", at(0, 1)), "1: the first line must be a `run` entry"),
+        (&format!("{RUN}\n{RUN}\n"), "2: duplicate `run` entry"),
+        (&format!("{RUN}\n{}\n{}\n", at(5, 1), at(4, 1)), "3: `t` is earlier"),
         (&format!("{RUN}\n\n"), "2: EOF"),
-        (&format!("{RUN}\n{{\"e\":\"caught_up\",\"session\":1}}\n"), "2: there is no `t`"),
+        (&format!("{RUN}\n{{\"e\":\"caught_up\",\"session\":1}}\n"), "2: missing field `t`"),
         (&format!("{RUN}\n{{\"t\":-1,\"e\":\"caught_up\",\"session\":1}}\n"), "2: `t` is -1"),
         (&format!("{RUN}\n{{\"t\":1,\"e\":\"caught_up\"}}\n"), "2: missing field `session`"),
         (&format!("{RUN}\n{{\"t\":1,\"e\":\"caught_up\",\"session\":1,\"x\":1}}\n"), "2: unknown field `x`"),
         (&format!("{RUN}\n{{\"t\":1,\"e\":\"nothing\"}}\n"), "2: unknown variant `nothing`"),
         (&format!("{RUN}\n{{\"t\":1,\"e\":\"fault\",\"node\":\"n1\",\"kind\":\"nothing\"}}\n"), "2: unknown variant `nothing`"),
-        (&format!("{RUN}\n{}\n", at(1, 1_000_000_000)), "2: the number 1000000000 is too large"),
+        (&format!("{RUN}\n{}\n", at(1, 1_000_000_000)), "2: session or call number 1000000000 is too large"),
         (&RUN.replace("\"seed\":1", "\"seed\":1,\"x\":1").as_str().to_owned().add_line(), "1: unknown field `x`"),
-        (&format!("{RUN}\n{}\n", " ".repeat(1 << 20)), "2: it is too long"),
+        (&format!("{RUN}\n{}\n", " ".repeat(1 << 20)), "2: line is too long"),
     ];
     for (text, said) in cases {
         let folder = folder();
@@ -79,7 +79,7 @@ fn what_is_no_history_is_refused_by_file_and_line() {
         assert!(error.starts_with(&format!("{}:{said}", path.display())), "{error}");
     }
     let error = read_files(&[folder().path().join("missing")]).unwrap_err().to_string();
-    assert!(error.contains("missing can't be read: "), "{error}");
+    assert!(error.starts_with("cannot read ") && error.contains("missing: "), "{error}");
 }
 
 trait AddLine {
@@ -93,17 +93,17 @@ impl AddLine for String {
 }
 
 #[test]
-fn files_of_two_runs_are_not_mixed() {
+fn files_from_different_runs_are_rejected() {
     let folder = folder();
     let one = write_text(&folder, "one", &format!("{RUN}\n"));
     let two = write_text(&folder, "two", &format!("{}\n", RUN.replace("\"seed\":1", "\"seed\":2")));
     let error = read_files(&[one, two]).unwrap_err().to_string();
-    assert!(error.contains("another seed"), "{error}");
+    assert!(error.contains("different seed"), "{error}");
 }
 
-/// Whatever comes from outside is refused or judged: neither reading nor judging panics.
+/// Histories are untrusted input, so inconsistent entries must not cause a panic.
 #[test]
-fn entries_that_make_no_sense_are_judged_and_not_panicked_at() {
+fn inconsistent_entries_do_not_panic() {
     let whole = Sample::whole().confirm(1, u64::MAX, "shown").hello(3).offer(3, u64::MAX).hello(2).offer(2, 1).end(2, Leave::Lost);
     let whole = whole.dismiss(1).dismissed(1, "dismissed").taken_back(9, "withdrawn").with(|run| run.overflow = Overflow::DropOldest);
     let entries = whole.with(|run| (run.lease_ms, run.wall_ms, run.carry_ms) = (u64::MAX, u64::MAX, Some(u64::MAX))).entries;

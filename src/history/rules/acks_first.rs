@@ -1,5 +1,7 @@
-//! G9: acks carried in a hello are committed before the server decides what to offer on that connection. So an ack of a hello is answered before its key is offered there, and what was confirmed in
-//! the welcome is offered at a later step, or, settled, not at all.
+//! G9: the acks in a hello are committed before the server makes any offer on that connection.
+//!
+//! Each such ack therefore gets its response before its key is offered. A key that the welcome confirmed is offered
+//! only at a later step, or not at all if it settled.
 
 use std::collections::HashMap;
 
@@ -8,11 +10,11 @@ use crate::history::connection::Connection;
 use crate::history::facts::Facts;
 use crate::history::record::{Entry, Event, Key, is_settled};
 
-/// An ack of a hello.
+/// The status of an ack from a hello.
 #[derive(Clone, Copy)]
 enum Answer {
     Due,
-    /// Refused, for now or for good.
+    /// Rejected, whether or not it can be retried.
     Refused,
     Confirmed {
         step: u64,
@@ -27,7 +29,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 
 fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
     let mut acks: HashMap<&Key, Answer> = HashMap::new();
-    // In the order of the hello, as they are answered.
+    // Responses arrive in the order of the hello.
     let mut due: std::collections::VecDeque<&Key> = std::collections::VecDeque::new();
     let mut is_hello = true;
     let mut found = Vec::new();
@@ -42,7 +44,7 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 due.retain(|other| *other != key);
                 acks.insert(key, Answer::Confirmed { step: *step, is_settled: is_settled(state) });
             }
-            // An error in the welcome names no key here: it answers the first ack that waits.
+            // Recorded errors have no key, so an error in the welcome belongs to the first pending ack.
             Event::Error { reference: None, .. } if !is_hello => {
                 if let Some(key) = due.pop_front() {
                     acks.insert(key, Answer::Refused);
@@ -50,10 +52,10 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
             }
             Event::Offer { session, key, step, .. } => {
                 let why = match acks.get(key) {
-                    Some(Answer::Due) => "before the ack of its hello was answered".to_owned(),
-                    Some(Answer::Confirmed { is_settled: true, .. }) => "though its hello's ack had settled it".to_owned(),
+                    Some(Answer::Due) => "before the ack in its hello got a response".to_owned(),
+                    Some(Answer::Confirmed { is_settled: true, .. }) => "although the ack in its hello had settled it".to_owned(),
                     Some(Answer::Confirmed { step: confirmed, .. }) if step <= confirmed => {
-                        format!("though its hello's ack of step {confirmed} was confirmed")
+                        format!("although the ack in its hello was confirmed at step {confirmed}")
                     }
                     _ => continue,
                 };

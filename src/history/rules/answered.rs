@@ -1,10 +1,11 @@
-//! Publishers get through: a call that is tried again for as long as `request_timeout` is answered for good, but where there is no majority, or links or disks are slow.
+//! Availability: a call that is retried for `request_timeout` gets a final response, unless the quorum is lost or links
+//! or disks are slow.
 
 use crate::history::Violation;
 use crate::history::facts::Facts;
 use crate::history::record::{Entry, Event};
 
-/// So long after a majority is back, a publish may still fail.
+/// A publish may still fail for this long after a fault ends.
 const GRACE_US: u64 = 5_000_000;
 
 #[must_use]
@@ -15,13 +16,13 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         let began = facts.call_of(*call).map_or(*t, |call| facts.entries[call.place].t);
         let is_excused = facts.faults.without_majority().meets(began, *t, GRACE_US) || facts.faults.slow().meets(began, *t, GRACE_US);
         if !is_excused {
-            found.push(Violation::new("refused", *t, format!("call {call} was tried in vain for as long as it may take: {why}")));
+            found.push(Violation::new("refused", *t, format!("call {call} did not succeed within the request timeout: {why}")));
         }
     }
     found
 }
 
-/// The longest time that a call took until it was answered for good, in ms.
+/// Returns the longest duration of a call, including retries.
 #[must_use]
 pub fn longest_publish_ms(facts: &Facts<'_>) -> u64 {
     let took = facts.entries.iter().filter_map(|Entry { t, what, .. }| match what {

@@ -1,7 +1,9 @@
-//! The replay buffer has its bound: no user ever has more unsettled deliveries than `buffer_max` for each id that was theirs, and what was refused because of it stays absent.
+//! The replay buffer is bounded. A user never has more than `buffer_max` unsettled deliveries for each of their IDs,
+//! and a publish that was rejected with `buffer_full` has no effect.
 //!
-//! The feed tells in order, per user, what was published and what settled: the count between is exact for scope user, and no more than the truth for scope device (a delivery counts from its first
-//! outcome on). A refusal is certain only where no try of any publish of that name may have happened.
+//! The outcome feed lists publishes and settlements in order per user. The resulting count is exact for user scope. For
+//! device scope it is a lower bound, because a delivery counts only from its first outcome. A rejection is certain only
+//! if no attempt to publish that engagement may have taken effect.
 
 use std::collections::{HashMap, HashSet};
 
@@ -12,14 +14,14 @@ use crate::history::record::{Entry, Event, Key, Scope};
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = too_many(facts);
-    found.extend(facts.names.iter().filter_map(|name| refused_and_there(facts, name)));
+    found.extend(facts.names.iter().filter_map(|name| rejected_but_present(facts, name)));
     found
 }
 
-/// What the feed has told of one user so far.
+/// One user's buffer, reconstructed from the feed.
 #[derive(Default)]
 struct BufferedOfUser<'a> {
-    /// Deliveries, and engagements for each device that no device has got yet.
+    /// Deliveries, and device-scoped engagements that no device has received yet.
     unsettled: HashSet<&'a Key>,
     cursors: HashSet<&'a str>,
     is_over: bool,
@@ -37,7 +39,7 @@ fn too_many(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
         let Event::Outcome { key, outcome, state, cursor, .. } = what else { continue };
-        // What a campaign brings takes no place in it.
+        // Campaign deliveries do not count towards the limit.
         if facts.campaigns.contains_key(key.id.as_str()) {
             continue;
         }
@@ -57,15 +59,15 @@ fn too_many(facts: &Facts<'_>) -> Vec<Violation> {
         let max = max * id_counts.get(key.user.as_str()).copied().unwrap_or(1);
         if held.unsettled.len() > max && !held.is_over {
             held.is_over = true;
-            let text = format!("{} has {} unsettled deliveries with {key}, more than {max}", key.user, held.unsettled.len());
+            let text = format!("{} has {} unsettled deliveries including {key}, above the limit of {max}", key.user, held.unsettled.len());
             found.push(Violation::new("buffer", *t, text).of(key));
         }
     }
     found
 }
 
-/// All publishes of a name were refused for good, and yet it is seen.
-fn refused_and_there(facts: &Facts<'_>, name: &Name<'_>) -> Option<Violation> {
+/// Finds an engagement that appears in the history although all its publishes were rejected.
+fn rejected_but_present(facts: &Facts<'_>, name: &Name<'_>) -> Option<Violation> {
     let mut publishes = facts.publishes(name).peekable();
     publishes.peek()?;
     let is_refused = |is_unknown: bool, code: Option<&str>| !is_unknown && code == Some("buffer_full");
@@ -75,7 +77,7 @@ fn refused_and_there(facts: &Facts<'_>, name: &Name<'_>) -> Option<Violation> {
     let delivery = &facts.keys[*name.keys.first()?];
     let place = delivery.seen.first()?;
     let Entry { t, what, .. } = &facts.entries[*place];
-    let scope = if name.scope == Scope::Device { " for each device" } else { "" };
-    let text = format!("{}/{}{scope} was refused for a full buffer, and yet there is its {}", name.user, name.id, what.kind());
+    let scope = if name.scope == Scope::Device { " (device scope)" } else { "" };
+    let text = format!("{}/{}{scope} was rejected with buffer_full, but appears in an entry of kind {}", name.user, name.id, what.kind());
     Some(Violation::new("buffer", *t, text).of(delivery.key))
 }

@@ -1,4 +1,6 @@
-//! A campaign reaches each person once, and its totals are those of the feed. In a history, an id stands for one campaign, however often that was edited, and its window is `forever`.
+//! A campaign reaches each user once, and its totals match the outcome feed.
+//!
+//! In a history, an ID refers to one campaign through all its edits, and the campaign's window is `forever`.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +8,7 @@ use crate::history::Violation;
 use crate::history::facts::Facts;
 use crate::history::record::{Entry, Event, is_settled};
 
-/// States that totals and the feed both tell.
+/// States that appear in both the totals and the feed.
 const SETTLED: [&str; 5] = ["completed", "dismissed", "expired", "withdrawn", "dropped"];
 
 #[must_use]
@@ -27,7 +29,7 @@ fn offered_twice(facts: &Facts<'_>) -> Vec<Violation> {
             Some((delivery.key, seen.find(|entry| matches!(entry.what, Event::Offer { .. }))?.t))
         });
         for (key, t) in offers.skip(1) {
-            let text = format!("{} was offered campaign {} once more, as {key}", name.user, name.id);
+            let text = format!("{} was offered campaign {} a second time, as {key}", name.user, name.id);
             found.push(Violation::new("campaign", t, text).of(key));
         }
     }
@@ -51,7 +53,7 @@ fn miscounted(facts: &Facts<'_>) -> Vec<Violation> {
         for state in SETTLED {
             let told = feed.get(&(id.as_str(), state)).copied().unwrap_or(0);
             if let Some(counted) = totals.get(state).filter(|counted| **counted != told) {
-                let text = format!("campaign {id} counts {counted} people as {state}, and the feed tells of {told}");
+                let text = format!("campaign {id} counts {counted} users as {state}, but the feed has {told}");
                 found.push(Violation::new("campaign", *t, text));
             }
         }

@@ -1,5 +1,7 @@
-//! Conservation: what was published is what has settled, by reason, and what is open. By the feed, which tells both ends of each delivery, and by what the API said at the end; so it holds of
-//! histories with a whole feed alone. Engagements of scope device are published once and settle on each device: of those only the reasons are judged.
+//! Conservation: the published deliveries equal the settled deliveries plus the open ones.
+//!
+//! This rule needs the complete outcome feed and the final API state. A device-scoped engagement is published once but
+//! settles per device, so only its reasons are checked.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +9,7 @@ use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
 use crate::history::record::{Event, is_settled};
 
-/// What the feed and the API say of one delivery.
+/// The state of one delivery according to the feed and the API.
 #[derive(Default)]
 struct Ends<'a> {
     is_published: bool,
@@ -15,7 +17,7 @@ struct Ends<'a> {
     is_open: bool,
 }
 
-/// How many deliveries ended how: `completed`, `expired/ttl`, and `open`.
+/// Number of deliveries by final state, such as `completed` or `expired/ttl`, plus `open`.
 pub type Balance = BTreeMap<String, usize>;
 
 #[must_use]
@@ -31,7 +33,7 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
         if let Some((state, reason)) = ends.settled {
             let word = reason.map_or_else(|| state.to_owned(), |reason| format!("{state}/{reason}"));
             if !may_be(state, reason) {
-                say(format!("{key} settled as {word}, which is no state with its reason"));
+                say(format!("{key} settled as {word}, which is not a valid state and reason"));
             }
             *balance.entry(word).or_default() += 1;
         } else if ends.is_open {
@@ -39,8 +41,8 @@ pub fn violations(facts: &Facts<'_>) -> (Vec<Violation>, Balance) {
         }
         let is_single = delivery.key.device.is_none() && facts.is_delivery(delivery);
         match (ends.is_published, ends.settled.is_some() || ends.is_open) {
-            (true, false) if is_single => say(format!("{key} was published, and has neither settled nor is it open")),
-            (false, true) if is_single => say(format!("{key} has settled or is open, and was never published")),
+            (true, false) if is_single => say(format!("{key} was published, but is neither settled nor open")),
+            (false, true) if is_single => say(format!("{key} is settled or open, but was never published")),
             _ => {}
         }
     }
@@ -60,7 +62,7 @@ fn ends<'a>(facts: &Facts<'a>, delivery: &Delivery<'a>) -> Ends<'a> {
     ends
 }
 
-/// Whether the contract knows this reason of this state. A history may leave reasons out.
+/// Returns whether `reason` is valid for `state`. A history may omit reasons.
 fn may_be(state: &str, reason: Option<&str>) -> bool {
     match reason {
         None => is_settled(state),

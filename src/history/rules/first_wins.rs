@@ -1,5 +1,8 @@
-//! G3: the first publish of a key wins. A later one is a duplicate, or, with other content, refused; it is told the state that the first is in, and what is offered is what the first one
-//! brought. In a later window, or after one of its own, the same name is a new delivery; one that was seen counts on for `carry`.
+//! G3: the first publish of a key wins.
+//!
+//! A later publish is a duplicate, or is rejected if its content differs. The response reports the state of the first
+//! publish, and offers carry the first payload. In a later window the same ID is a new delivery, but a delivery that
+//! the user saw blocks it for `carry`.
 
 use std::collections::HashMap;
 
@@ -13,7 +16,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for name in &facts.names {
         found.extend(created_twice(facts, name));
-        found.extend(refused_alone(facts, name));
+        found.extend(conflict_without_cause(facts, name));
         found.extend(offered_while_carried(facts, name));
     }
     for delivery in &facts.keys {
@@ -23,22 +26,22 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     found
 }
 
-/// A call that was answered 201, with what it opened.
+/// A publish that returned 201, and the window that it used.
 struct Created {
     t: u64,
     call: u64,
     window: Option<String>,
     closes_at: Option<u64>,
-    /// The ledger time of the publish, where the length of its own window tells it.
+    /// Ledger time of the publish. Known only if the engagement has its own window.
     opened_at: Option<u64>,
 }
 
-/// No two publishes make the same delivery; and none makes one while an earlier one of that name stands in an open window.
+/// Finds publishes that created the same delivery, or created one while an earlier delivery's window was open.
 fn created_twice(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     let mut earlier: HashMap<Option<String>, u64> = HashMap::new();
     let mut open_until: Option<(u64, u64)> = None;
     let mut created: Vec<Created> = facts.publishes(name).filter_map(|(call, publish)| created_by(facts, call, publish)).collect();
-    // In the order of ledger time, as far as it is known.
+    // Sort by ledger time where it is known.
     created.sort_by_key(|created| created.closes_at);
     let mut found = Vec::new();
     for Created { t, call, window, closes_at, opened_at } in created {
@@ -67,8 +70,8 @@ fn created_by(facts: &Facts<'_>, call: &Call<'_>, publish: &Publish) -> Option<C
     Some(Created { t: *t, call: call.call, window, closes_at: *closes_at, opened_at })
 }
 
-/// Refused as different, though nobody sent anything else under that name.
-fn refused_alone(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
+/// Finds 409 responses where all publishes had the same content.
+fn conflict_without_cause(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     let mut publishes = facts.publishes(name);
     let Some((_, first)) = publishes.next() else { return Vec::new() };
     let is_same = |other: &Publish| Publish { call: 0, ..other.clone() } == Publish { call: 0, ..first.clone() };
@@ -80,12 +83,12 @@ fn refused_alone(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
         _ => None,
     });
     let say = |(t, call)| {
-        Violation::new("G3", t, format!("call {call} for {}/{} was refused as different, but nobody sent another one", name.user, name.id))
+        Violation::new("G3", t, format!("call {call} for {}/{} returned 409, but no different content was published", name.user, name.id))
     };
     refused.map(say).collect()
 }
 
-/// A duplicate is told no less than was confirmed before it was sent.
+/// Finds duplicate responses that report less progress than was confirmed before the request.
 fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let (mut settled, mut steps) = (Highest::default(), Highest::default());
     for place in &delivery.seen {
@@ -102,23 +105,23 @@ fn reported(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     for place in &delivery.seen {
         let Entry { t, what: Event::Published { call, state: Some(state), step, .. }, .. } = &facts.entries[*place] else { continue };
         let Some(made) = facts.call_of(*call) else { continue };
-        // An engagement for each device is told as its first device has it.
+        // A device-scoped engagement reports the state of its first device.
         if !facts.is_delivery(delivery) {
             continue;
         }
         let (sent, step) = (facts.moment(made.place), step.unwrap_or(0));
         let mut say = |text| found.push(Violation::new("G3", *t, text).of(key));
         if settled.before(facts.order, sent).is_some() && !is_settled(state) {
-            say(format!("call {call} was told that {key} is {state}, which was settled before"));
+            say(format!("call {call} reported {key} as {state}, but it had already settled"));
         }
         if let Some(confirmed) = steps.before(facts.order, sent).filter(|confirmed| *confirmed > step) {
-            say(format!("call {call} was told that {key} is at step {step}, when {confirmed} was confirmed"));
+            say(format!("call {call} reported {key} at step {step}, but step {confirmed} was already confirmed"));
         }
     }
     found
 }
 
-/// What is offered is what the publish brought that was answered 201.
+/// Finds offers whose payload differs from that of the publish that returned 201.
 fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let first = delivery.seen.iter().find_map(|place| match &facts.entries[*place].what {
         Event::Published { call, status: 201, .. } => facts.call_of(*call)?.publish,
@@ -132,7 +135,7 @@ fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
             && *payload != first.payload
         {
             let text = format!(
-                "{key} was offered to session {session} with another payload than call {} brought, which was the first",
+                "{key} was offered to session {session} with a different payload than the first publish, call {}",
                 first.call
             );
             found.push(Violation::new("G3", *t, text).of(key).on(*session));
@@ -141,7 +144,8 @@ fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     found
 }
 
-/// Nothing is seen twice within `carry`, also across a rollover. When a delivery settled, the feed says to the ms; a window of its own carries nothing.
+/// Finds engagements that are offered again within `carry` of settling, even in a new window. The outcome feed gives
+/// the exact settle time. Engagements with their own window have no carry.
 fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
     let Some(carry_ms) = facts.run.carry_ms.filter(|_| name.scope == Scope::User && name.keys.len() > 1) else { return Vec::new() };
     if facts.publishes(name).any(|(_, publish)| publish.window_ms.is_some()) {
@@ -167,7 +171,7 @@ fn offered_while_carried(facts: &Facts<'_>, name: &Name<'_>) -> Vec<Violation> {
         if other != key && *at < settled_at.saturating_add(carry_ms) {
             let key = facts.keys[key].key;
             let text = format!(
-                "{key} was offered with time {at}, though {} settled at {settled_at} and counts for {carry_ms} ms",
+                "{key} was offered at ledger time {at}, but {} settled at {settled_at} and blocks it for {carry_ms} ms",
                 facts.keys[other].key
             );
             found.push(Violation::new("carry", *t, text).of(key).on(*session));

@@ -1,4 +1,5 @@
-//! A webhook gets every outcome of what is published after it was made: at least once, and each user's, as they come for the first time, in the order of the feed.
+//! A webhook receives, at least once, every outcome of deliveries that were published after it was created. For each
+//! user, the first arrivals are in feed order.
 
 use std::collections::HashMap;
 
@@ -7,10 +8,10 @@ use crate::history::facts::{Call, Delivery, Facts};
 use crate::history::order::Moment;
 use crate::history::record::Event;
 
-/// What came of the outcomes of one user.
+/// The webhook's progress through one user's outcomes.
 #[derive(Default)]
 struct Arrivals {
-    /// All that follow must come, too.
+    /// Whether all further outcomes must arrive.
     is_due: bool,
     last: usize,
 }
@@ -38,16 +39,16 @@ fn violations_of(facts: &Facts<'_>, hook: &str, made: Moment) -> Vec<Violation> 
         of_user.is_due |= facts.delivery(key).is_some_and(|delivery| is_newer(facts, delivery, made));
         let mut say = |text| found.push(Violation::new("webhook", facts.last, text).of(key));
         match first.get(name_of(cursor)) {
-            None if of_user.is_due => say(format!("{hook} never got that {key} was {outcome}")),
+            None if of_user.is_due => say(format!("webhook {hook} never received the {outcome} outcome of {key}")),
             None => {}
-            Some(arrived) if *arrived < of_user.last => say(format!("{hook} got that {key} was {outcome} after what followed it")),
+            Some(arrived) if *arrived < of_user.last => say(format!("webhook {hook} received the {outcome} outcome of {key} out of order")),
             Some(arrived) => of_user.last = *arrived,
         }
     }
     found
 }
 
-/// Where each outcome came for the first time.
+/// Returns the entry index at which each outcome first arrived.
 fn first_arrivals<'a>(facts: &Facts<'a>, of: &str) -> HashMap<&'a str, usize> {
     let mut first = HashMap::new();
     for (place, entry) in facts.entries.iter().enumerate() {
@@ -60,7 +61,8 @@ fn first_arrivals<'a>(facts: &Facts<'a>, of: &str) -> HashMap<&'a str, usize> {
     first
 }
 
-/// Whether all that made a delivery came after the hook was there. What another id of the person brought along was made before, and publishing it again makes nothing.
+/// Returns whether a delivery was definitely created after the webhook. A delivery that came from a merged ID was
+/// created earlier, and publishing it again creates nothing.
 fn is_newer(facts: &Facts<'_>, delivery: &Delivery<'_>, made: Moment) -> bool {
     let calls = || facts.names[delivery.name].calls.iter().map(|call| &facts.calls[*call]);
     let is_maker = |call: &Call<'_>| {
@@ -70,7 +72,7 @@ fn is_newer(facts: &Facts<'_>, delivery: &Delivery<'_>, made: Moment) -> bool {
     calls().any(is_maker) && calls().all(|call| facts.order.is_before(made, facts.moment(call.place)))
 }
 
-/// What stands before the dot names an outcome.
+/// Returns the part of a cursor before the dot, which identifies the outcome.
 fn name_of(cursor: &str) -> &str {
     cursor.split_once('.').map_or(cursor, |(name, _)| name)
 }

@@ -1,5 +1,8 @@
-//! On one live connection nothing is offered twice without a withdraw, or a dismiss that puts it off, in between, what the client says it has on its screen included; and never more than
-//! `max_in_flight` at once; what was acked and not answered may be done, and counts no more.
+//! Checks the offers on a single connection.
+//!
+//! - A delivery is not offered again without a withdraw or snooze in between. This includes keys in the hello's `open`.
+//! - The connection holds at most `max_in_flight` deliveries. A delivery with an unconfirmed ack may already be
+//!   settled, so it is not counted.
 
 use std::collections::HashSet;
 
@@ -23,11 +26,11 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
             Event::Offer { session, key, .. } => {
                 let mut say = |rule, text| found.push(Violation::new(rule, *t, text).of(key).on(*session));
                 if !holds.insert(key) {
-                    say("twice", format!("{key} was offered to session {session}, which holds it"));
+                    say("twice", format!("{key} was offered to session {session}, which already holds it"));
                 }
                 let (count, max) = (holds.difference(&acked).count(), connection.max_in_flight);
                 if count > max {
-                    say("in flight", format!("session {session} holds {count} with {key}, more than {max}"));
+                    say("in flight", format!("session {session} holds {count} deliveries including {key}, above its limit of {max}"));
                 }
             }
             Event::Withdraw { key, .. } => {
@@ -38,12 +41,12 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 if step.is_none() {
                     dismissed.insert(key);
                 }
-                // It may be streamed again before the answer to the post is read.
+                // A new offer on the stream may overtake the response to the POST.
                 if step.is_none() && connection.transport == Transport::Stream {
                     holds.remove(key);
                 }
             }
-            // A dismiss that is confirmed and does not settle has put it off.
+            // A confirmed dismiss that does not settle the delivery has snoozed it.
             Event::Confirm { key, state, .. } => {
                 acked.remove(key);
                 if dismissed.remove(key) || is_settled(state) {

@@ -1,10 +1,10 @@
-//! Whoever had two ids is one user: in a history with merges, all that was noted of the one is judged as the other's, from the start. So every rule holds for the person, whatever id was in use when.
+//! Rewrites merged user IDs to their final ID throughout a history, so that the rules hold per user across a merge.
 
 use std::collections::HashMap;
 
 use crate::history::record::{Entry, Event, Publish};
 
-/// The entries, with the ids that people have in the end; none where nobody had two.
+/// Returns the entries with final user IDs, or `None` if the history has no merges.
 #[must_use]
 pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
     let merges = entries.iter().filter_map(|entry| match &entry.what {
@@ -17,7 +17,7 @@ pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
     }
     let last = |user: &str| {
         let mut now = user;
-        // No chain is longer than there are merges.
+        // A chain is at most as long as the number of merges.
         for _ in 0..later.len() {
             now = later.get(now).copied().unwrap_or(now);
         }
@@ -31,7 +31,7 @@ pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
     Some(entries.iter().map(renamed).collect())
 }
 
-/// The users whom an entry names.
+/// Returns the user IDs in an entry.
 fn users(what: &mut Event) -> Vec<&mut String> {
     match what {
         Event::Publish(Publish { user, .. }) | Event::TakeBack { user, .. } | Event::TakenBack { user, .. } | Event::Merge { user, .. } => {

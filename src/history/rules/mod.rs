@@ -1,4 +1,7 @@
-//! Rules.
+//! The checker's rules.
+//!
+//! Each module checks one guarantee or a few related properties, and has a `violations` function that takes the indexed
+//! history. [`crate::history`] maps rule names to modules. [`merged`] is a preprocessing step.
 
 pub mod never_again;
 pub mod nothing_lost;

@@ -1,5 +1,7 @@
-//! G1: what was settled by a confirm is never offered again: not to a later hello, not on a connection that had the confirm, and with no later ledger time on any. And a claim has one winner:
-//! no two devices are told that their ack settled a key.
+//! G1: a delivery is never offered again after a confirm has settled it.
+//!
+//! This covers connections with a later hello, connections that received the confirm, and any offer with a later ledger
+//! time. In addition, at most one device receives a settling confirm with `yours` set.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -8,16 +10,16 @@ use crate::history::facts::{Delivery, Facts};
 use crate::history::order::Moment;
 use crate::history::record::{Entry, Event, Session, is_settled};
 
-/// What the confirms say that settle a key.
+/// A summary of the confirms that settled a key.
 #[derive(Default)]
 struct Settled<'a> {
-    /// The first one that anybody read.
+    /// When the first confirm was received.
     first: Option<Moment>,
-    /// The earliest ledger time of any.
+    /// The earliest ledger time of any confirm.
     at: Option<u64>,
-    /// The connections that were told, and at which place.
+    /// The entry index of the first confirm on each connection.
     told: HashMap<Session, usize>,
-    /// The devices that were told that they did it.
+    /// The devices that received a confirm with `yours` set.
     winners: BTreeSet<&'a str>,
 }
 
@@ -35,7 +37,7 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
         let Some(connection) = facts.connection(*session).filter(|_| is_settled(state)) else { continue };
         settled.first.get_or_insert(facts.moment(*place));
         settled.at = Some(settled.at.map_or(*at, |earlier| earlier.min(*at)));
-        // What was streamed before a posted answer may be read after it.
+        // The response to a POST may overtake an earlier message on the stream.
         if !connection.is_posted(*reference) {
             settled.told.entry(*session).or_insert(*place);
         }
@@ -55,11 +57,11 @@ fn offered(facts: &Facts<'_>, delivery: &Delivery<'_>, place: usize, settled: &S
     let Entry { t, what: Event::Offer { session, at, .. }, .. } = &facts.entries[place] else { return None };
     let hello = facts.moment(facts.connection(*session)?.place);
     let why = if settled.first.is_some_and(|first| facts.order.is_before(first, hello)) {
-        "whose hello came after its confirm".to_owned()
+        "whose hello came after the confirm".to_owned()
     } else if settled.told.get(session).is_some_and(|told| *told < place) {
-        "which had its confirm".to_owned()
+        "which had already received the confirm".to_owned()
     } else if settled.at.is_some_and(|settled| settled < *at) {
-        format!("with time {at}, after its confirm with {:?}", settled.at)
+        format!("at ledger time {at}, after the confirm at {:?}", settled.at)
     } else {
         return None;
     };

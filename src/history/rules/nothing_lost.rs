@@ -1,5 +1,7 @@
-//! G2: what was accepted settles exactly once, with a reason, and the feed says so; nobody is told another state than the feed. A history that was not brought to its end says nothing of what
-//! became of things. What is still open then, the API says (`last`); what neither the feed nor the API knows is lost.
+//! G2: an accepted delivery settles exactly once, and clients see the same final state as the outcome feed.
+//!
+//! This rule applies only to runs that finished. A `last` entry reports a delivery that is still open. A delivery that
+//! neither the feed nor the API accounts for is lost.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +9,15 @@ use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
 use crate::history::record::{Entry, Event, is_settled};
 
-/// What is said of a delivery.
+/// The reported states of one delivery.
 #[derive(Default)]
 struct Statement<'a> {
     is_accepted: bool,
-    /// State by cursor: the feed may tell a line twice.
+    /// Settled states by cursor, because the feed may repeat an outcome.
     feed: BTreeMap<&'a str, &'a str>,
-    /// When somebody was first told that it is settled, and how.
+    /// The time and state of the first report that the delivery settled.
     settled: Option<(u64, &'a str)>,
-    /// The API said at the end that it is not settled.
+    /// The API reported the delivery as unsettled at the end of the run.
     is_open: bool,
 }
 
@@ -33,18 +35,18 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     let mut say = |rule, t, text| found.push(Violation::new(rule, t, text).of(key));
     if told.feed.len() > 1 {
-        say("settles once", facts.last, format!("{key} settled {} times by the feed: {:?}", told.feed.len(), told.feed));
+        say("settles once", facts.last, format!("{key} settled {} times in the feed: {:?}", told.feed.len(), told.feed));
     }
     if told.feed.is_empty() && told.is_accepted && !told.is_open && told.settled.is_none() {
-        say("G2", facts.last, format!("{key} was accepted, and neither settled by the feed nor is it said to be open: it is lost"));
+        say("G2", facts.last, format!("{key} is lost: it was accepted, but is neither settled in the feed nor reported as open"));
     }
     if let Some((t, state)) = told.settled
         && !told.feed.values().any(|other| *other == state)
     {
-        say("G2", t, format!("{key} is {state}, but the feed says {:?}", told.feed));
+        say("G2", t, format!("{key} is {state}, but the feed has {:?}", told.feed));
     }
     if told.is_open && !told.feed.is_empty() {
-        say("G2", facts.last, format!("{key} is open, but the feed says {:?}", told.feed));
+        say("G2", facts.last, format!("{key} is open, but the feed has {:?}", told.feed));
     }
     found
 }

@@ -1,5 +1,6 @@
-//! Offers are counted: none beyond `max_offers`, and a key that one device at a time holds is never offered with a lower count than before. (Of what several devices hold, each is offered again with the
-//! count of its own.)
+//! The offer count never exceeds `max_offers`, and never decreases for a delivery with a single holder.
+//!
+//! With several holders, each is offered the delivery again with its own count.
 
 use crate::history::Violation;
 use crate::history::facts::{Delivery, Facts};
@@ -12,7 +13,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 
 fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let name = &facts.names[delivery.name];
-    // Another publish of that name may have brought another limit: the highest is one that no offer may pass.
+    // Publishes of the same engagement may have different limits. No offer may exceed the highest.
     let limits = facts.publishes(name).map(|(_, publish)| publish.max_offers);
     let limit = limits.map(|limit| if limit == 0 { u64::MAX } else { limit }).max().unwrap_or(u64::MAX);
     let mut offers: Vec<(u64, u64, u64)> = delivery
@@ -28,10 +29,10 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for (at, offer, t) in offers {
         if offer > limit {
-            found.push(Violation::new("max offers", t, format!("{key} was offered as number {offer}, of {limit} at most")).of(key));
+            found.push(Violation::new("max offers", t, format!("{key} has offer count {offer}, above the limit of {limit}")).of(key));
         }
         if offer < earlier && name.targets == Targets::Active {
-            let text = format!("{key} was offered as number {earlier}, and with time {at} as number {offer}");
+            let text = format!("the offer count of {key} fell from {earlier} to {offer} at ledger time {at}");
             found.push(Violation::new("max offers", t, text).of(key));
         }
         earlier = earlier.max(offer);

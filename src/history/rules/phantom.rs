@@ -1,5 +1,8 @@
-//! Nothing comes out of thin air: what is offered was published before, to this user or in a campaign, with this payload, and for this device where it is for one; a connection hears of its own user alone; and
-//! nothing is completed or dismissed that nobody acked.
+//! Every event has a cause:
+//!
+//! - An offer matches an earlier publish or campaign in its user, payload and, if device-scoped, its device.
+//! - A connection receives messages only for its own user.
+//! - A delivery is completed or dismissed only if a client acked it.
 
 use std::collections::{HashMap, HashSet};
 
@@ -23,7 +26,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     found
 }
 
-/// The payloads that were sent under a name, and when first.
+/// The payloads published for an engagement, and when each was first sent.
 type Sent<'a> = HashMap<&'a Value, Moment>;
 
 fn sent<'a>(facts: &Facts<'a>, name: &Name<'a>) -> Sent<'a> {
@@ -55,26 +58,26 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
             Event::Offer { session, payload, .. } => {
                 let was_sent = sent.get(payload).is_some_and(|first| !facts.order.is_before(facts.moment(*place), *first));
                 if !was_sent {
-                    say(format!("{key} was offered to session {session} with a payload that nobody had sent: {payload}"));
+                    say(format!("{key} was offered to session {session} with a payload that had not been published: {payload}"));
                 }
                 if let Some(connection) = facts.connection(*session).filter(|connection| !is_for(key, connection)) {
-                    say(format!("{key} was offered to session {session}, of {} on {}", connection.user, connection.device));
+                    say(format!("{key} was offered to session {session}, which belongs to {} on {}", connection.user, connection.device));
                 }
             }
             Event::Confirm { session, yours, .. } => {
                 let Some(connection) = facts.connection(*session) else { continue };
                 if connection.user != key.user {
-                    say(format!("{key} was confirmed to session {session}, of {}", connection.user));
+                    say(format!("{key} was confirmed to session {session}, which belongs to {}", connection.user));
                 }
                 if *yours && !acked_by.contains(connection.device) {
-                    say(format!("{} was told on session {session} that its ack settled {key}, and it never sent one", connection.device));
+                    say(format!("a confirm in session {session} reports that {} settled {key}, but that device sent no ack", connection.device));
                 }
             }
             Event::Outcome { state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") && acked_by.is_empty() => {
-                say(format!("{key} is {state} by the feed, and nobody acked it"));
+                say(format!("{key} is {state} in the feed, but no client acked it"));
             }
             Event::Outcome { outcome, .. } | Event::Last { state: outcome, .. } if sent.is_empty() => {
-                say(format!("{key} is {outcome}, and was never published"));
+                say(format!("{key} is {outcome}, but was never published"));
             }
             _ => {}
         }

@@ -1,4 +1,4 @@
-//! Replicas agree: at the same applied index, all replicas of a shard hold the same.
+//! All replicas of a shard have the same state at the same applied index.
 
 use std::collections::HashMap;
 
@@ -14,7 +14,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
         let Event::Replica { node, shard, applied_index, state_hash } = what else { continue };
         let (first, hash) = *known.entry((*shard, *applied_index)).or_insert((node, state_hash));
         if hash != state_hash {
-            let text = format!("shard {shard} at entry {applied_index} is {state_hash} on {node}, and {hash} on {first}");
+            let text = format!("shard {shard} at index {applied_index} has hash {state_hash} on {node}, but {hash} on {first}");
             found.push(Violation::new("replicas agree", *t, text));
         }
     }

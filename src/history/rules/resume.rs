@@ -1,4 +1,5 @@
-//! G4: an offer goes on after the highest step confirmed, with the data confirmed with it. Steps never fall, and what is settled stays as it is.
+//! G4: an offer resumes after the highest confirmed step, with that step's data. Steps never decrease, and a settled
+//! state never changes.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -9,24 +10,24 @@ use crate::history::facts::{Delivery, Facts};
 use crate::history::order::Highest;
 use crate::history::record::{Event, Session, is_settled};
 
-/// What is known of a key so far.
+/// The progress observed for one key so far.
 #[derive(Default)]
 struct KeyProgress<'a> {
-    /// The highest step confirmed by a moment.
+    /// The highest confirmed step at each moment.
     confirmed: Highest,
-    /// The same, on each connection by now.
+    /// The highest step confirmed on each connection.
     confirmed_on: HashMap<Session, u64>,
-    /// The highest step by each ledger time, as confirms say.
+    /// The highest confirmed step at each ledger time.
     confirmed_at: BTreeMap<u64, u64>,
-    /// The state that it settled in, and the earliest ledger time of a confirm that says so.
+    /// The earliest ledger time of a settling confirm, and the settled state.
     settled: Option<(u64, &'a str)>,
     /// The highest step that any device ever acked.
     acked: u64,
     /// The data sent with acks of each step.
     data: BTreeMap<u64, HashSet<&'a Value>>,
-    /// The highest step by each ledger time, as offers say.
+    /// The highest offered step at each ledger time.
     offered_at: BTreeMap<u64, u64>,
-    /// The connections that were offered it.
+    /// The connections that received an offer.
     offered_to: HashSet<Session>,
 }
 
@@ -35,7 +36,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for delivery in &facts.keys {
         let mut judge = Judge { facts, delivery, known: KeyProgress::default(), found: &mut found };
-        // Where clocks don't tell what came first, an ack that is noted after the offer may have come before it.
+        // Across processes, an ack that is recorded after an offer may have happened before it.
         if facts.order.is_loose() {
             delivery.seen.iter().for_each(|place| judge.acked(*place));
         }
@@ -88,11 +89,11 @@ impl Judge<'_, '_> {
             self.say(
                 "G4",
                 place,
-                format!("{key} went on with step {step} on session {session}; {confirmed} was confirmed and {acked} acked"),
+                format!("{key} resumed at step {step} in session {session}, but step {confirmed} was confirmed and step {acked} acked"),
             );
         }
         if !is_theirs {
-            self.say("G4", place, format!("{key} was offered at step {step} with data that nobody sent for the step before: {data}"));
+            self.say("G4", place, format!("{key} was offered at step {step} with data that no client sent for the previous step: {data}"));
         }
         if *step < earlier {
             self.say("step fell", place, format!("{key} was offered at step {earlier}, later at step {step}"));
@@ -103,11 +104,11 @@ impl Judge<'_, '_> {
         let facts = self.facts;
         let Event::Confirm { session, step, state, at, reference, .. } = &facts.entries[place].what else { return };
         let (key, known) = (self.delivery.key, &mut self.known);
-        // Confirms of two connections may cross on the wire: ledger time tells their order.
+        // Confirms on different connections may arrive out of order, so compare their ledger times.
         let earlier = known.confirmed_at.range(..at).next_back().map_or(0, |(_, step)| *step);
         known.confirmed_at.entry(*at).and_modify(|highest| *highest = (*step).max(*highest)).or_insert(earlier.max(*step));
         known.confirmed.push(facts.moment(place), *step);
-        // What was streamed before a posted answer may be read after it.
+        // The response to a POST may overtake an earlier message on the stream.
         if facts.connection(*session).is_some_and(|connection| !connection.is_posted(*reference)) {
             let on_session = known.confirmed_on.entry(*session).or_default();
             *on_session = (*on_session).max(*step);
@@ -117,14 +118,14 @@ impl Judge<'_, '_> {
             known.settled = Some(settled.map_or((*at, state), |(earlier, word)| (earlier.min(*at), word)));
         }
         if *step < earlier {
-            self.say("step fell", place, format!("{key} was confirmed at step {earlier}, and with time {at} at step {step}"));
+            self.say("step fell", place, format!("{key} was confirmed at step {earlier}, then at step {step} at ledger time {at}"));
         }
         match settled {
             Some((since, _)) if !is_settled(state) && since < *at => {
-                self.say("unsettled", place, format!("{key} is {state} with time {at}, but was settled with time {since}"));
+                self.say("unsettled", place, format!("{key} is {state} at ledger time {at}, but settled at {since}"));
             }
             Some((_, word)) if is_settled(state) && word != state => {
-                self.say("unsettled", place, format!("{key} was {word}, and is {state}"));
+                self.say("unsettled", place, format!("{key} changed from {word} to {state}"));
             }
             _ => {}
         }

@@ -1,12 +1,19 @@
-//! G6: no guarantee depends on a client's clock, nor on nodes' clocks agreeing. What a history shows of that is ledger time itself, which is all that clients are told:
+//! G6: no guarantee depends on a client's clock or on the nodes' clocks agreeing.
 //!
-//! - it never runs back for a user: what is told on a connection, or confirmed of an ack, is stamped no earlier than anything of that user that the same process had read before the hello, or before the ack;
-//!   and on one connection no offer or confirm is stamped earlier than one before it (but for the answers to posts, which came on connections of their own). A withdraw may be its node's own, which only guesses ledger time, and is left out.
-//!   What is said to an id that is merged into another is answered by the other's ledger, which has a time of its own;
-//! - windows are spans of it: one id is one span, and the session windows of a user don't overlap;
-//! - a delivery has one end, whoever asks: no offer of it is stamped at or after that, and the feed expires nothing for `window_closed` before.
+//! Clients see only ledger time, so this rule checks that ledger time is consistent:
 //!
-//! A `clock_jump` changes nothing of this, and excuses nothing. That a history has jumps and no violation is the test of G6; that time passes at the right speed no history can show.
+//! - It never goes backwards for a user. A message is stamped no earlier than anything that the same process had
+//!   received for that user before it sent the hello or the ack.
+//! - Offers and confirms on one connection are stamped in order. Responses to POSTs arrive separately and are exempt.
+//! - A window ID always has the same time range, and a user's session windows do not overlap.
+//! - A delivery has one closing time. It is not offered at or after that time, and does not expire with `window_closed`
+//!   before it.
+//!
+//! Withdraws are not checked, because an edge may send one with an estimated ledger time. Merged IDs are exempt from
+//! the ordering checks, because the target user's ledger responds with its own time.
+//!
+//! A `clock_jump` excuses nothing. G6 is tested by histories that have jumps but no violations. A history cannot show
+//! that time advances at the correct rate.
 
 use std::collections::{HashMap, HashSet};
 
@@ -16,27 +23,28 @@ use crate::history::record::{Entry, Event, Key, Session, Window};
 
 #[must_use]
 pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
-    let mut found = runs_back(facts);
+    let mut found = time_regressions(facts);
     found.extend(windows(facts));
     found
 }
 
-/// What ledger time was known to have reached.
+/// The highest ledger times observed so far.
 #[derive(Default)]
 struct Reached<'a> {
     /// By user and process.
     users: HashMap<(&'a str, u16), u64>,
-    /// On a connection: at its hello, and since.
+    /// By connection, starting from the user's value at the hello.
     sessions: HashMap<Session, u64>,
-    /// When an ack was sent.
+    /// By ack, at the time it was sent.
     acks: HashMap<(Session, i64), u64>,
-    /// Connections that were welcomed, and whether their device has said something by a post since: without a number, as acks of a hello have none.
+    /// For each welcomed connection, whether it has since posted an ack without a reference. Such an ack would
+    /// otherwise look like one from the hello.
     posts: HashMap<Session, bool>,
-    /// Ids that are merged into others, or are about to be.
+    /// IDs that have been or are about to be merged into another user.
     merged: HashSet<&'a str>,
 }
 
-fn runs_back(facts: &Facts<'_>) -> Vec<Violation> {
+fn time_regressions(facts: &Facts<'_>) -> Vec<Violation> {
     let mut reached = Reached::default();
     let mut found = Vec::new();
     for Entry { t, process, what } in facts.entries {
@@ -63,12 +71,12 @@ fn runs_back(facts: &Facts<'_>) -> Vec<Violation> {
                     Event::Confirm { reference: None, .. } => (0, reached.posts.get(session) == Some(&true)),
                     _ => (0, false),
                 };
-                // The answer to a post stands in no order with what is streamed, or with other posts'.
+                // A response to a POST is not ordered relative to the stream or to other POSTs.
                 let mut apart = 0;
                 let floor = if is_posted { &mut apart } else { reached.sessions.entry(*session).or_default() };
                 let least = (*floor).max(asked);
                 if *at < least && !reached.merged.contains(key.user.as_str()) {
-                    let text = format!("session {session} was told of {key} with time {at}, after {least} had been reached");
+                    let text = format!("session {session} received {key} with ledger time {at}, after {least} had been observed");
                     found.push(Violation::new("G6", *t, text).of(key).on(*session));
                 }
                 *floor = (*floor).max(*at);
@@ -81,14 +89,14 @@ fn runs_back(facts: &Facts<'_>) -> Vec<Violation> {
     found
 }
 
-/// Session windows by user and id, as clients were told; and ends of deliveries, as publishers were.
+/// Session windows as reported to clients, and closing times as reported to publishers.
 #[derive(Default)]
 struct Windows<'a> {
     sessions: HashMap<(&'a str, &'a str), (u64, &'a Window)>,
     ends: HashMap<Place<'a>, u64>,
 }
 
-/// An engagement of a user in a window, for whatever devices.
+/// A user, engagement ID and window, regardless of device.
 type Place<'a> = (&'a str, &'a str, &'a str);
 
 fn windows(facts: &Facts<'_>) -> Vec<Violation> {
@@ -101,14 +109,14 @@ fn windows(facts: &Facts<'_>) -> Vec<Violation> {
                 let place = (connection.user, window.id.as_str());
                 let (_, known) = windows.sessions.entry(place).or_insert((*t, window));
                 if *known != window || window.closes_at <= window.opened_at {
-                    let text = format!("session {session} was told of {window:?}, which is not {known:?}");
+                    let text = format!("session {session} received {window:?}, which is empty or differs from {known:?}");
                     found.push(Violation::new("G6", *t, text).on(*session));
                 }
             }
             Event::Published { key: Some(key), closes_at: Some(closes_at), .. } => {
                 let known = windows.ends.entry(place(key)).or_insert(*closes_at);
                 if known != closes_at {
-                    found.push(Violation::new("G6", *t, format!("{key} was said to close at {closes_at}, and before at {known}")).of(key));
+                    found.push(Violation::new("G6", *t, format!("the closing time of {key} changed from {known} to {closes_at}")).of(key));
                 }
             }
             _ => {}
@@ -128,13 +136,13 @@ fn overlaps(windows: &Windows<'_>) -> Vec<Violation> {
     all.sort_by_key(|(user, _, window)| (*user, window.opened_at, &window.id));
     let overlapping = all.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[1].2.opened_at < pair[0].2.closes_at);
     let say = |pair: &[(&str, u64, &Window)]| {
-        let text = format!("{} had two session windows at once: {:?} and {:?}", pair[0].0, pair[0].2, pair[1].2);
+        let text = format!("{} had overlapping session windows: {:?} and {:?}", pair[0].0, pair[0].2, pair[1].2);
         Violation::new("G6", pair[0].1.max(pair[1].1), text)
     };
     overlapping.map(say).collect()
 }
 
-/// What is offered after its time is over, or ends by time before.
+/// Finds deliveries that were offered after their closing time or expired before it.
 fn outlived(facts: &Facts<'_>, windows: &Windows<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for delivery in &facts.keys {
@@ -144,12 +152,13 @@ fn outlived(facts: &Facts<'_>, windows: &Windows<'_>) -> Vec<Violation> {
         for entry in delivery.seen.iter().map(|place| &facts.entries[*place]) {
             let mut say = |text| found.push(Violation::new("G6", entry.t, text).of(key));
             match &entry.what {
-                // What is on a screen goes on past its time. After its edge had lost the way to the owner, and had taken it off, it is the same offer that is told again.
+                // A delivery that is on screen outlives its closing time. If the edge withdrew it after losing contact
+                // with the owner, the same offer may be sent again.
                 Event::Offer { session, offer, at, .. } if told.insert((session, offer)) && at >= closes_at => {
-                    say(format!("{key} was offered to session {session} with time {at}, after its time was over at {closes_at}"));
+                    say(format!("{key} was offered to session {session} at ledger time {at}, but its window closed at {closes_at}"));
                 }
                 Event::Outcome { at: Some(at), reason: Some(reason), .. } if reason == "window_closed" && at < closes_at => {
-                    say(format!("{key} ended by time at {at}, before it was over at {closes_at}"));
+                    say(format!("{key} expired at {at}, before its window closed at {closes_at}"));
                 }
                 _ => {}
             }

@@ -1,16 +1,20 @@
-//! G8: a client on a node without a fault notices nothing of what happens to others: its connection stays open, its hello and its acks are answered in time, and it is told of no error.
-//! (That it is not offered again what it holds, `live.rs` judges.) Slow links and disks excuse what is late, on whichever node: the owner may be behind them. They excuse no end of a connection
-//! that was welcomed.
+//! G8: a client on a healthy node is unaffected by faults on other nodes.
+//!
+//! Its connection stays open, its hello and acks get timely responses, and it receives no errors. `live.rs` checks that
+//! it gets no repeated offers.
+//!
+//! Slow links or disks on any node excuse late responses, because they may affect the owner. They do not excuse closing
+//! a connection after its welcome.
 
 use crate::history::Violation;
 use crate::history::connection::Connection;
 use crate::history::facts::Facts;
 use crate::history::record::Event;
 
-/// So long after a fault has ended, its traces may be seen; and so much longer than `request_timeout` may an answer take on a busy machine.
+/// How long a fault's effects may outlast it. Also the allowance beyond `request_timeout` for a busy machine.
 const GRACE_US: u64 = 3_000_000;
 
-/// A second connection of the same device came.
+/// The close code for a connection that was replaced by another from the same device.
 const REPLACED: u16 = 4409;
 
 #[must_use]
@@ -28,13 +32,13 @@ fn timeout_us(facts: &Facts<'_>) -> u64 {
     facts.run.request_timeout_ms.saturating_mul(1_000)
 }
 
-/// Whether nothing is promised to a connection within a time.
+/// Returns whether a fault suspends this guarantee for the connection during a time range.
 fn is_excused(facts: &Facts<'_>, connection: &Connection<'_>, (from, to): (u64, u64)) -> bool {
     facts.faults.disturbs(connection.node, (from, to), GRACE_US)
         || facts.faults.without_majority().meets(from, to, GRACE_US.saturating_add(timeout_us(facts)))
 }
 
-/// Whether an answer may be late within a time.
+/// Returns whether a fault excuses a late response during a time range.
 fn may_be_late(facts: &Facts<'_>, connection: &Connection<'_>, (from, to): (u64, u64)) -> bool {
     is_excused(facts, connection, (from, to)) || facts.faults.slow().meets(from, to, GRACE_US.saturating_add(timeout_us(facts)))
 }
@@ -44,12 +48,12 @@ fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
     let of_device = facts.connections_of(connection.user, connection.device);
     let next = of_device.get(connection.index + 1).map(|place| &facts.connections[*place]);
     let is_replaced = code == Some(REPLACED) && next.is_some_and(|next| next.hello <= t);
-    // A hello that has no answer in time ends its connection.
+    // A hello that times out ends its connection.
     let is_late = connection.welcome.is_none() && may_be_late(facts, connection, (connection.hello, t));
     if connection.end.is_some() || is_replaced || is_late || is_excused(facts, connection, (connection.hello, t)) {
         return None;
     }
-    let text = format!("session {} of {} on {} was ended ({code:?})", connection.session, connection.user, connection.node);
+    let text = format!("session {} of {} on {} was disconnected (close code {code:?})", connection.session, connection.user, connection.node);
     Some(Violation::new("G8", t, text).on(connection.session))
 }
 
@@ -57,11 +61,11 @@ fn errors(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
     let is_excused = |t: u64, retry: bool| {
         if retry { may_be_late(facts, connection, (t, t)) } else { is_excused(facts, connection, (t, t)) }
     };
-    // Of an earlier window, the ledger may have forgotten what was acked.
+    // The ledger may no longer have a delivery from an earlier window.
     let is_forgotten = |code: &str| code == "unknown_delivery" && acks_of_other_windows(facts, connection);
     let unexcused = connection.errors.iter().filter(|(t, code, retry)| !is_excused(*t, *retry) && !is_forgotten(code));
     let say = |(t, code, _): &(u64, &str, bool)| {
-        let text = format!("session {} of {} on {} was told {code}", connection.session, connection.user, connection.node);
+        let text = format!("session {} of {} on {} received error {code}", connection.session, connection.user, connection.node);
         Violation::new("G8", *t, text).on(connection.session)
     };
     unexcused.map(say).collect()
@@ -82,17 +86,17 @@ fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> 
     let mut found = Vec::new();
     let Connection { session, user, node, hello, .. } = connection;
     if is_late(*hello, connection.welcome) {
-        let text = format!("the hello of session {session} of {user} on {node} had no answer in time");
+        let text = format!("the hello of session {session} of {user} on {node} got no response in time");
         found.push(Violation::new("G8", *hello, text).on(*session));
     }
     for (reference, asked) in connection.asked.iter().filter(|(_, asked)| is_late(asked.t, asked.answered)) {
-        let text = format!("ack {reference} of {} on session {session}, {node}, had no answer in time ({:?})", asked.key, asked.answered);
+        let text = format!("ack {reference} for {} in session {session} on {node} got no response in time ({:?})", asked.key, asked.answered);
         found.push(Violation::new("G8", asked.t, text).of(asked.key).on(*session));
     }
     found
 }
 
-/// The longest time that an ack on a node without faults took until it was answered, in ms.
+/// Returns the longest time from an ack to its response on a node without faults.
 #[must_use]
 pub fn longest_ack_ms(facts: &Facts<'_>) -> u64 {
     let mut longest = 0;

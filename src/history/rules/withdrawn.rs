@@ -1,5 +1,7 @@
-//! G10: what a withdrawal was answered for is offered to no later hello, and the answer says in which state it ended. A later window may bring a new delivery of the same name: what was
-//! published again meanwhile or afterwards, and seen by nobody before, is not what was withdrawn.
+//! G10: after a withdrawal returns, no later hello is offered the delivery, and the response reports its final state.
+//!
+//! A publish during or after the withdrawal may create a new delivery of the same engagement in a later window. Such a
+//! delivery is exempt unless it was observed before the withdrawal.
 
 use crate::history::Violation;
 use crate::history::facts::{Call, Facts, Name};
@@ -11,11 +13,11 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for name in &facts.names {
         let withdrawals = name.calls.iter().map(|call| &facts.calls[*call]).filter(|call| call.publish.is_none());
-        // The first answer forbids the most, and each is asked for what it says.
+        // Check the state in every response, but check offers only against the first, which is the strictest.
         let mut first = None;
         for call in withdrawals {
             let Some(answered) = call.answered.filter(|_| call.refused.is_none()) else { continue };
-            found.extend(says_otherwise(facts, name, answered));
+            found.extend(wrong_state(facts, name, answered));
             first = first.or(Some((call, answered)));
         }
         if let Some((call, answered)) = first {
@@ -27,7 +29,7 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 
 fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answered: Moment) -> Vec<Violation> {
     let began = facts.moment(withdrawal.place);
-    // Whatever was published when the withdrawal was under way, or later, may have made a new delivery.
+    // A publish during or after the withdrawal may have created a new delivery.
     let may_be_new = facts.publishes(name).any(|(call, _)| {
         let ended = call.answered.map(|place| facts.moment(place));
         call.is_unknown || ended.is_none_or(|ended| !facts.order.is_before(ended, began))
@@ -50,12 +52,12 @@ fn offered_later(facts: &Facts<'_>, name: &Name<'_>, withdrawal: &Call<'_>, answ
     found
 }
 
-/// What the answer says against what the feed says, where only one delivery can be meant.
-fn says_otherwise(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option<Violation> {
+/// Compares the state in the response with the outcome feed, if the withdrawal can refer to only one delivery.
+fn wrong_state(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option<Violation> {
     let Entry { t, what: Event::TakenBack { call, state, .. }, .. } = &facts.entries[answered] else { return None };
     let say = |text: String| Some(Violation::new("G10", *t, text));
     if !is_settled(state) {
-        return say(format!("call {call} withdrew {}/{} and was told that it is {state}", name.user, name.id));
+        return say(format!("call {call} withdrew {}/{}, but the response reported the unsettled state {state}", name.user, name.id));
     }
     let [only] = name.keys.as_slice() else { return None };
     let delivery = &facts.keys[*only];
@@ -66,6 +68,6 @@ fn says_otherwise(facts: &Facts<'_>, name: &Name<'_>, answered: usize) -> Option
     if told == state || !facts.is_delivery(delivery) {
         return None;
     }
-    say(format!("call {call} withdrew {} and was told that it is {state}; the feed says {told}", delivery.key))
+    say(format!("call {call} withdrew {} and the response reported {state}, but the feed has {told}", delivery.key))
         .map(|found| found.of(delivery.key))
 }

@@ -1,4 +1,4 @@
-//! docs/history.md shows each kind of entry and names each rule and fault, and its example is a history that keeps the promises.
+//! Checks that the format reference covers every entry kind, rule and fault, and that its example is valid.
 
 use std::collections::BTreeSet;
 
@@ -7,27 +7,27 @@ use crate::history::fault::Fault;
 use crate::history::read_files;
 
 fn text() -> String {
-    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/history.md")).expect("the format is documented")
+    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/history-format.md")).expect("the format is documented")
 }
 
-/// What stands between a text and the next one after it.
+/// Returns the text between `begin` and the next `end`.
 fn between<'a>(text: &'a str, begin: &str, end: &str) -> &'a str {
-    let (_, rest) = text.split_once(begin).unwrap_or_else(|| panic!("there is no {begin:?}"));
+    let (_, rest) = text.split_once(begin).unwrap_or_else(|| panic!("{begin:?} not found"));
     rest.split_once(end).map_or(rest, |(found, _)| found)
 }
 
-/// The first word of each line of the table under a heading, but for that of its head.
+/// Returns the first cell of each body row in the table under `heading`.
 fn table(text: &str, heading: &str) -> BTreeSet<String> {
     let lines = between(text, heading, "\n## ").lines().skip_while(|line| !line.starts_with("|---")).skip(1);
     lines.filter_map(|line| line.strip_prefix("| `")?.split('`').next()).map(str::to_owned).collect()
 }
 
 #[test]
-fn the_example_shows_every_kind_of_entry_and_keeps_the_promises() {
+fn example_is_valid_and_covers_every_entry_kind() {
     let text = text();
-    let folder = tempfile::tempdir().expect("there is room for a folder");
+    let folder = tempfile::tempdir().expect("a temporary directory");
     let path = folder.path().join("example");
-    std::fs::write(&path, between(&text, "```jsonl\n", "```")).expect("there is room");
+    std::fs::write(&path, between(&text, "```jsonl\n", "```")).expect("write succeeds");
     let entries = read_files(&[&path]).unwrap_or_else(|error| panic!("{error}"));
     let verdict = crate::history::judge(&entries);
     assert_eq!(verdict.violations, []);
@@ -36,11 +36,11 @@ fn the_example_shows_every_kind_of_entry_and_keeps_the_promises() {
 }
 
 #[test]
-fn every_rule_and_every_fault_is_named() {
+fn rules_and_faults_are_documented() {
     let text = text();
     assert_eq!(table(&text, "\n## Rules"), planted::NAMES.map(str::to_owned).into());
     for fault in Fault::ALL {
         let name = serde_json::to_string(&fault).expect("a fault has a name").replace('"', "`");
-        assert!(text.contains(&name), "{name} is not named");
+        assert!(text.contains(&name), "{name} is not documented");
     }
 }

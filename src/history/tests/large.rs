@@ -1,4 +1,4 @@
-//! A long history is judged in time: of 480,000 entries over 60,000 keys, with one key that thousands of connections saw.
+//! Checks scalability with 480,000 entries over 60,000 keys, one of which thousands of connections see.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::history::record::{Entry, Event, Key, Leave, Publish, Run, Targets, Tr
 const ENTRIES: usize = 480_000;
 const KEYS: usize = 60_000;
 const USERS: usize = 3_000;
-/// Moves of the one key that everybody sees.
+/// Number of times that the hot key moves between devices.
 const MOVES: u64 = 4_000;
 
-/// The whole must be judged within it in a build without optimisation, on a busy machine: a rule that looks at all entries for each entry would take hours.
+/// Generous enough for a debug build on a busy machine. A quadratic rule would take hours.
 const BOUND: Duration = Duration::from_secs(600);
 
 struct Writer {
@@ -85,7 +85,7 @@ impl Writer {
         }
     }
 
-    /// One user, two devices, and a delivery that goes to and fro between them.
+    /// Records a delivery that moves back and forth between a user's two devices.
     fn hot(&mut self, key: &Key) {
         self.publish(KEYS as u64 + 1, key);
         for number in 0..MOVES {
@@ -133,17 +133,17 @@ fn history(seed: u64) -> Vec<Entry> {
 }
 
 #[test]
-fn half_a_million_entries_are_judged_in_time() {
+fn large_history_is_checked_in_time() {
     let seed = 20_261_123;
     let entries = history(seed);
     let started = clock::monotonic();
     let verdict = crate::history::judge(&entries);
     let took = clock::monotonic() - started;
-    println!("{} entries, seed {seed}: judged in {} ms", entries.len(), took.as_millis());
+    println!("{} entries, seed {seed}: checked in {} ms", entries.len(), took.as_millis());
     assert_eq!(verdict.violations, []);
     assert_eq!((entries.len(), verdict.balance["completed"], verdict.moves), (ENTRIES, KEYS + 1, MOVES as usize));
     assert!(took < BOUND, "it took {took:?}");
     if let Some(folder) = std::env::var_os("ENGAGE_TEST_HISTORIES") {
-        crate::history::file::write(&std::path::Path::new(&folder).join("large.jsonl"), &entries).expect("there is room");
+        crate::history::file::write(&std::path::Path::new(&folder).join("large.jsonl"), &entries).expect("write succeeds");
     }
 }

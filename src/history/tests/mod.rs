@@ -1,4 +1,4 @@
-//! Tests.
+//! Tests of the checker on synthetic histories.
 
 mod documented;
 mod large;

@@ -1,4 +1,4 @@
-//! Histories that look odd and keep every promise: nothing is found in them.
+//! Checks that unusual but valid histories produce no violations.
 
 use serde_json::json;
 
@@ -26,8 +26,8 @@ fn next() -> Key {
 type Odd = (&'static str, Sample);
 
 #[test]
-fn what_is_odd_and_right_passes() {
-    let judged = [moving(), going_on(), disturbed(), publishing(), settling(), timing()]
+fn unusual_valid_histories_pass() {
+    let judged = [moving(), resuming(), disturbed(), publishing(), settling(), timing()]
         .concat()
         .into_iter()
         .map(|(name, sample)| (name, crate::history::judge(&sample.entries).violations));
@@ -38,57 +38,57 @@ fn what_is_odd_and_right_passes() {
 fn moving() -> Vec<Odd> {
     let two = || Sample::held().hello(2);
     vec![
-        ("offered again after a lost line and its lease", two().end(1, Leave::Lost).wait(10).offer(2, 1)),
+        ("offered again after a lost connection's lease expired", two().end(1, Leave::Lost).wait(10).offer(2, 1)),
         ("offered again after a close", two().end(1, Leave::Closed).offer(2, 1)),
         ("moved by a withdraw", two().withdraw(1, "moved").offer(2, 1)),
         ("moved by a withdraw that was read later", moved_and_read_later()),
         ("taken over by a second connection without it", Sample::held().end(1, Leave::Lost).hello(3).hello(2).offer(2, 1)),
-        ("a withdraw that died with its line", two().offer(2, 1).end(1, Leave::Lost)),
-        ("a withdraw that died with its node", two().offer(2, 1).fault("n1", Fault::Kill).then(ended(1, None))),
-        ("a node that fell silent a lease ago", two().fault("n1", Fault::Pause).wait(10).offer(2, 1).fault("n1", Fault::Resume)),
+        ("withdraw lost with its connection", two().offer(2, 1).end(1, Leave::Lost)),
+        ("withdraw lost with its node", two().offer(2, 1).fault("n1", Fault::Kill).then(ended(1, None))),
+        ("node paused a lease ago", two().fault("n1", Fault::Pause).wait(10).offer(2, 1).fault("n1", Fault::Resume)),
         (
-            "a node that fell silent when its link had been broken for a while",
+            "node paused after its link had been unreliable for a while",
             two().fault("n2", Fault::Loss).wait(8).fault("n1", Fault::Pause).wait(5).offer(2, 1),
         ),
         ("a node that was cut off a lease ago", two().fault("n1", Fault::Cut).wait(10).offer(2, 1)),
-        ("a node that others can't hear, a lease ago", two().fault("n1", Fault::CutOneWay).wait(10).offer(2, 1)),
+        ("one-way partition a lease ago", two().fault("n1", Fault::CutOneWay).wait(10).offer(2, 1)),
         ("a node that was wiped a lease ago", two().fault("n1", Fault::Wipe).wait(10).offer(2, 1)),
-        ("a node that sent its clients away", two().fault("n1", Fault::Stop).offer(2, 1).then(ended(1, Some(1012)))),
-        ("a node that was taken out", two().fault("n1", Fault::Remove).offer(2, 1).then(ended(1, Some(1012)))),
-        ("hidden, and dead before the withdraw came", hidden_and_dead()),
+        ("node disconnected its clients", two().fault("n1", Fault::Stop).offer(2, 1).then(ended(1, Some(1012)))),
+        ("node was removed", two().fault("n1", Fault::Remove).offer(2, 1).then(ended(1, Some(1012)))),
+        ("hidden and disconnected before the withdraw arrived", hidden_and_dead()),
         ("hidden, and the withdraw was lost with a link", hidden().fault("n2", Fault::Loss).offer(2, 1).fault("n2", Fault::Heal)),
         ("hidden, and the withdraw was lost with a link that was too slow", hidden().fault("n2", Fault::Delay).offer(2, 1)),
         (
-            "put off by its holder, whom it was offered again meanwhile",
+            "snoozed while a new offer was in flight",
             two().withdraw(1, "moved").dismiss(1).offer(1, 1).dismissed(1, "offered").wait(20).offer(2, 1),
         ),
-        ("put off by its holder", two().dismiss(1).dismissed(1, "offered").wait(20).offer(2, 1)),
-        ("closed before the other had it, after it was decided", closed_meanwhile()),
-        ("withdrawn by its edge, whose lease was over, after the move was decided", withdrawn_meanwhile()),
+        ("snoozed by its holder", two().dismiss(1).dismissed(1, "offered").wait(20).offer(2, 1)),
+        ("closed between the decision and the receipt of the offer", closed_meanwhile()),
+        ("withdrawn by the edge on lease expiry after the move was decided", withdrawn_meanwhile()),
         ("a replaced connection", Sample::held().hello(3).then(ended(1, Some(4409)))),
         ("shared by two devices", shared()),
         (
-            "progress of all, a step by each",
+            "shared progress with one step per device",
             shared().ack(1, 1).confirm(1, 1, "in_progress").ack(2, 2).confirm(2, 2, "completed").withdraw(1, "done_elsewhere"),
         ),
-        ("shared, and offered again with a count of its own", shared().withdraw(1, "moved").offer_number(1, 1)),
+        ("shared and offered again with its own count", shared().withdraw(1, "moved").offer_number(1, 1)),
         ("a delivery for each device", one_for_each_device()),
     ]
 }
 
-fn going_on() -> Vec<Odd> {
+fn resuming() -> Vec<Odd> {
     vec![
-        ("goes on where it was", Sample::held().ack(1, 1).confirm(1, 1, "in_progress").end(1, Leave::Closed).hello(3).offer(3, 2)),
-        ("an ack that was taken and not confirmed", Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).offer(3, 2)),
-        ("an ack that was not taken", Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).offer(3, 1)),
+        ("resumes at the next step", Sample::held().ack(1, 1).confirm(1, 1, "in_progress").end(1, Leave::Closed).hello(3).offer(3, 2)),
+        ("ack committed but not confirmed", Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).offer(3, 2)),
+        ("ack not committed", Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).offer(3, 1)),
         ("on the screen, and not offered again", Sample::held().end(1, Leave::Lost).hello_with(3, &[key()]).ack(3, 1)),
         ("withdrawn and offered again", Sample::held().withdraw(1, "moved").offer(1, 1)),
         (
             "an ack in the next hello",
             Sample::held().ack(1, 1).end(1, Leave::Lost).hello(3).ack_of_hello(1).confirm_of_hello(3, 1, "in_progress").offer(3, 2),
         ),
-        ("an ack in a hello that was refused for now", refused_in_hello()),
-        ("put off, and offered again", Sample::held().dismiss(1).dismissed(1, "offered").wait(20).offer_number(1, 2)),
+        ("ack in a hello rejected with a retryable error", refused_in_hello()),
+        ("snoozed and offered again", Sample::held().dismiss(1).dismissed(1, "offered").wait(20).offer_number(1, 2)),
         ("an ack that a close overtook", Sample::held().ack(1, 1).end(1, Leave::Closed).wait(900).fault("n2", Fault::Kill)),
         ("a confirm of an earlier step that was read later", confirms_that_crossed()),
     ]
@@ -98,7 +98,7 @@ fn disturbed() -> Vec<Odd> {
     let slow = |kind| Sample::held().fault("n2", kind).ack(1, 1).wait(400).then(error(1)).fault("n2", Fault::Heal);
     vec![
         ("errors of a node that was paused", Sample::held().fault("n1", Fault::Pause).ack(1, 1).then(error(1))),
-        ("errors without a majority", Sample::held().fault("all", Fault::NoMajority).ack(1, 1).then(error(1))),
+        ("errors without a quorum", Sample::held().fault("all", Fault::NoMajority).ack(1, 1).then(error(1))),
         ("late, since another node's links are slow", slow(Fault::Delay)),
         ("late, since another node's disk is slow", slow(Fault::SlowDisk)),
         ("a node that joins has no clients to lose", Sample::held().fault("n4", Fault::Join).fault("n4", Fault::Start)),
@@ -110,28 +110,28 @@ fn publishing() -> Vec<Odd> {
     let nobody = || Sample::new(Targets::Active).publish(1);
     let full = || nobody().with(|run| run.buffer_max = Some(1)).published(1, 201, "queued").publish_other(2, "y");
     vec![
-        ("a call given up without a majority", other(2).gave_up(2)),
-        ("a publish without an answer that shows up later", nobody().unanswered(1).hello(1).offer(1, 1)),
+        ("call abandoned without a quorum", other(2).gave_up(2)),
+        ("publish without a response takes effect later", nobody().unanswered(1).hello(1).offer(1, 1)),
         (
-            "a publish given up that shows up later",
+            "abandoned publish takes effect later",
             nobody().fault("all", Fault::NoMajority).gave_up(1).fault("all", Fault::Majority).hello(1).offer(1, 1),
         ),
         (
-            "a publish that went twice, answered as a duplicate of itself",
+            "retried publish is reported as a duplicate",
             nobody().unanswered(1).published(1, 200, "queued").hello(1).offer(1, 1),
         ),
-        ("an offer that is read before the publish is answered", nobody().hello(1).offer(1, 1).published(1, 201, "queued")),
+        ("offer arrives before the publish response", nobody().hello(1).offer(1, 1).published(1, 201, "queued")),
         ("a duplicate", Sample::settled().publish(2).published(2, 200, "completed")),
-        ("a duplicate that was under way when it settled", under_way_when_it_settled()),
+        ("duplicate in flight while the delivery settles", in_flight_while_settling()),
         (
-            "other content under the same name",
+            "different content with the same ID",
             Sample::held().then(publish(|publish| (publish.call, publish.payload) = (2, json!(2)))).published(2, 409, "offered"),
         ),
-        ("refused for a full buffer", full().refused(2).hello(1).offer(1, 1)),
-        ("refused, and taken when there was room", room_again()),
-        ("its own window, over, and again", own_window_again()),
+        ("rejected with buffer_full", full().refused(2).hello(1).offer(1, 1)),
+        ("rejected, then accepted once the buffer has space", room_again()),
+        ("published again after its own window closed", own_window_again()),
         (
-            "withdrawn, and published anew in the next window",
+            "withdrawn and published again in the next window",
             Sample::held().taken_back(2, "withdrawn").publish(3).created(3, next(), 9_999_999).hello(3).offer_of(3, next()),
         ),
         ("withdrawn when it was completed already", Sample::whole().taken_back(2, "completed")),
@@ -142,20 +142,20 @@ fn settling() -> Vec<Odd> {
     let open = |sample: Sample| sample.then(Event::Last { key: key(), state: "offered".to_owned() });
     let ends = |reason| Sample::held().with(|run| run.buffer_max = Some(1)).outcome(None, "c1").feed(key(), "expired", Some(reason));
     vec![
-        ("put off by a dismiss, and the line lost before the answer", put_off_and_lost()),
+        ("snoozed and disconnected before the confirm", snoozed_and_lost()),
         ("a campaign whose payload was edited between two offers", edited_campaign()),
         (
-            "answered before signing in, and once more published",
+            "completed before a merge and published again",
             Sample::settled().noted_of("anon").merge("anon").publish(2).published(2, 200, "completed"),
         ),
-        ("a late ack of what is settled", late_ack()),
-        ("a late ack of what has expired", ends("window_closed").ack(1, 1).confirm(1, 0, "expired")),
-        ("the feed tells a line twice", Sample::whole().outcome(Some("completed"), "c2")),
+        ("late ack of a settled delivery", late_ack()),
+        ("late ack of an expired delivery", ends("window_closed").ack(1, 1).confirm(1, 0, "expired")),
+        ("feed repeats an outcome", Sample::whole().outcome(Some("completed"), "c2")),
         ("open at the end", open(Sample::held().outcome(None, "c1"))),
-        ("offered as often as it may be, and expired", ends("max_offers")),
+        ("expired after max_offers", ends("max_offers")),
         ("dropped for a newer one", dropped_for_a_newer_one()),
         (
-            "confirmed with less than the feed knows",
+            "feed is ahead of the last confirm",
             Sample::held()
                 .ack(1, 1)
                 .confirm(1, 1, "in_progress")
@@ -173,23 +173,23 @@ fn timing() -> Vec<Odd> {
     let jumped = || Sample::held().hello(2).fault("n2", Fault::ClockJump);
     let carried = || Sample::settled().outcome(None, "c1").with(|run| run.carry_ms = Some(100)).feed(key(), "completed", None);
     vec![
-        ("the answer to a post, read before that to an earlier ack", posted_and_read_first()),
+        ("POST response overtakes that of an earlier ack", posted_and_read_first()),
         ("a rollover", Sample::held().then(window("w", 1_000_010)).wait(5).then(window("w2", 1_000_100))),
-        ("in the next window, when it counts no more", carried_and_over(carried())),
+        ("offered in the next window after carry", carried_and_over(carried())),
         ("expired in its window, new in the next", expired_and_new()),
-        ("past its time, and told again to whom has it", told_again()),
+        ("resent to its holder after the window closed", resent_after_close()),
         ("a clock that jumped by an hour", jumped().withdraw(1, "moved").offer_at(2, 1, 4_600_000)),
-        ("a lease of ledger time that a jump ended", jumped().end(1, Leave::Lost).offer_at(2, 1, 4_600_000)),
-        ("a jump, and a node that fell silent a lease ago", jumped().fault("n1", Fault::Cut).wait(10).offer_at(2, 1, 4_600_000)),
+        ("clock jump ends a lease", jumped().end(1, Leave::Lost).offer_at(2, 1, 4_600_000)),
+        ("clock jump and a partition a lease ago", jumped().fault("n1", Fault::Cut).wait(10).offer_at(2, 1, 4_600_000)),
         ("nodes an hour behind the clients", behind()),
-        ("an answer to a post, read before what was streamed earlier", posted()),
-        ("an answer by the ledger of another id, which is behind", answered_by_another_ledger()),
+        ("POST response overtakes the stream", posted()),
+        ("confirm from the merge target's ledger, whose time is behind", answered_by_another_ledger()),
         (
-            "a webhook that was made later, and gets the end alone",
+            "webhook created later receives only the final outcome",
             Sample::settled().hooked().received("c2").outcome(None, "c1").outcome(Some("completed"), "c2"),
         ),
         (
-            "a webhook that gets things again, under other cursors",
+            "webhook receives duplicates with different cursor suffixes",
             Sample::new(Targets::Active)
                 .hooked()
                 .publish(1)
@@ -235,7 +235,7 @@ fn closed_meanwhile() -> Sample {
     sample.wait(2).end(1, Leave::Closed).offer_at(2, 1, at)
 }
 
-fn put_off_and_lost() -> Sample {
+fn snoozed_and_lost() -> Sample {
     let dismiss = Event::Ack { session: 1, key: key(), step: None, data: json!(null), reference: Some(1) };
     Sample::held().hello(2).then(dismiss).end(1, Leave::Lost).offer(2, 1)
 }
@@ -295,7 +295,7 @@ fn confirms_that_crossed() -> Sample {
     sample.confirm(2, 2, "completed").then(first)
 }
 
-fn under_way_when_it_settled() -> Sample {
+fn in_flight_while_settling() -> Sample {
     Sample::held().ack(1, 2).publish(2).confirm(1, 2, "completed").published(2, 200, "offered")
 }
 
@@ -326,14 +326,14 @@ fn carried_and_over(sample: Sample) -> Sample {
     new.feed(next(), "published", None).feed(next(), "expired", Some("ttl"))
 }
 
-/// An ack under the old id, after a confirm of the old id's ledger.
+/// An ack under the old ID after a merge, which the target user's ledger confirms.
 fn answered_by_another_ledger() -> Sample {
     let asked = Sample::held().ack(1, 1).confirm(1, 1, "in_progress").merge("visitor").ack(1, 2);
     let (key, state) = (key(), "completed".to_owned());
     asked.then(Event::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2) }).noted_of("visitor")
 }
 
-/// On a WebSocket it would be G6.
+/// On a WebSocket this would violate G6.
 fn posted() -> Sample {
     let y = || Key::new("u", "y", "w");
     let sample = Sample::held().on_stream(1).publish_other(2, "y").created(2, y(), 9_999_999).ack(1, 1);
@@ -349,7 +349,7 @@ fn expired_and_new() -> Sample {
     fed.feed(next(), "published", None).then(Event::Last { key: next(), state: "offered".to_owned() })
 }
 
-fn told_again() -> Sample {
+fn resent_after_close() -> Sample {
     let shown =
         Sample::new(Targets::Active).publish(1).created(1, key(), 1_000_100).hello(1).offer(1, 1).ack(1, 1).confirm(1, 1, "in_progress");
     shown.wait(10).withdraw(1, "moved").offer(1, 2)
@@ -366,7 +366,7 @@ fn moves_are_counted() {
     let moved = Sample::held().hello(2).withdraw(1, "moved").offer(2, 1);
     assert_eq!(crate::history::judge(&moved.entries).moves, 1);
     let about = crate::history::about(&moved.entries, &crate::history::Violation::new("G5", 0, String::new()).of(&key()));
-    // All of it but what concerns the connections alone: the run, the calls, two hellos and welcomes, two offers and the withdraw.
+    // The run, the publish and its response, two hellos and welcomes, two offers and the withdraw.
     assert_eq!(about.len(), 10, "{about:?}");
     assert_ne!(key(), Key { id: "y".to_owned(), ..key() });
 }

@@ -1,4 +1,4 @@
-//! Short histories, put together entry by entry, for the checker's own tests. An entry's time is its place, in steps of 10 ms, unless the test says otherwise.
+//! A builder for short test histories. Entries are 10 ms apart unless a test inserts a wait.
 
 use serde_json::{Value, json};
 
@@ -8,7 +8,7 @@ use crate::history::record::{Entry, Event, Fault, Key, Leave, Publish, Run, Sess
 pub const WALL_MS: u64 = 1_000_000;
 pub const STEP_US: u64 = 10_000;
 
-/// The delivery that the samples are about.
+/// The default delivery in all samples.
 pub fn key() -> Key {
     Key::new("u", "x", "w")
 }
@@ -17,7 +17,7 @@ pub fn payload() -> Value {
     json!({"for": "u", "named": "x"})
 }
 
-/// A history that grows.
+/// A history under construction.
 #[derive(Clone)]
 pub struct Sample {
     pub entries: Vec<Entry>,
@@ -26,13 +26,13 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// With a lease of 100 ms, and 1 s for each request.
+    /// Creates a history with a 100 ms lease and a 1 s request timeout.
     pub fn new(targets: Targets) -> Sample {
         let run = Event::Run(Run { wall_ms: WALL_MS, lease_ms: 100, request_timeout_ms: 1_000, ..Run::default() });
         Sample { entries: vec![Entry::at(0, run)], now: 0, targets }
     }
 
-    /// With other settings of its run.
+    /// Changes the run's settings.
     pub fn with(mut self, change: impl FnOnce(&mut Run)) -> Sample {
         if let Event::Run(run) = &mut self.entries[0].what {
             change(run);
@@ -46,7 +46,7 @@ impl Sample {
         self
     }
 
-    /// Lets so many steps pass.
+    /// Advances time by `steps` steps.
     pub fn wait(mut self, steps: u64) -> Sample {
         self.now += steps * STEP_US;
         self
@@ -63,12 +63,12 @@ impl Sample {
         self.then(Event::Publish(publish))
     }
 
-    /// Another engagement than the one that the sample is about.
+    /// Publishes an engagement other than the default one.
     pub fn publish_other(self, call: u64, id: &str) -> Sample {
         self.then(Event::Publish(Publish { call, user: "u".to_owned(), id: id.to_owned(), payload: payload(), ..Publish::default() }))
     }
 
-    /// A publish is answered 201, with its window.
+    /// Records a 201 response with its window.
     pub fn created(self, call: u64, key: Key, closes_at: u64) -> Sample {
         let state = Some("queued".to_owned());
         self.then(Event::Published { call, status: 201, key: Some(key), state, step: Some(0), closes_at: Some(closes_at) })
@@ -79,7 +79,7 @@ impl Sample {
         self.then(Event::Published { call, status, key: Some(key()), state: Some(state.to_owned()), step: Some(step), closes_at: None })
     }
 
-    /// A device says hello; phone and laptop have odd and even sessions, on n1 and n2.
+    /// Records a hello and a welcome. Odd sessions are a phone on n1, and even sessions are a laptop on n2.
     pub fn hello(self, session: Session) -> Sample {
         self.hello_with(session, &[])
     }
@@ -99,7 +99,7 @@ impl Sample {
         self.then(hello).then(Event::Welcome { session, window: None })
     }
 
-    /// A device's connection was a stream.
+    /// Changes a session's transport to server-sent events.
     pub fn on_stream(mut self, of: Session) -> Sample {
         for entry in &mut self.entries {
             if let Event::Hello { session, transport, .. } = &mut entry.what
@@ -126,13 +126,13 @@ impl Sample {
         self.then(Event::Offer { session, key, offer: 1, step: 1, at, data: Value::Null, payload: payload() })
     }
 
-    /// The offer of that count.
+    /// Records an offer with the given offer count.
     pub fn offer_number(self, session: Session, offer: u64) -> Sample {
         let at = self.at();
         self.then(Event::Offer { session, key: key(), offer, step: 1, at, data: Value::Null, payload: payload() })
     }
 
-    /// An ack that stands in the hello: between that and its welcome.
+    /// Inserts an ack between the last hello and its welcome.
     pub fn ack_of_hello(mut self, step: u64) -> Sample {
         let welcome = self.entries.pop().expect("a welcome");
         let session = crate::history::violation::session_of(&welcome.what).expect("a welcome");
@@ -140,7 +140,7 @@ impl Sample {
         self.then(ack).then(welcome.what)
     }
 
-    /// Its answer, in the welcome.
+    /// Records the confirm for an ack in a hello.
     pub fn confirm_of_hello(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, yours) = (self.at(), state == "completed");
         self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None })
@@ -165,7 +165,7 @@ impl Sample {
         self.then(Event::Withdraw { session, key: key(), reason: reason.to_owned(), at })
     }
 
-    /// The answer to a dismiss.
+    /// Records the confirm for a dismiss.
     pub fn dismissed(self, session: Session, state: &str) -> Sample {
         let at = self.at();
         self.then(Event::Confirm {
@@ -205,14 +205,14 @@ impl Sample {
         self.then(Event::Replica { node: node.to_owned(), shard: 3, applied_index, state_hash: state_hash.to_owned() })
     }
 
-    /// A line of the feed, of any delivery, with its ledger time: `published`, or a settling state with its reason.
+    /// Records an outcome for any key: `published`, or a settled state with its reason.
     pub fn feed(self, key: Key, outcome: &str, reason: Option<&str>) -> Sample {
         let (at, cursor) = (Some(self.at()), format!("c{}", self.entries.len()));
         let state = crate::history::record::is_settled(outcome).then(|| outcome.to_owned());
         self.then(Event::Outcome { key, outcome: outcome.to_owned(), state, cursor, at, reason: reason.map(str::to_owned) })
     }
 
-    /// A campaign of the id that the sample is about is made, or edited.
+    /// Creates or edits a campaign with the default engagement ID.
     pub fn campaign(self, payload: Value) -> Sample {
         self.then(Event::Campaign { id: "x".to_owned(), payload })
     }
@@ -221,12 +221,12 @@ impl Sample {
         self.then(Event::Counted { id: "x".to_owned(), totals: [(state.to_owned(), people)].into() })
     }
 
-    /// The user had another id before.
+    /// Merges `from` into the default user.
     pub fn merge(self, from: &str) -> Sample {
         self.then(Event::Merge { user: "u".to_owned(), from: from.to_owned() })
     }
 
-    /// All that was noted so far was under another id.
+    /// Reassigns all entries so far to another user ID.
     pub fn noted_of(mut self, name: &str) -> Sample {
         for entry in &mut self.entries {
             match &mut entry.what {
@@ -268,22 +268,22 @@ impl Sample {
         })
     }
 
-    /// Published, offered to the phone, acked, confirmed as completed, and told by the feed.
+    /// A delivery that was published, offered to the phone, completed, and reported in the feed.
     pub fn whole() -> Sample {
         Sample::settled().outcome(None, "c1").outcome(Some("completed"), "c2")
     }
 
-    /// The same, before anybody read the feed.
+    /// Like [`Sample::whole`], before the feed is read.
     pub fn settled() -> Sample {
         Sample::held().ack(1, 1).confirm(1, 1, "in_progress").ack(1, 2).confirm(1, 2, "completed")
     }
 
-    /// Published, and offered to the phone.
+    /// A delivery that was published and offered to the phone.
     pub fn held() -> Sample {
         Sample::new(Targets::Active).publish(1).published(1, 201, "queued").hello(1).offer(1, 1)
     }
 
-    /// The rules that it breaks, in the order of time.
+    /// Returns the violated rules in time order.
     pub fn broken(&self) -> Vec<&'static str> {
         crate::history::judge(&self.entries).violations.iter().map(|violation| violation.rule).collect()
     }
