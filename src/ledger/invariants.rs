@@ -1,4 +1,5 @@
-//! What always holds, after every command, as code: for property tests, the simulation, and whoever doubts. Never called on the way of a command.
+//! Checks of the properties that hold after every command. Used by property tests and the simulation, never while
+//! applying a command.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +8,6 @@ use super::ledger::{Ledger, UserTotals};
 use super::merge::{Moved, Stage};
 use super::model::ids::UserId;
 use super::model::reply::State;
-use super::model::version::Version;
 use super::outcomes::log::OutcomeLog;
 use super::storage::content::RecentContents;
 use super::storage::store::KnownUser;
@@ -17,7 +17,7 @@ use super::user::due::Expiry;
 use super::user::settled::Settled;
 use super::user::state::User;
 
-/// Which invariant is broken, and where.
+/// Describes a violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken(pub String);
 
@@ -30,50 +30,50 @@ fn hold(is_so: bool, what: impl Fn() -> String) -> Result<(), Broken> {
 }
 
 impl Ledger {
-    /// Checks everything. Walks all users.
+    /// Checks all invariants. This scans every user.
     ///
     /// # Errors
-    /// [`Broken`], with the first invariant that does not hold.
+    /// Returns [`Broken`] for the first violation.
     pub fn check(&self) -> Result<(), Broken> {
-        let mut books = Ledger::default();
+        let mut expected = Ledger::default();
         for kept in self.users.iter() {
             let (id, user) = (kept.id(), kept.user(self.settings.window_carry));
             self.check_user(id, &user).map_err(|Broken(what)| Broken(format!("user {id}: {what}")))?;
-            let is_awake = matches!(kept, KnownUser::Awake(..));
-            hold(is_awake || user.may_sleep(), || format!("user {id} is asleep, and something waits"))?;
-            books.keep_books(id, UserTotals::default(), UserTotals::of(&user));
+            let is_hot = matches!(kept, KnownUser::Hot(..));
+            hold(is_hot || user.is_packable(), || format!("user {id} is cold but not idle"))?;
+            expected.update_indexes(id, UserTotals::default(), UserTotals::of(&user));
         }
-        books.expiry = Expiry::default();
-        books.expiry.follow(Some(self.users.dues()));
-        hold(books.counts == self.counts, || format!("the counts are {:?}, the users have {:?}", self.counts, books.counts))?;
+        expected.expiry = Expiry::default();
+        expected.expiry.follow(Some(self.users.dues()));
+        hold(expected.counts == self.counts, || format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts))?;
         self.check_totals()?;
-        hold(books.expiry == self.expiry, || "expiry holds other times than those that matter".to_string())?;
-        hold(books.connected == self.connected, || "the books have other users with devices, or other looks at them".to_string())?;
+        hold(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
+        hold(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
         let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count);
-        hold(merges(&books) == merges(self), || "others are merged than the books say".to_string())?;
-        hold(self.users.len() as u64 == self.counts.users, || "the store counts other users".to_string())
+        hold(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
+        hold(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
     }
 
-    /// A campaign counts as many who wait for it, and who have it, as there are. (Here, all who were merged lie on one shard.)
+    /// Checks each campaign's `waiting` and `open` totals. Assumes that both IDs of every merge are on this shard.
     fn check_totals(&self) -> Result<(), Broken> {
         for view in self.campaigns.views(&CampaignFilter::All).iter().filter(|view| !view.campaign.is_taken_back()) {
             let number = view.campaign.number;
-            let people = || self.users.iter_awake().filter_map(|(_, user)| user.person.as_ref());
-            let moving = || self.users.iter_awake().flat_map(|(id, user)| self.still_moving(id, user));
+            let profiles = || self.users.iter_hot().filter_map(|(_, user)| user.profile.as_ref());
+            let moving = || self.users.iter_hot().flat_map(|(id, user)| self.still_moving(id, user));
             let moving_copies = || moving().filter_map(|thing| if let Moved::Delivery(delivery) = thing { Some(delivery) } else { None });
             let copies = || {
-                let all = self.users.iter_awake().flat_map(|(_, user)| user.replay.iter()).chain(moving_copies());
+                let all = self.users.iter_hot().flat_map(|(_, user)| user.replay.iter()).chain(moving_copies());
                 all.filter(|copy| copy.content.campaign() == Some(number))
             };
             let moving_listings = moving().filter_map(|thing| if let Moved::Listing(listing) = thing { Some(listing) } else { None });
-            let listings = people().flat_map(|person| &person.listed).chain(moving_listings);
+            let listings = profiles().flat_map(|profile| &profile.listed).chain(moving_listings);
             let named = listings.filter(|listing| listing.number == number && listing.is_waiting).count();
             let waiting = (copies().filter(|copy| copy.state == State::Queued).count() + named) as i64;
             let open = copies().filter(|copy| copy.state > State::Queued).count() as i64;
             let totals = &view.totals;
             hold((totals.waiting, totals.open) == (waiting, open), || {
                 format!(
-                    "campaign {} counts {} waiting and {} open, and has {waiting} and {open}",
+                    "campaign {} counts {} waiting and {} open, but has {waiting} and {open}",
                     view.campaign.id(),
                     totals.waiting,
                     totals.open
@@ -83,19 +83,19 @@ impl Ledger {
         Ok(())
     }
 
-    /// What a user who goes by another id has and the other one has not taken.
+    /// Returns the items of a merge source that the target has not received yet.
     fn still_moving<'a>(&self, id: &UserId, user: &'a User) -> impl Iterator<Item = &'a Moved> + use<'a> {
-        let merged = user.person.as_ref().and_then(|person| person.merged.as_ref());
-        let person = merged.and_then(|merged| self.users.awake(&merged.into));
-        let stage = person.and_then(|person| person.open_merges().find(|(from, _)| *from == id)).map(|(_, stage)| stage);
+        let merged = user.profile.as_ref().and_then(|profile| profile.merged.as_ref());
+        let target = merged.and_then(|merged| self.users.hot(&merged.into));
+        let stage = target.and_then(|target| target.open_merges().find(|(from, _)| *from == id)).map(|(_, stage)| stage);
         let taken = if let Some(Stage::Taking(taken) | Stage::Forgotten(taken)) = stage { taken } else { 0 };
         merged.and_then(|merged| merged.moving.as_ref()).into_iter().flatten().skip(taken as usize)
     }
 
     fn check_user(&self, id: &UserId, user: &User) -> Result<(), Broken> {
-        hold(!user.is_empty(), || "a user of whom nothing is kept is kept".to_string())?;
-        // Users whom no command concerned may be behind until an `Advance` comes to them.
-        hold(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || "the next due time is another".to_string())?;
+        hold(!user.is_empty(), || "an empty user is stored".to_string())?;
+        // An overdue user's due time may be stale until an `Advance` or another command reaches the user.
+        hold(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || "the stored due time is wrong".to_string())?;
         let records: Vec<Settled> = user.settled.iter().collect();
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
@@ -108,15 +108,15 @@ impl Ledger {
 
     fn check_windows(&self, user: &User, records: &[Settled]) -> Result<(), Broken> {
         let open = user.window.map(|window| window.id);
-        // By the rules of later versions a delivery lives from its publish on, whatever the session window does.
-        let is_bound = |delivery: &&Delivery| self.settings.version == Version::RELEASED && !delivery.content.has_own_window();
+        // From rule version 2, a delivery's lifetime starts at its publish and is independent of the session window.
+        let is_bound = |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
         for delivery in user.replay.iter().filter(is_bound) {
             hold(Some(delivery.window) == open, || format!("{} is unsettled in a window that is not open", delivery.id()))?;
         }
         let attached = user.devices.attached_count();
         hold(attached == 0 || open.is_some(), || "a device is attached and no window is open".to_string())?;
         let windows = user.replay.iter().map(|delivery| delivery.window).chain(records.iter().map(|record| record.window));
-        hold(windows.chain(open).all(|window| window <= self.last_window), || "a window id is above the last one given out".to_string())
+        hold(windows.chain(open).all(|window| window <= self.last_window), || "a window ID is higher than the last one issued".to_string())
     }
 
     fn check_bounds(&self, user: &User) -> Result<(), Broken> {
@@ -124,68 +124,70 @@ impl Ledger {
         hold(bytes == user.replay.bytes(), || format!("the buffer counts {} bytes and has {bytes}", user.replay.bytes()))?;
         let settings = &self.settings;
         let room = user.room(settings);
-        hold(user.buffered_count() <= room.deliveries_max, || "the buffer passes its count".to_string())?;
-        hold(user.buffered_bytes() <= room.bytes_max, || "the buffer passes its bytes".to_string())?;
+        hold(user.buffered_count() <= room.deliveries_max, || "the buffer exceeds its delivery limit".to_string())?;
+        hold(user.buffered_bytes() <= room.bytes_max, || "the buffer exceeds its size limit".to_string())?;
         let records = user.records_count(settings.version);
-        hold(records <= settings.records_max as usize, || format!("{records} deliveries are remembered"))?;
+        hold(records <= settings.records_max as usize, || format!("{records} stored deliveries exceed the record limit"))?;
         hold(user.devices.len() <= 2 * settings.devices_max as usize, || "there are too many devices".to_string())?;
         let priorities: Vec<_> = user.replay.iter().map(|delivery| (-i16::from(delivery.content.priority()), delivery.sequence)).collect();
         hold(priorities.is_sorted(), || "the buffer is out of order".to_string())
     }
 
     fn check_delivery(&self, user: &User, delivery: &Delivery) -> Result<(), Broken> {
-        hold(!delivery.state.is_settled(), || format!("it is {:?} and buffered", delivery.state))?;
-        hold(delivery.step < delivery.content.steps(), || "it is done and not settled".to_string())?;
+        hold(!delivery.state.is_settled(), || format!("state is {:?}, but it is still buffered", delivery.state))?;
+        hold(delivery.step < delivery.content.steps(), || "all steps are finished, but it is not settled".to_string())?;
         let held_by = delivery.holders().iter().map(|holder| &holder.device);
         let distinct: BTreeSet<_> = held_by.clone().chain(delivery.former()).collect();
         let listed_count = delivery.holders().len() + delivery.former().len();
-        hold(distinct.len() == listed_count, || "a device holds it twice, or was told to take off what it holds".to_string())?;
+        hold(distinct.len() == listed_count, || "a device appears twice among its current and former holders".to_string())?;
         hold(delivery.holders().len() <= 1 || !delivery.is_for_active(), || "more than one device holds it".to_string())?;
-        hold(delivery.former().is_empty() || delivery.is_for_active(), || "it is shared, and some were told to take it off".to_string())?;
+        hold(delivery.former().is_empty() || delivery.is_for_active(), || "it has former holders, but does not target the active device".to_string())?;
         let are_known = delivery.former().iter().all(|device| user.devices.get(device).is_some());
-        hold(are_known, || "a device that was told to take it off is gone".to_string())?;
-        hold(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || "an offer of it is not counted".to_string())?;
+        hold(are_known, || "a former holder is not among the user's devices".to_string())?;
+        hold(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || "a holder's offer number exceeds the offer count".to_string())?;
         for holder in held_by {
             let device = user.devices.get(holder);
-            hold(device.is_some(), || format!("device {holder} holds it and is gone"))?;
-            hold(delivery.device().is_none_or(|own| own == holder), || format!("device {holder} holds another device's"))?;
+            hold(device.is_some(), || format!("holder {holder} is not among the user's devices"))?;
+            hold(delivery.device().is_none_or(|own| own == holder), || format!("device {holder} holds another device's delivery"))?;
         }
         let max = delivery.content.max_offers();
-        // An edit may allow fewer than there were.
+        // An edit may lower `max_offers` below the number of offers already made.
         let is_edited = delivery.content.revision() > 0;
-        // One device's count may have come with a merge, from a copy that allowed more. No offer of this one has such a number.
+        // A merge can bring a device's offer count from a copy with a higher limit, so check the holders' offer
+        // numbers.
         let offers = match delivery.device() {
             Some(_) => delivery.holders().iter().map(|holder| holder.offer).max().unwrap_or(0),
             None => delivery.offers,
         };
         hold(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
         let twins = user.replay.iter().filter(|other| other.id() == delivery.id() && other.device() == delivery.device());
-        hold(twins.count() == 1, || "its engagement waits twice".to_string())
+        hold(twins.count() == 1, || "its engagement is buffered twice".to_string())
     }
 
     fn check_settled(&self, user: &User, records: &[Settled]) -> Result<(), Broken> {
         let carry = self.settings.window_carry;
         for record in records {
-            hold(record.state.is_settled(), || format!("{} is {:?} and settled", record.id, record.state))?;
-            // A carried key blocks its engagement; other devices' deliveries of it go on.
+            hold(record.state.is_settled(), || format!("{} has a settled record in state {:?}", record.id, record.state))?;
+            // A carried record blocks only its own key. Other devices' deliveries of the engagement continue.
             let blocks = |delivery: &Delivery| record.scope == delivery.content.scope() && record.device.as_ref() == delivery.device();
-            // A campaign may ask again, in a window of its own.
+            // A campaign's next round has its own window.
             let is_next_round = |delivery: &Delivery| {
-                // After a merge, the round before may have the later window.
+                // After a merge, the earlier round may have the higher window ID.
                 let is_later = delivery.window > record.window || !self.campaigns.is_blocked_by(&record.id, record);
                 record.is_of_campaign && delivery.is_of_campaign() && is_later
             };
             let mut open = user.replay.of(&record.id).filter(|delivery| !is_next_round(delivery));
             let again = open.any(|delivery| blocks(delivery) || delivery.device().is_none() && record.device.is_none());
-            hold(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled and waits again", record.id))?;
+            hold(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled but buffered again", record.id))?;
         }
         let keys: Vec<_> = records.iter().map(|record| (&record.id, record.window, &record.device)).collect();
         hold(keys.is_sorted(), || "the settled deliveries are out of order".to_string())?;
         let due = records.iter().map(|record| record.times.forget_at(carry)).min();
-        hold(due == user.settled.forget_due(), || "the settled deliveries are forgotten at another time".to_string())
+        hold(due == user.settled.forget_due(), || "the stored expiry time of the settled records is wrong".to_string())
     }
 
-    /// No delivery waits while a fitting device has room, and no active holder is hidden while another device is visible.
+    /// Checks that no delivery waits while an eligible device has capacity, and that no hidden device holds a delivery
+    /// for the active device while another device is visible.
     fn check_nothing_waits(&self, id: &UserId, user: &User) -> Result<(), Broken> {
         if is_behind(self, user)
             || self.campaigns.is_start_due(self.now)
@@ -193,7 +195,7 @@ impl Ledger {
         {
             return Ok(());
         }
-        let (mut last_window, mut outcomes, mut effects, mut lately) =
+        let (mut last_window, mut outcomes, mut effects, mut recent) =
             (self.last_window, OutcomeLog::default(), Vec::new(), RecentContents::default());
         let mut campaigns = self.campaigns.clone();
         let context = Context {
@@ -202,7 +204,7 @@ impl Ledger {
             settings: &self.settings,
             last_window: &mut last_window,
             outcomes: &mut outcomes,
-            lately: &mut lately,
+            recent: &mut recent,
             campaigns: &mut campaigns,
             effects: &mut effects,
             bytes_left: 0,
@@ -210,7 +212,7 @@ impl Ledger {
         let places = user.places();
         for delivery in user.replay.iter() {
             let waits = places.iter().any(|place| user.fits(place, delivery, &context));
-            hold(!waits || delivery.is_offered_out(), || format!("{} waits while a device has room", delivery.id()))?;
+            hold(!waits || delivery.is_offered_out(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
         }
         let Some(active) = user.devices.active() else { return Ok(()) };
         let may_move = |delivery: &&Delivery| delivery.is_for_active() && !delivery.is_past_its_time(self.now);

@@ -1,4 +1,6 @@
-//! A shard's ledger: its users, its time, what is due, its outcomes. Finds the user whom a command concerns and keeps the books; what happens to a user stands in `user`.
+//! The [`Ledger`] type: dispatches commands to users and maintains the shard-wide indexes and totals.
+//!
+//! The rules for a single user are in [`super::user`].
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -15,7 +17,6 @@ use super::model::ids::{EngagementId, UserId, WindowId};
 use super::model::limits::Settings;
 use super::model::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
 use super::model::time::{LedgerTime, Millis};
-use super::model::version::Version;
 use super::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
 use super::outcomes::log::{OutcomeLog, Spillable};
 use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
@@ -28,9 +29,9 @@ use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
 use super::user::state::{USER_BYTES, User};
 
-/// Most users that one `Advance` attends to.
+/// Maximum number of due users that one `Advance` processes.
 pub const ADVANCE_USERS_MAX: usize = 256;
-/// Most users whom one `Advance` brings into line with campaigns, and most that it looks at for them.
+/// Limits for one step of the campaign sweep: the users that it updates, and (below) the users that it examines.
 const SWEPT_USERS_MAX: usize = 16;
 const LOOKED_AT_MAX: usize = 4_096;
 
@@ -44,34 +45,34 @@ pub struct Ledger {
     pub(super) outcomes: OutcomeLog,
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
-    /// Derived.
-    pub(super) lately: RecentContents,
-    /// Invariant: says when something is due next for a user. Derived.
+    /// Derived cache that deduplicates engagement contents.
+    pub(super) recent: RecentContents,
+    /// Derived index of each user's next due time.
     pub(super) expiry: Expiry,
-    /// Invariant: the users with devices, each behind the change of campaigns at which they were looked at last. Derived; so that a takeover need not look at all users,
-    /// and a campaign comes first to those who are there.
+    /// Derived index of the users with devices, keyed by the campaign change count at their last visit. It lets a
+    /// takeover skip offline users, and lets the sweep visit connected users first.
     pub(super) connected: BTreeSet<(u64, UserId)>,
-    /// Invariant: the users with merges that are not over. Derived.
+    /// Derived index of the users with a merge in progress.
     pub(super) merging: BTreeSet<UserId>,
-    /// Invariant: how many users go by another id. Derived; most shards have none, and need not look.
+    /// Derived count of the users that were merged into another ID. Usually 0, which saves a lookup per command.
     pub(super) merged_count: u64,
-    /// Invariant: the sums over all users. Derived.
+    /// Derived sums over all users.
     pub(super) counts: Counts,
 }
 
-/// What the books say of one user.
+/// One user's contribution to the ledger's indexes and totals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct UserTotals {
     due: Option<LedgerTime>,
     counts: Counts,
-    /// At which change of campaigns the user was looked at last. None: there is no device.
+    /// The campaign change count at the user's last visit. `None` if the user has no devices.
     looked_at: Option<u64>,
     is_merging: bool,
     is_merged: bool,
 }
 
 impl UserTotals {
-    /// What the books should say; nothing of a user who is not kept.
+    /// Computes the contribution. An empty user is not stored and contributes nothing.
     pub fn of(user: &User) -> UserTotals {
         if user.is_empty() {
             return UserTotals::default();
@@ -90,23 +91,23 @@ impl UserTotals {
 }
 
 impl Ledger {
-    /// Applies one command. Time never runs back: an earlier `at` counts as the last one.
+    /// Applies one command. Ledger time never decreases: an `at` in the past is treated as the last command's time.
     pub fn apply(&mut self, command: Command, at: LedgerTime) -> Applied {
         self.now = if mutant!(TimeRunsBack) { at } else { self.now.max(at) };
         if let Some(user) = command.user() {
-            self.wake(user);
+            self.load(user);
         }
         let mut effects = Vec::new();
-        let reply = match self.lead_on(command) {
-            Ok(command) => self.carry_out(command, &mut effects),
-            Err(led_on) => Reply::Merged(led_on),
+        let reply = match self.redirect(command) {
+            Ok(command) => self.execute(command, &mut effects),
+            Err(redirected) => Reply::Merged(redirected),
         };
         Applied { at: self.now, reply, effects }
     }
 
-    /// What is said to an id that the person had before is for the one that the person has now: as an error, the command for that one.
-    fn lead_on(&self, command: Command) -> Result<Command, Box<Command>> {
-        let Some(user) = command.user().filter(|_| self.merged_count > 0).and_then(|user| self.users.awake(user)) else {
+    /// Returns `Err` with a readdressed command if the user was merged into another ID, otherwise the command itself.
+    fn redirect(&self, command: Command) -> Result<Command, Box<Command>> {
+        let Some(user) = command.user().filter(|_| self.merged_count > 0).and_then(|user| self.users.hot(user)) else {
             return Ok(command);
         };
         let Some(into) = user.merged_into() else { return Ok(command) };
@@ -115,15 +116,16 @@ impl Ledger {
             Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => Some(by.issued_at),
             _ => None,
         };
-        // The old id itself knows which of its tokens count no more. Of a hello, one that doesn't say when it was made is as old as any.
-        let is_dated = matches!(command, Command::Attach { .. }) && self.settings.version >= Version::FIFTH;
+        // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
+        // counts as issued before any sign-out.
+        let is_dated = matches!(command, Command::Attach { .. }) && self.settings.version.merged_id_rejects_undated_token();
         if issued_at.is_some_and(|issued_at| (issued_at > 0 || is_dated) && user.is_signed_out(issued_at)) {
             return Ok(command);
         }
-        command.led_on(into).map_or(Ok(command), |led_on| Err(Box::new(led_on)))
+        command.redirected(into).map_or(Ok(command), |redirected| Err(Box::new(redirected)))
     }
 
-    fn carry_out(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
+    fn execute(&mut self, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
             Command::Advance => self.advance(effects),
             Command::Takeover { settings, .. } => self.take_over(settings, effects),
@@ -171,22 +173,23 @@ impl Ledger {
             | Command::Visible { ref user, .. } => {
                 let user = user.clone();
                 let wants_answer = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
-                // One that came on a connection of the person is about what that connection was told.
+                // A message on one of the user's connections refers to a delivery that this ledger already has.
                 let is_posted = !matches!(
                     &command,
                     Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
                 );
                 let may_come = wants_answer && is_posted && self.merging.contains(&user);
-                let is_withdraw = may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version >= Version::SIXTH;
-                // A withdrawal concerns a copy that is on its way, too; but a shard that doesn't answer keeps nothing on a screen for long.
-                let waits = is_withdraw && self.users.awake(&user).and_then(|user| user.takes_in_until(&self.settings)) > Some(self.now);
+                let is_withdraw = may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
+                // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
+                // unresponsive source shard cannot keep a delivery on screen for long.
+                let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.takes_in_until(&self.settings)) > Some(self.now);
                 if waits || may_come && matches!(command, Command::Reset { .. }) {
                     return Reply::NotYet;
                 }
                 match self.apply_to_known(&user, command, effects) {
-                    // It may be on its way.
+                    // The merge may not have transferred the delivery yet.
                     Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_come => Reply::NotYet,
-                    // One that is open would take the place of this one.
+                    // An incoming open copy would replace this one.
                     Reply::Withdraw(Some(end)) if is_withdraw && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
                     reply => reply,
                 }
@@ -194,11 +197,11 @@ impl Ledger {
         }
     }
 
-    /// Takes a step of a merge. Only its first steps may make somebody known.
+    /// Applies one merge step. Only `Begin` and `Give` may create the user.
     fn merge(&mut self, id: &UserId, (other, step): (&UserId, &MergeStep), effects: &mut Vec<Effect>) -> MergeReply {
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
             let has_room = self.counts.ledger_bytes + USER_BYTES <= self.settings.ledger_bytes_max;
-            if !has_room && self.users.awake(id).is_none() {
+            if !has_room && self.users.hot(id).is_none() {
                 return MergeReply::Full;
             }
             self.users.get_or_insert(id);
@@ -210,10 +213,10 @@ impl Ledger {
         reply.unwrap_or(MergeReply::Unknown)
     }
 
-    /// These make a user who is not known.
+    /// Applies a command that creates the user if necessary.
     fn apply_to_anyone(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
         let has_room = self.counts.ledger_bytes + USER_BYTES <= self.settings.ledger_bytes_max;
-        let is_full = !has_room && self.users.awake(id).is_none();
+        let is_full = !has_room && self.users.hot(id).is_none();
         match command {
             Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(Bound::Ledger)),
             Command::Publish { engagement, .. } => {
@@ -222,19 +225,19 @@ impl Ledger {
                     true => Reply::NotYet,
                     false => Reply::Publish(user.publish(context, &engagement)),
                 };
-                self.with_user(id, effects, publish).expect("the user was just put in")
+                self.with_user(id, effects, publish).expect("the user was just inserted")
             }
             Command::Attach { .. } if is_full => Reply::Attach(AttachReply::Full),
             Command::Attach { attach, .. } => {
                 self.users.get_or_insert(id);
                 let reply = self.with_user(id, effects, |user, context| user.attach(context, &attach));
-                Reply::Attach(reply.expect("the user was just put in"))
+                Reply::Attach(reply.expect("the user was just inserted"))
             }
             Command::List { .. } if is_full => Reply::List(ListReply::Full),
             Command::List { campaign, .. } => {
                 self.users.get_or_insert(id);
                 let reply = self.with_user(id, effects, |user, context| user.list(context, &campaign));
-                Reply::List(reply.expect("the user was just put in"))
+                Reply::List(reply.expect("the user was just inserted"))
             }
             Command::SignOut { .. } if is_full => Reply::Full,
             Command::SignOut { before, .. } => {
@@ -242,11 +245,11 @@ impl Ledger {
                 self.with_user(id, effects, |user, context| user.sign_out(context, before));
                 Reply::Done
             }
-            _ => unreachable!("the other commands are taken elsewhere"),
+            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
         }
     }
 
-    /// These mean nothing for a user who is not known.
+    /// Applies a command that has no effect on an unknown user.
     fn apply_to_known(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
             Command::Ack { by, ack, .. } => {
@@ -278,21 +281,22 @@ impl Ledger {
                 self.with_user(id, effects, |user, context| user.set_visibility(context, &device, connection, visibility));
                 Reply::Done
             }
-            _ => unreachable!("the other commands are taken elsewhere"),
+            _ => unreachable!("`execute` dispatches all other commands elsewhere"),
         }
     }
 
-    /// What is said of a user is said to one who is awake.
-    fn wake(&mut self, id: &UserId) {
-        self.expiry.follow(self.users.wake(id, self.settings.window_carry));
+    /// Unpacks the user if cold. Commands operate only on hot users.
+    fn load(&mut self, id: &UserId) {
+        self.expiry.follow(self.users.load(id, self.settings.window_carry));
     }
 
-    /// Packs some of those of whom only memories are left.
+    /// Packs a batch of idle users into cold storage.
     pub(super) fn pack(&mut self) {
         self.expiry.follow(Some(self.users.pack()));
     }
 
-    /// Lets time pass for a user, runs `change`, offers what can be offered, and keeps the books. `None`: the user is not known.
+    /// Runs the user's timed work, calls `change`, makes all possible offers and updates the indexes. Returns `None` if
+    /// the user is unknown.
     fn with_user<R>(&mut self, id: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut User, &mut Context<'_>) -> R) -> Option<R> {
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
@@ -302,12 +306,13 @@ impl Ledger {
             settings: &self.settings,
             last_window: &mut self.last_window,
             outcomes: &mut self.outcomes,
-            lately: &mut self.lately,
+            recent: &mut self.recent,
             campaigns: &mut self.campaigns,
             effects,
             bytes_left: self.settings.ledger_bytes_max.saturating_sub(self.counts.ledger_bytes),
         };
-        // First, so that what was taken back ends as that, and what ends earlier now ends at once.
+        // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
+        // time that moved earlier takes effect immediately.
         user.follow_campaigns(&mut context);
         user.pass_time(&mut context);
         let result = change(user, &mut context);
@@ -320,11 +325,11 @@ impl Ledger {
         if user.is_empty() {
             self.users.remove(id);
         }
-        self.keep_books(id, before, after);
+        self.update_indexes(id, before, after);
         Some(result)
     }
 
-    pub(super) fn keep_books(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
+    pub(super) fn update_indexes(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
         self.expiry.change(id, before.due, after.due);
         if before.looked_at != after.looked_at {
             if let Some(change) = before.looked_at {
@@ -348,7 +353,7 @@ impl Ledger {
         counts.ledger_bytes = counts.ledger_bytes + after.ledger_bytes - before.ledger_bytes;
     }
 
-    /// A context without a user's state, for what concerns the outcome log alone.
+    /// Calls `change` with a context but without loading the user, for commands that only append outcomes.
     fn with_context(&mut self, user: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut Context<'_>)) {
         change(&mut Context {
             at: self.now,
@@ -356,7 +361,7 @@ impl Ledger {
             settings: &self.settings,
             last_window: &mut self.last_window,
             outcomes: &mut self.outcomes,
-            lately: &mut self.lately,
+            recent: &mut self.recent,
             campaigns: &mut self.campaigns,
             effects,
             bytes_left: 0,
@@ -364,48 +369,48 @@ impl Ledger {
     }
 
     fn advance(&mut self, effects: &mut Vec<Effect>) -> Reply {
-        let due = self.wake_due();
+        let due = self.load_due();
         for id in &due {
             self.with_user(id, effects, |_, _| ());
         }
         self.campaigns.pass_time(self.now);
         self.sweep(effects);
         self.outcomes.pass_time(&self.settings, (self.now, self.campaigns.exist_since()));
-        due.iter().for_each(|id| self.users.let_sleep(id));
+        due.iter().for_each(|id| self.users.mark_packable(id));
         self.pack();
         Reply::Done
     }
 
-    /// The next users for whom something is due, most overdue first.
-    fn wake_due(&mut self) -> Vec<UserId> {
+    /// Loads and returns the next batch of due users, most overdue first.
+    fn load_due(&mut self) -> Vec<UserId> {
         loop {
             let due = self.expiry.due(self.now, ADVANCE_USERS_MAX);
-            // The books have only the first of each piece of sleepers. When that one wakes, they have the next.
-            let asleep: Vec<&UserId> = due.iter().filter(|id| self.users.awake(id).is_none()).collect();
-            if asleep.is_empty() {
+            // The index has only the earliest user of each cold chunk. Loading that user adds the chunk's next one.
+            let cold: Vec<&UserId> = due.iter().filter(|id| self.users.hot(id).is_none()).collect();
+            if cold.is_empty() {
                 return due;
             }
-            asleep.into_iter().for_each(|id| self.wake(id));
+            cold.into_iter().for_each(|id| self.load(id));
         }
     }
 
-    /// Brings the next people into line with what changed of campaigns: who is there before who is away, however many those are.
+    /// Applies campaign changes to the next batch of users. Connected users come first, however many are offline.
     fn sweep(&mut self, effects: &mut Vec<Effect>) {
         let Some(sweep) = self.campaigns.sweep(self.now) else { return };
-        let (mut concerned, mut up_to) = (self.next_there(), None);
-        // One of the others at least, so that they have their turn where changes never end.
+        let (mut concerned, mut up_to) = (self.next_connected(), None);
+        // Include at least one user from the full scan, so that it advances even if campaigns change constantly.
         let count_max = SWEPT_USERS_MAX.max(concerned.len() + 1);
         let mut looked_at = 0;
         for kept in self.users.iter_after(sweep.after.as_ref()) {
             looked_at += 1;
-            if let KnownUser::Awake(_, user) = &kept
-                && self.settings.version >= Version::FIFTH
+            if let KnownUser::Hot(_, user) = &kept
+                && self.settings.version.sweep_checks_listings()
             {
-                // Each list that names somebody is a look of its own.
+                // Each listing costs a campaign lookup.
                 looked_at += user.listings_count();
             }
-            // Who is asleep has nothing that a campaign could concern, and can't be reached by one.
-            if let KnownUser::Awake(id, user) = &kept
+            // Cold users have no open deliveries, devices or listings, so campaigns cannot affect them.
+            if let KnownUser::Hot(id, user) = &kept
                 && user.is_behind_campaigns(&self.campaigns, &self.settings, self.now)
                 && !concerned.contains(id)
             {
@@ -416,7 +421,7 @@ impl Ledger {
                 break;
             }
         }
-        // Few people are all looked at in one step, and then in this order by all rules.
+        // A small shard is swept in one step. Sorting gives that step the same order under every rule version.
         Store::sort(&mut concerned);
         for id in concerned {
             self.with_user(&id, effects, |_, _| ());
@@ -424,15 +429,15 @@ impl Ledger {
         self.campaigns.swept(up_to, self.now);
     }
 
-    /// The next of those who are there and were not looked at since the last change of campaigns. What this hangs on is all in a snapshot: each replica finds the same,
-    /// wherever it began.
-    fn next_there(&self) -> Vec<UserId> {
-        let changes = if self.settings.version >= Version::FIFTH { self.campaigns.changes() } else { 0 };
+    /// Returns the next connected users not visited since the last campaign change. The result depends only on state
+    /// that snapshots contain, so every replica gets the same list.
+    fn next_connected(&self) -> Vec<UserId> {
+        let changes = if self.settings.version.sweep_visits_connected_first() { self.campaigns.changes() } else { 0 };
         let behind = self.connected.iter().take_while(|(looked_at, _)| *looked_at < changes);
         behind.take(SWEPT_USERS_MAX).map(|(_, id)| id.clone()).collect()
     }
 
-    /// The users with devices, in the order of their ids.
+    /// Returns the users with devices, sorted by ID.
     fn connected_by_id(&self) -> Vec<UserId> {
         let mut ids: Vec<UserId> = self.connected.iter().map(|(_, id)| id.clone()).collect();
         ids.sort_unstable();
@@ -444,12 +449,12 @@ impl Ledger {
     }
 
     fn forget(&mut self, id: &UserId, effects: &mut Vec<Effect>) -> Reply {
-        // Half of it may be with the other id already.
-        if self.users.awake(id).is_some_and(User::is_moving) {
+        // Part of the data may already have moved to the merge target.
+        if self.users.hot(id).is_some_and(User::is_moving) {
             return Reply::NotYet;
         }
         self.with_user(id, effects, |user, context| user.forget(context));
-        if self.settings.version > Version::RELEASED {
+        if self.settings.version.erase_anonymizes_outcomes() {
             self.outcomes.make_anonymous(id);
         }
         Reply::Done
@@ -459,13 +464,13 @@ impl Ledger {
         if settings.window_carry != self.settings.window_carry {
             self.change_carry(&settings);
         }
-        if self.is_new() && settings.version > Version::RELEASED {
+        if self.is_new() && settings.version.offsets_outcome_numbers() {
             self.outcomes.renumber(settings.outcomes_behind);
         }
-        self.go_by(Settings { outcomes_behind: 0, ..settings });
+        self.apply_settings(Settings { outcomes_behind: 0, ..settings });
         for id in self.connected_by_id() {
-            // Before time passes for them: a lease that another clock granted must not run out by this one (G6).
-            let user = self.users.get_mut(&id).expect("who is connected is known");
+            // Restart leases before expiring any: a lease granted by another clock must not expire by this one (G6).
+            let user = self.users.get_mut(&id).expect("connected users are in the store");
             let lease = if mutant!(LeaseSkippedAtTakeover) { Millis(0) } else { self.settings.lease };
             user.start_leases(self.now.plus(lease));
             self.with_user(&id, effects, |_, _| ());
@@ -473,16 +478,19 @@ impl Ledger {
         Reply::Done
     }
 
-    /// From now on, all replicas go by the rules of this version, and by the settings that it has more.
+    /// Switches to the rule version in `settings`, including the settings that this version adds.
     fn upgrade(&mut self, settings: Settings) -> Reply {
-        self.go_by(settings);
+        self.apply_settings(settings);
         Reply::Done
     }
 
-    /// Settings of the released version say nothing of what came later, also where they were not read from a log: the replica that proposed them must not know more than the others.
-    fn go_by(&mut self, settings: Settings) {
+    /// Installs new settings without lowering the rule version.
+    ///
+    /// Rule version 1 does not encode the newer fields. They are ignored even if the command was never serialized, so
+    /// that the proposing replica does not diverge from the others.
+    fn apply_settings(&mut self, settings: Settings) {
         let own = &self.settings;
-        let known = if settings.version == Version::RELEASED {
+        let known = if settings.version.uses_original_format() {
             Settings { outcomes_keep: own.outcomes_keep, outcomes_bytes_max: own.outcomes_bytes_max, ..settings }
         } else {
             settings
@@ -492,8 +500,8 @@ impl Ledger {
 
     fn renew_leases(&mut self, effects: &mut Vec<Effect>) -> Reply {
         for id in self.connected_by_id() {
-            let user = self.users.get_mut(&id).expect("who is connected is known");
-            // Before time passes for them, as at a takeover.
+            let user = self.users.get_mut(&id).expect("connected users are in the store");
+            // As in a takeover, restart leases before expiring any.
             if user.renew_leases(self.now.plus(self.settings.lease)) {
                 self.with_user(&id, effects, |_, _| ());
             }
@@ -501,12 +509,12 @@ impl Ledger {
         Reply::Done
     }
 
-    /// Another carry moves the times at which records are forgotten, of all users.
+    /// Recomputes every user's due time, because the carry determines when records expire.
     fn change_carry(&mut self, settings: &Settings) {
         let now = self.now;
         self.users.change_all(self.settings.window_carry, |user| {
-            user.settled.reckon_due(settings.window_carry);
-            // Who is behind stays due.
+            user.settled.recompute_due(settings.window_carry);
+            // An overdue user stays due.
             user.due = user.due.filter(|due| *due <= now).or_else(|| user.next_due(now, settings));
         });
         self.expiry = Expiry::default();
@@ -517,39 +525,39 @@ impl Ledger {
         Some(self.users.get(id)?.user(self.settings.window_carry))
     }
 
-    /// Time of the last command.
+    /// Returns the time of the last command.
     #[must_use]
     pub fn now(&self) -> LedgerTime {
         self.now
     }
 
-    /// When something is due next: the owner proposes an `Advance` then.
+    /// Returns the time at which the owner should propose the next `Advance`.
     #[must_use]
     pub fn next_due(&self) -> Option<LedgerTime> {
-        let packing = self.users.is_tired().then_some(self.now);
+        let packing = self.users.needs_packing().then_some(self.now);
         let outcomes = self.outcomes.next_due(&self.settings, (self.now, self.campaigns.exist_since()));
         self.expiry.next().into_iter().chain(self.campaigns.next_due(self.now)).chain(packing).chain(outcomes).min()
     }
 
-    /// When something is due next for this user.
+    /// Returns the next due time of one user.
     #[must_use]
     pub fn user_next_due(&self, user: &UserId) -> Option<LedgerTime> {
         self.known(user)?.due
     }
 
-    /// Whether nothing ever happened in it.
+    /// Returns whether the ledger has never had a user, an outcome or a window.
     #[must_use]
     pub fn is_new(&self) -> bool {
         self.users.len() == 0 && self.outcomes.last() == 0 && self.last_window == WindowId::default()
     }
 
-    /// The campaigns, and how far each is on this shard.
+    /// Returns the selected campaigns with their totals on this shard.
     #[must_use]
     pub fn campaigns(&self, which: &CampaignFilter) -> Vec<CampaignView> {
         self.campaigns.views(which)
     }
 
-    /// The merges that are not over.
+    /// Returns the merges in progress, up to [`MERGES_MAX`].
     #[must_use]
     pub fn merges(&self) -> Vec<MergeView> {
         let view = |into: &UserId, (from, stage): (&UserId, Stage)| {
@@ -560,35 +568,35 @@ impl Ledger {
             };
             Some(MergeView { into: into.clone(), from: from.clone(), taken, is_forgotten })
         };
-        let merging = self.merging.iter().filter_map(|id| Some((id, self.users.awake(id)?)));
+        let merging = self.merging.iter().filter_map(|id| Some((id, self.users.hot(id)?)));
         merging.flat_map(|(id, user)| user.open_merges().filter_map(move |merge| view(id, merge))).take(MERGES_MAX).collect()
     }
 
-    /// How many users have merges that are not over.
+    /// Returns the number of users with a merge in progress.
     #[must_use]
     pub fn merging_count(&self) -> usize {
         self.merging.len()
     }
 
-    /// The id that a person goes by now, if it is another one than this.
+    /// Returns the ID that `user` was merged into, if any.
     #[must_use]
     pub fn merged_into(&self, user: &UserId) -> Option<UserId> {
         if self.merged_count == 0 { None } else { self.known(user)?.merged_into().cloned() }
     }
 
-    /// The settings in force.
+    /// Returns the settings in effect.
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// `None` when the ledger knows nothing of the user.
+    /// Returns the user's status, or `None` if the user is unknown or erased.
     #[must_use]
     pub fn user(&self, user: &UserId) -> Option<UserView> {
         self.seen(user).as_deref().filter(|user| !user.is_forgotten()).map(User::view)
     }
 
-    /// A user as the next command would find them: what was taken back with a campaign is gone, whether or not somebody has come to it.
+    /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.
     fn seen(&self, id: &UserId) -> Option<Cow<'_, User>> {
         let user = self.known(id)?;
         if !user.has_outdated_copies(&self.campaigns, self.settings.window_length) {
@@ -599,20 +607,20 @@ impl Ledger {
         Some(Cow::Owned(user))
     }
 
-    /// A ledger with this user alone, to try something out.
+    /// Creates a scratch ledger that contains only this user.
     fn trial_of(&self, id: &UserId) -> Ledger {
         let (settings, campaigns) = (self.settings.clone(), self.campaigns.clone());
         let mut trial = Ledger { now: self.now, settings, last_window: self.last_window, campaigns, ..Ledger::default() };
         if let Some(known) = self.known(id) {
-            trial.keep_books(id, UserTotals::default(), UserTotals::of(&known));
+            trial.update_indexes(id, UserTotals::default(), UserTotals::of(&known));
             *trial.users.get_or_insert(id) = known.into_owned();
         }
-        // The bounds of the shard count all users.
+        // The shard's limits apply to the totals of all users.
         trial.counts = self.counts;
         trial
     }
 
-    /// How far the outcomes go, who reads them, and the notes.
+    /// Returns the extent of the outcome log, its readers and the notes.
     #[must_use]
     pub fn feed_state(&self) -> FeedState {
         let log = &self.outcomes;
@@ -627,14 +635,15 @@ impl Ledger {
         }
     }
 
-    /// The deliveries of the open windows, newest last, with a sequence above `after`: at most `limit`, and beyond that those of the last one's
-    /// publish (a publish of scope device has one for each device).
+    /// Returns the deliveries in open windows with a sequence above `after`, oldest first.
+    ///
+    /// The result can exceed `limit`, because the per-device deliveries of one publish are never split across pages.
     #[must_use]
     pub fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Vec<DeliveryView> {
         self.deliveries_at(self.now, user, (after, limit))
     }
 
-    /// The same at this time, which may be later than that of the last command.
+    /// Like [`Ledger::deliveries`], but as of `at`, which may be later than the last command.
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.seen(user) else { return Vec::new() };
@@ -646,31 +655,32 @@ impl Ledger {
         views
     }
 
-    /// The deliveries of one engagement, and a copy of the outcomes (it shares them) in which a reader looks for the timeline by itself: there may be many.
+    /// Returns the deliveries of one engagement and a cheap clone of the outcome log. Searching the log for the
+    /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
         let deliveries = self.seen(user)?.engagement_views(id, self.now);
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
     }
 
-    /// What became of deliveries.
+    /// Returns the outcome log.
     #[must_use]
     pub fn outcomes(&self) -> &OutcomeLog {
         &self.outcomes
     }
 
-    /// Has packed outcomes lie in a file instead of in memory. Changes nothing of what the ledger says.
+    /// Replaces in-memory outcome segments with their file-backed copies. The logical state does not change.
     pub fn outcomes_spilled(&mut self, copies: Vec<(Spillable, Bytes)>) {
         self.outcomes.spilled(copies);
     }
 
-    /// How much this shard holds.
+    /// Returns the totals for this shard.
     #[must_use]
     pub fn counts(&self) -> Counts {
         self.counts
     }
 
-    /// A view of all of it, cheap to make; the ledger goes on while it is written out.
+    /// Returns a cheap immutable view, which can be written as a snapshot while the ledger keeps applying commands.
     #[must_use]
     pub fn view(&self) -> View {
         View::of(self)
@@ -678,15 +688,17 @@ impl Ledger {
 }
 
 impl Ledger {
-    /// What [`Command::Publish`] would be answered at this time. A window that it would open has no id yet: the one in the answer may be another's later. None: it would have to wait, while
-    /// another id of the person moves in.
+    /// Returns the reply that [`Command::Publish`] would get at `at`, without changing the ledger.
+    ///
+    /// A new window ID in the reply is not reserved and may later be issued for another window. Returns `None` if the
+    /// publish would have to wait for a merge.
     #[must_use]
     pub fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>, at: LedgerTime) -> Option<PublishReply> {
         let applied = self.trial_of(user).apply(Command::Publish { user: user.clone(), engagement: Arc::clone(engagement) }, at);
         match applied.reply {
             Reply::Publish(reply) => Some(reply),
             Reply::NotYet => None,
-            // Whoever asks for the one that it is led on to, is told what there is.
+            // The user was merged. The caller has to query the merge target for the real result.
             _ => Some(PublishReply::Full(Bound::Records)),
         }
     }

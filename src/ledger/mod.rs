@@ -1,20 +1,54 @@
-//! The core: every decision that the contract speaks of is taken here, in [`ledger::Ledger::apply`].
+//! The ledger: the deterministic state machine that makes every delivery decision for one shard.
 //!
-//! Commands go in; a reply and effects come out. The room imports nothing from the rest of the crate, reads no clock, draws no random number, does no IO and
-//! writes no log: the same commands at the same times give the same state, byte for byte, on every replica.
+//! [`Ledger::apply`] takes a [`Command`] and a time, and returns a [`Reply`] and the effects to send to connections.
+//! This module imports nothing from the rest of the crate and has no clock, randomness, I/O or logging. The same
+//! commands at the same times therefore produce the same state, byte for byte, on every replica.
 //!
-//! A delivery's states (CONTRACT §4), always to the right:
+//! # Where decisions are made
+//!
+//! Start in `ledger.rs`. `Ledger::execute` dispatches each command. For a command about a user, `Ledger::with_user`
+//! applies campaign changes and expiries, runs the command's handler, and then makes any offers that are possible.
+//!
+//! | Decision | Function | File |
+//! |---|---|---|
+//! | Is a publish new, a duplicate or over a limit? | `User::publish` | `user/state.rs` |
+//! | Which device is offered which delivery? | `User::fill`, `User::fits` | `user/offer.rs` |
+//! | Does an ack or dismiss advance or settle a delivery? | `User::ack`, `User::dismiss` | `user/ack.rs` |
+//! | Is a connection accepted, and what is it sent? | `User::attach` | `user/attach.rs` |
+//! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
+//! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
+//! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
+//!
+//! # Layout
+//!
+//! - [`model`]: commands, replies, effects, IDs, settings and rule versions.
+//! - [`user`]: the state of one user and the delivery rules.
+//! - [`campaign`]: engagements that go to many users.
+//! - [`merge`]: merging two user IDs.
+//! - [`outcomes`]: the log behind the outcome feed.
+//! - [`storage`]: compact in-memory formats and snapshots.
+//! - [`invariants`]: checks of the properties that hold after every command.
+//!
+//! # Delivery states
+//!
+//! A delivery only moves to the right. The final states are called settled.
 //!
 //! ```text
-//! queued ─ offered ─ shown ─ in_progress ─┬─ completed   the last step, or the showing, was acked
-//!                                         ├─ dismissed   the person did not want it
+//! queued ─ offered ─ shown ─ in_progress ─┬─ completed   the last step was acked (or the first ack settles)
+//!                                         ├─ dismissed   the user dismissed it
 //!                                         ├─ expired     window_closed, ttl, max_offers, campaign_ended, spacing
 //!                                         ├─ withdrawn   publisher, reset, merged
 //!                                         └─ dropped     buffer_full, user_forgotten
 //! ```
 //!
-//! What always holds stands in [`invariants`], as code. Beside the contract's words the room has two of its own: a **spread** is an engagement of scope device, of
-//! which every device gets a delivery; a **place** is the room that an attached device has for offers.
+//! # Terms
+//!
+//! See also `docs/concepts/overview.md`.
+//!
+//! - A **spread** is a device-scoped engagement. Each device gets its own delivery of it.
+//! - A **holder** is a device that has a delivery on screen.
+//! - A **record** is what the ledger retains of a settled delivery, to block redelivery and confirm late acks.
+//! - The **carry** is the time after settling during which a record also blocks redelivery in the next window.
 
 pub mod model;
 pub mod user;
@@ -22,7 +56,7 @@ pub mod outcomes;
 pub mod storage;
 pub mod campaign;
 pub mod merge;
-#[expect(clippy::module_inception, reason = "the ledger is the main type of the room")]
+#[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;
 pub mod search;
 pub mod invariants;

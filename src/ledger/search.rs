@@ -1,4 +1,4 @@
-//! People found by a part of their id, in whatever case. It looks at all of them: not for the way of a command.
+//! Case-insensitive search for users by part of their ID. It scans all users, so commands must not call it.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,14 @@ use super::model::ids::UserId;
 use super::model::time::Millis;
 use super::storage::snapshot::View;
 
-/// Where an id stands among those that were found: such as begin with the part, which is in lower case, come first. `None`: it isn't in the id.
+/// Ranks a match: 0 if the ID starts with `part`, 1 if it contains it, `None` otherwise. `part` must be lower case.
 #[must_use]
 pub fn rank(id: &UserId, part: &str) -> Option<usize> {
     id.as_str().to_lowercase().find(part).map(|place| place.min(1))
 }
 
 impl View {
-    /// The first `limit` users whose ids hold this part, by [`rank`] and then in the order of ids.
+    /// Returns the first `limit` users whose IDs contain `part`, ordered by [`rank`] and then by ID.
     #[must_use]
     pub fn users_with(&self, part: &str, limit: usize) -> Vec<UserId> {
         let part = part.to_lowercase();
@@ -44,7 +44,7 @@ mod tests {
     use crate::ledger::{Command, Ledger};
 
     #[test]
-    fn such_as_begin_with_the_part_come_first_and_no_more_than_asked_for() {
+    fn search_ranks_prefixes_first_and_respects_limit() {
         let mut ledger = Ledger::default();
         for name in ["hannah", "Ann", "anna@example.com", "bob", "Jo-ANN", "ÉANNE"] {
             let user = UserId::parse(name).expect("a valid id");
@@ -61,6 +61,6 @@ mod tests {
         ledger.apply(Command::SignOut { user: ann.clone(), before: 1 }, LedgerTime(1));
         ledger.apply(Command::Forget { user: ann.clone() }, LedgerTime(1));
         assert_eq!(ledger.view().users_with("ann", 1).iter().map(UserId::to_string).collect::<Vec<_>>(), ["anna@example.com"]);
-        assert!(ledger.user(&ann).is_none(), "that tokens of before are refused is all that is left");
+        assert!(ledger.user(&ann).is_none(), "only the sign-out remains");
     }
 }

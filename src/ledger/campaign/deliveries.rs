@@ -1,4 +1,7 @@
-//! What campaigns bring a person: deliveries like any other, made when their time has come, changed where they are, and ended when the campaign is taken back.
+//! A user's campaign deliveries, also called copies.
+//!
+//! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
+//! and withdrawn when it is withdrawn.
 
 use super::registry::{Campaigns, Due, Listable, Presence};
 use crate::ledger::model::effect::Action;
@@ -16,16 +19,16 @@ use crate::ledger::user::settled::{Settled, Turn};
 use crate::ledger::user::spread::Spread;
 use crate::ledger::user::state::User;
 
-/// Most campaigns that a person is named for.
+/// Maximum number of campaigns that list one user.
 const LISTINGS_MAX: usize = 256;
 
 impl User {
-    /// Brings what campaigns have brought into line with what was changed or taken back since.
+    /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
     pub fn follow_campaigns(&mut self, context: &mut Context<'_>) {
-        if self.judged != context.campaigns.changes()
-            && let Some(person) = &mut self.person
+        if self.evaluated_change != context.campaigns.changes()
+            && let Some(profile) = &mut self.profile
         {
-            person.listed.retain(|listing| context.campaigns.has_number(&listing.id, listing.number));
+            profile.listed.retain(|listing| context.campaigns.has_number(&listing.id, listing.number));
         }
         let mut index = 0;
         while self.replay.copies_count() > 0 && index < self.replay.len() {
@@ -37,14 +40,14 @@ impl User {
                     let unseen_after = delivery.content.unseen_after();
                     (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
                     delivery.content = due.content;
-                    if context.settings.version >= Version::FIFTH {
-                        delivery.time_unseen_anew(unseen_after, context.at);
+                    if context.settings.version.campaign_edit_moves_unseen() {
+                        delivery.reschedule_unseen(unseen_after, context.at);
                     }
                     if has_new_content {
                         self.tell_update(context, &delivery);
                     }
                     self.replay.insert(delivery);
-                    // Its priority may have brought it elsewhere.
+                    // A new priority may have reordered the buffer.
                     index = 0;
                 }
                 None if delivery.is_of_campaign() => self.settle(context, index, Ending::because(State::Withdrawn, Reason::Publisher)),
@@ -53,41 +56,42 @@ impl User {
         }
     }
 
-    /// Whether something was changed that concerns the person and was not followed yet.
+    /// Returns whether a campaign change may affect the user and has not been applied yet.
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
-        let may_get_more = self.judged != campaigns.changes()
+        let may_get_more = self.evaluated_change != campaigns.changes()
             && (self.devices.attached_count() > 0 || self.has_news_by_name(campaigns, (at, settings.version)));
         may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
     }
 
-    /// Whether a campaign that the person is named for is to come to them though they are away, or is gone, so that its list can be forgotten.
+    /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
+    /// the listing can be removed.
     fn has_news_by_name(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
-        let mut listed = self.person.iter().flat_map(|person| &person.listed);
+        let mut listed = self.profile.iter().flat_map(|profile| &profile.listed);
         listed.any(|Listing { id, number, .. }| {
             let runs = || campaigns.runs_by_name(id, at) && !self.has_had(campaigns, (at, version), id);
-            version < Version::FIFTH || !campaigns.has_number(id, *number) || runs()
+            !version.sweep_checks_listings() || !campaigns.has_number(id, *number) || runs()
         })
     }
 
-    /// For how many campaigns the person is named.
+    /// Returns the number of campaigns that list the user.
     pub fn listings_count(&self) -> usize {
-        self.person.as_ref().map_or(0, |person| person.listed.len())
+        self.profile.as_ref().map_or(0, |profile| profile.listed.len())
     }
 
-    /// Up to which change of campaigns somebody has looked at the person, whatever came of it.
+    /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
     pub fn looked_at(&self) -> u64 {
-        self.judged.min(!self.judged)
+        self.evaluated_change.min(!self.evaluated_change)
     }
 
-    /// Notes of who is there that they were looked at, also where something can't come to them yet: the sweep goes on to others.
+    /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
     pub fn note_look(&mut self, context: &Context<'_>) {
         let changes = context.campaigns.changes();
-        if context.settings.version >= Version::FIFTH && !self.devices.is_empty() && self.judged != changes {
-            self.judged = !changes;
+        if context.settings.version.sweep_visits_connected_first() && !self.devices.is_empty() && self.evaluated_change != changes {
+            self.evaluated_change = !changes;
         }
     }
 
-    /// Whether something that a campaign has brought is not as that wants it now.
+    /// Returns whether any campaign delivery differs from the current state of its campaign.
     pub fn has_outdated_copies(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
         let is_outdated = |delivery: &Delivery| {
             delivery.is_of_campaign() && campaigns.due_of(&delivery.content).is_none_or(|due| !is_as(delivery, &due, window_length))
@@ -95,51 +99,51 @@ impl User {
         self.replay.copies_count() > 0 && self.replay.iter().any(is_outdated)
     }
 
-    /// Whether a campaign can reach the person now.
+    /// Returns whether the user is connected or listed, and so can receive campaigns.
     pub fn may_get_campaigns(&self) -> bool {
-        self.devices.attached_count() > 0 || self.person.as_ref().is_some_and(|person| !person.listed.is_empty())
+        self.devices.attached_count() > 0 || self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
     }
 
-    /// Gives the person what runs and was not given yet.
+    /// Creates a delivery for each running campaign that targets the user and has not been delivered yet.
     pub fn join_campaigns(&mut self, context: &mut Context<'_>) {
-        if self.judged == context.campaigns.changes() || !self.may_get_campaigns() {
+        if self.evaluated_change == context.campaigns.changes() || !self.may_get_campaigns() {
             return;
         }
-        // The id that the person had before may have done them all: that is known in a moment.
+        // Wait for a merge in progress, because the old ID may already have settled these campaigns.
         if self.takes_in_until(context.settings).is_some_and(|until| until > context.at) {
             return;
         }
-        for id in context.campaigns.for_person(context.at, self.person.as_deref(), self.presence()) {
+        for id in context.campaigns.for_user(context.at, self.profile.as_deref(), self.presence()) {
             if self.has_had(context.campaigns, (context.at, context.settings.version), &id) {
                 continue;
             }
-            // Looked at again with the next command: there may be room by then.
+            // Retry on the next command, when there may be room.
             if self.make_room_for_copy(context).is_err() {
                 return;
             }
             self.get_copy(context, &id);
         }
-        self.judged = context.campaigns.changes();
+        self.evaluated_change = context.campaigns.changes();
     }
 
-    /// Whether the person is there.
     fn presence(&self) -> Presence {
-        if self.devices.attached_count() > 0 { Presence::There } else { Presence::Away }
+        if self.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline }
     }
 
-    /// Whether a delivery that the person was not shown yet is still for them, and due: whom its campaign is for, and when, may have been changed since it came.
+    /// Returns whether a delivery may still be offered. An edit to the campaign's audience or start time can exclude a
+    /// delivery that the user has not seen yet.
     pub fn is_still_meant(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        let is_beyond_edits = context.settings.version < Version::FOURTH || delivery.is_seen() || !delivery.is_of_campaign();
+        let is_beyond_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
         is_beyond_edits
             || mutant!(EditNotHeeded)
-            || context.campaigns.is_meant(&delivery.content, context.at, (self.person.as_deref(), self.presence()))
+            || context.campaigns.is_meant(&delivery.content, context.at, (self.profile.as_deref(), self.presence()))
     }
 
-    /// Whether the person has an engagement of this id, or had one that counts.
+    /// Returns whether an open delivery or a record of this ID blocks the campaign.
     fn has_had(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
-        // What waited, and ended before a start that was put off, was nobody's turn.
-        let is_void = |record: &Settled| version >= Version::FOURTH && campaigns.is_from_before(id, record, version);
-        // A window of its own has no carry.
+        // A delivery that expired unseen before a postponed start does not count.
+        let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.is_from_before(id, record, version);
+        // A campaign delivery has its own window, so no carry applies.
         let is_over = |record: &Settled| {
             let until = |turn: Turn| if turn.was_seen { campaigns.counts_until(record) } else { record.times.closes_at };
             record.turn.is_some_and(|turn| until(turn) <= at)
@@ -151,7 +155,8 @@ impl User {
             || self.settled.of(id).any(|record| is_heeded(&record))
     }
 
-    /// Takes back that the campaign ended for the person before it was their turn. Whether it had been offered by then.
+    /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
+    /// offered, or `None` if there is no such record.
     fn take_back_end(&mut self, context: &Context<'_>, due: &Due) -> Option<bool> {
         let (id, version) = (due.content.id(), context.settings.version);
         let is_early = |record: &Settled| {
@@ -159,7 +164,7 @@ impl User {
                 && context.campaigns.is_from_before(&id, record, version)
         };
         let early = self.settled.of(&id).find(is_early)?;
-        self.let_go_of(context, &early);
+        self.remove_record(context, &early);
         early.turn.map(|turn| turn.was_offered)
     }
 
@@ -181,11 +186,11 @@ impl User {
         };
         self.replay.insert(spread.into_delivery());
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(id.clone(), Some(window)));
-        let listing = self.person.as_mut().and_then(|person| {
-            person.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.number) && listing.is_waiting)
+        let listing = self.profile.as_mut().and_then(|profile| {
+            profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.number) && listing.is_waiting)
         });
         match listing {
-            // Counted as waiting since.
+            // The user has counted as waiting since being listed.
             Some(listing) => {
                 listing.is_waiting = false;
                 context.campaigns.count(&due.content, |totals| {
@@ -194,7 +199,7 @@ impl User {
                 });
             }
             None => context.campaigns.count(&due.content, |totals| match ended_early {
-                // Each person is counted once.
+                // Replace the expired delivery in the totals, so that the user is counted once.
                 Some(was_offered) => {
                     totals.moved(State::Expired, State::Queued);
                     totals.offered -= i64::from(was_offered);
@@ -204,7 +209,7 @@ impl User {
         }
     }
 
-    /// Names the person for a campaign.
+    /// Adds the user to a campaign's list.
     pub fn list(&mut self, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
         let number = match context.campaigns.listing(id, context.at) {
             Listable::Number(number) => number,
@@ -213,39 +218,39 @@ impl User {
             Listable::NotByName => return ListReply::NotByName,
         };
         let is_waiting = !self.has_had(context.campaigns, (context.at, context.settings.version), id);
-        let person = self.person.get_or_insert_default();
-        if person.is_listed(number) {
+        let profile = self.profile.get_or_insert_default();
+        if profile.is_listed(number) {
             return ListReply::Duplicate;
         }
-        if person.listed.len() >= LISTINGS_MAX {
+        if profile.listed.len() >= LISTINGS_MAX {
             return ListReply::Full;
         }
-        person.listed.push(Listing { id: id.clone(), number, is_waiting });
+        profile.listed.push(Listing { id: id.clone(), number, is_waiting });
         context.campaigns.count_of(id, number, |totals| {
             totals.listed += 1;
             totals.waiting += i64::from(is_waiting);
         });
-        self.judged = 0;
+        self.evaluated_change = 0;
         ListReply::Listed
     }
 
-    /// Another id of the person was named for a campaign.
+    /// Takes over a listing from a merged ID.
     pub fn take_listing(&mut self, context: &mut Context<'_>, Listing { id, number, is_waiting }: Listing) {
         let has_had = self.has_had(context.campaigns, (context.at, context.settings.version), &id);
-        let person = self.person.get_or_insert_default();
-        let is_new = !person.is_listed(number) && person.listed.len() < LISTINGS_MAX;
+        let profile = self.profile.get_or_insert_default();
+        let is_new = !profile.is_listed(number) && profile.listed.len() < LISTINGS_MAX;
         let still_waits = is_waiting && is_new && !has_had;
         if is_waiting && !still_waits {
             context.campaigns.count_of(&id, number, |totals| totals.moved(State::Queued, State::Withdrawn));
         }
         if is_new {
-            person.listed.push(Listing { id, number, is_waiting: still_waits });
+            profile.listed.push(Listing { id, number, is_waiting: still_waits });
         }
     }
 
-    /// The person is forgotten: nobody waits any more.
+    /// Removes an erased user from all lists, and counts waiting listings as dropped.
     pub fn leave_lists(&mut self, context: &mut Context<'_>) {
-        let listed = self.person.as_mut().map(|person| std::mem::take(&mut person.listed));
+        let listed = self.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
         for Listing { id, number, is_waiting } in listed.into_iter().flatten() {
             if is_waiting {
                 context.campaigns.count_of(&id, number, |totals| totals.moved(State::Queued, State::Dropped));
@@ -253,7 +258,7 @@ impl User {
         }
     }
 
-    /// Who has a delivery on the screen is told its payload.
+    /// Sends the delivery's current payload to its holders.
     pub fn tell_update(&self, context: &mut Context<'_>, delivery: &Delivery) {
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_of(&holder.device)
@@ -264,20 +269,20 @@ impl User {
         }
     }
 
-    /// As for a publish, but for the replay buffer, in which it takes no place.
+    /// Checks the record and memory limits for a campaign delivery. The replay buffer's limits do not apply.
     pub(crate) fn make_room_for_copy(&mut self, context: &Context<'_>) -> Result<(), Bound> {
         self.make_record_room(context)?;
         if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(Bound::Ledger) } else { Ok(()) }
     }
 }
 
-/// What a holder is told of a delivery whose payload is another one.
+/// Builds the update message for a delivery whose payload changed.
 pub(crate) fn update_of(delivery: &Delivery) -> Action {
     let content = &delivery.content;
     Action::Update { id: content.id(), window: delivery.window, payload: content.payload(), revision: content.revision() }
 }
 
-/// When a campaign's delivery can be offered no more, and when it expires.
+/// Returns `closes_at` and `expires_at` for a campaign delivery.
 fn ends(due: &Due, published_at: LedgerTime, window_length: Millis) -> (LedgerTime, LedgerTime) {
     let content: &Content = &due.content;
     let closes_at = published_at.plus(content.window().unwrap_or(window_length)).min(due.ends_at.unwrap_or(LedgerTime(u64::MAX)));
@@ -285,7 +290,7 @@ fn ends(due: &Due, published_at: LedgerTime, window_length: Millis) -> (LedgerTi
     (closes_at, expires_at.min(closes_at))
 }
 
-/// Whether a delivery is as its campaign wants it now.
+/// Returns whether a delivery matches its campaign's current content and end time.
 fn is_as(delivery: &Delivery, due: &Due, window_length: Millis) -> bool {
     delivery.content.revision() == due.content.revision() && delivery.closes_at == ends(due, delivery.published_at, window_length).0
 }

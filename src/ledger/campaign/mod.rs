@@ -1,4 +1,8 @@
-//! What a campaign is: one engagement for many people, who they are, and when. All shards have the same of it but the totals; how a shard goes by it stands in `campaigns`.
+//! Campaigns: one engagement delivered to an audience of many users.
+//!
+//! This file defines a [`Campaign`] and the rules for changing it. Every shard has a copy of each campaign in its
+//! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, and [`tags`]
+//! holds the token claims that an audience can select on.
 
 pub mod registry;
 pub(super) mod deliveries;
@@ -14,26 +18,25 @@ use self::tags::Tags;
 use super::model::engagement::{Engagement, Payload};
 use super::model::ids::EngagementId;
 use super::model::time::LedgerTime;
-use super::model::version::Version;
 
-/// What a publisher wants of a campaign.
+/// Campaign settings supplied by the publisher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CampaignSpec {
-    /// What each of its people is delivered. Its id is the campaign's.
+    /// The engagement to deliver. Its ID is the campaign's ID.
     pub engagement: Engagement,
     pub audience: Audience,
-    /// Nobody is offered it before.
+    /// No offers are made before this time.
     pub starts_at: Option<LedgerTime>,
-    /// Nobody new is offered it from then on.
+    /// No new users receive the campaign after this time.
     pub ends_at: Option<LedgerTime>,
-    /// Nobody new is offered it once one of these was reached.
+    /// No new users receive the campaign once any of these counts is reached.
     pub stop_after: Vec<(Reached, u64)>,
-    /// Those who have settled it are asked again.
+    /// Whether this edit delivers the campaign again to users who have settled it.
     pub again: bool,
 }
 
 impl CampaignSpec {
-    /// Whether it says the same as another; the payloads by their meaning.
+    /// Returns whether two specs are equivalent, comparing engagements by fingerprint.
     fn is_like(&self, other: &CampaignSpec) -> bool {
         let same = |wanted: &CampaignSpec| {
             let CampaignSpec { audience, starts_at, ends_at, stop_after, again, .. } = wanted.clone();
@@ -43,19 +46,19 @@ impl CampaignSpec {
     }
 }
 
-/// Whom a campaign is for.
+/// The users that a campaign targets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Audience {
-    /// Whoever is connected, or connects.
+    /// Every user who is connected or connects later.
     Everyone,
-    /// Those who are named one by one.
+    /// Users added explicitly to the campaign's list.
     Listed,
-    /// Of those who connect, who has one of these values for each of these keys.
+    /// Connected users who have one of the given values for every key.
     Tags(BTreeMap<String, BTreeSet<String>>),
 }
 
 impl Audience {
-    /// Whether a person who is not named is meant.
+    /// Returns whether a user with these tags matches. Always false for `Listed`.
     pub(super) fn has(&self, tags: Option<&Tags>) -> bool {
         match self {
             Audience::Everyone => true,
@@ -67,7 +70,7 @@ impl Audience {
     }
 }
 
-/// A count of people that can end a campaign.
+/// A campaign total that `stop_after` can limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Reached {
     Offered,
@@ -77,40 +80,40 @@ pub enum Reached {
 }
 
 impl Reached {
-    /// All of them, with the words of the contract.
+    /// All variants with their API names.
     pub const ALL: [(&'static str, Reached); 4] =
         [("offered", Reached::Offered), ("shown", Reached::Shown), ("completed", Reached::Completed), ("dismissed", Reached::Dismissed)];
 }
 
-/// A campaign.
+/// A campaign's settings and lifecycle state, identical on all shards.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Campaign {
     pub wanted: CampaignSpec,
-    /// No other campaign of the cluster ever had it.
+    /// Unique within the cluster and never reused.
     pub number: u64,
-    /// Counts all that was changed of it: the highest is in force.
+    /// Incremented by every change. The highest edition wins.
     pub edition: u64,
-    /// Counts what publishers changed of it, from 1.
+    /// Incremented by every edit of the spec, starting at 1.
     pub revision: u64,
-    /// The revision that its engagement is of.
+    /// The revision at which the engagement last changed.
     pub content_revision: u64,
-    /// How often those who had settled it were asked again.
+    /// The number of edits that delivered the campaign again to users who had settled it.
     pub round: u32,
     pub is_paused: bool,
     pub ended: Option<CampaignEnd>,
     pub created_at: LedgerTime,
 }
 
-/// How a campaign ended before its time.
+/// Why and when a campaign ended early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignEnd {
-    /// A publisher took it back, at this time.
+    /// The publisher withdrew it.
     TakenBack(LedgerTime),
-    /// It has reached as many as it was to reach. Who has it may finish.
+    /// It reached a `stop_after` count. Users who were already offered it may finish.
     Reached(LedgerTime),
 }
 
-/// How a campaign is.
+/// The lifecycle state of a campaign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CampaignState {
@@ -121,13 +124,13 @@ pub enum CampaignState {
 }
 
 impl Campaign {
-    /// The publisher's name for it.
+    /// Returns the ID chosen by the publisher.
     #[must_use]
     pub fn id(&self) -> &EngagementId {
         &self.wanted.engagement.id
     }
 
-    /// Whether it was taken back: a campaign that gets its id is another one.
+    /// Returns whether the campaign was withdrawn. Reusing its ID then creates a new campaign.
     #[must_use]
     pub fn is_taken_back(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::TakenBack(_)))
@@ -137,7 +140,7 @@ impl Campaign {
         matches!(self.ended, Some(CampaignEnd::Reached(_)))
     }
 
-    /// How it is at this time.
+    /// Returns the state at `at`.
     #[must_use]
     pub fn state(&self, at: LedgerTime) -> CampaignState {
         if self.ended.is_some() || self.wanted.ends_at.is_some_and(|ends_at| ends_at <= at) {
@@ -151,12 +154,12 @@ impl Campaign {
         }
     }
 
-    /// What its people are delivered.
+    /// Returns the engagement to deliver, marked with the campaign's number and content revision.
     pub(super) fn engagement(&self) -> Engagement {
         Engagement { campaign: self.number, revision: self.content_revision, ..self.wanted.engagement.clone() }
     }
 
-    /// The same without the payload, for lists.
+    /// Returns a copy with an empty payload, for listings.
     #[must_use]
     pub fn without_payload(&self) -> Campaign {
         let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.wanted.engagement.clone() };
@@ -164,40 +167,40 @@ impl Campaign {
     }
 }
 
-/// What somebody would have changed.
+/// A requested change to a campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     Put(Box<CampaignSpec>),
     Pause(bool),
     TakeBack,
-    /// It has reached what it was to reach, if it is still the one with this number and this revision.
+    /// A `stop_after` count was reached. Ignored unless the campaign still has this number and revision.
     Reached {
         number: u64,
         revision: u64,
     },
 }
 
-/// What became of a change.
+/// The result of a [`Change`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignReply {
-    /// There was none of its id, or one that was taken back.
+    /// The campaign was created. Its ID was unused or belonged to a withdrawn campaign.
     Made(Arc<Campaign>),
     Changed(Arc<Campaign>),
-    /// It is like that already.
+    /// Nothing changed.
     Same(Arc<Campaign>),
-    /// There is none of that id.
+    /// No campaign has this ID.
     Unknown,
-    /// It has ended.
+    /// The campaign has ended.
     Ended,
-    /// People have it on their screens, and this can't change there.
+    /// The edit changes a field that open deliveries depend on.
     Fixed(Fixed),
-    /// There are as many campaigns as may be.
+    /// The limit on running campaigns was reached.
     Full,
-    /// A new one would have ended before it begins.
+    /// A new campaign's `ends_at` has already passed.
     Late,
 }
 
-/// What stays as it was when a campaign began.
+/// An engagement field that cannot change after the campaign is created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fixed {
     Steps,
@@ -206,7 +209,7 @@ pub enum Fixed {
 }
 
 impl Fixed {
-    /// What of an engagement would change though it can't.
+    /// Returns the first immutable field that differs.
     pub(super) fn of(before: &Engagement, after: &Engagement) -> Option<Fixed> {
         if before.steps != after.steps {
             Some(Fixed::Steps)
@@ -220,7 +223,7 @@ impl Fixed {
     }
 }
 
-/// Decides on a change of a campaign. `next_number` is for one that is new.
+/// Decides the result of a change. A new campaign gets `next_number`.
 pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, next_number): (Moment, u64)) -> CampaignReply {
     let at = moment.at;
     let live = before.filter(|before| !before.is_taken_back());
@@ -254,20 +257,20 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             }
             let revision = before.revision + 1;
             let has_new_content = wanted.engagement.fingerprint != before.wanted.engagement.fingerprint;
-            // Of two texts that mean the same, the first one stays: it is on the screens.
+            // Keep the existing text of an equivalent payload, because devices already show it.
             let engagement = if has_new_content { wanted.engagement.clone() } else { before.wanted.engagement.clone() };
             Campaign {
                 revision,
                 content_revision: if has_new_content { revision } else { before.content_revision },
                 round: before.round + u32::from(wanted.again),
-                // Another bound may not be reached yet.
+                // A changed `stop_after` may not have been reached yet, so the campaign reopens.
                 ended: before.ended.filter(|_| wanted.stop_after == before.wanted.stop_after),
                 wanted: CampaignSpec { engagement, ..*wanted },
                 ..next
             }
         }
-        // Who has it may finish, also where it was paused when it had reached enough.
-        Change::Pause(false) if before.is_paused && before.has_reached_enough() && moment.version >= Version::FIFTH => {
+        // Allow resuming a campaign that reached its count while paused, so that open deliveries can finish.
+        Change::Pause(false) if before.is_paused && before.has_reached_enough() && moment.version.resumes_stopped_campaign() => {
             Campaign { is_paused: false, ..next }
         }
         Change::Pause(_) if before.state(at) == CampaignState::Ended => return CampaignReply::Ended,

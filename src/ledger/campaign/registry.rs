@@ -1,7 +1,8 @@
-//! The campaigns of a shard: what each delivers, how far it is, and which people must still be looked at because something changed.
+//! The campaigns known to one shard, with their totals and the state of the sweep.
 //!
-//! One shard, the first, decides on changes; the others are brought what came of them. A change is one step, however many people it concerns: they are brought into line when
-//! something else happens to them, or by the sweep, some at a time.
+//! The first shard decides every change, and the result is copied to the other shards. Applying a change is a single
+//! step regardless of the audience size. Each user is updated later, either by the user's next command or by the sweep,
+//! which visits users in batches.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -18,101 +19,102 @@ use crate::ledger::storage::content::Content;
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::settled::Settled;
 
-/// Most campaigns that have not ended.
+/// Maximum number of campaigns that have not ended.
 pub const RUNNING_MAX: usize = 256;
-/// So far apart are the steps in which people are looked at: what they are offered must not hold up what others wait for. With 16 shards that makes some 4,000 people a second.
+/// The interval between sweep steps, which keeps campaign offers from delaying other commands. With 16 shards, the
+/// sweep updates about 4,000 users per second.
 const SWEEP_EVERY: Millis = Millis(60);
-/// The clocks by which two shards stamp their time are no further apart.
+/// The maximum assumed clock skew between two shards.
 const CLOCKS_APART: Millis = Millis(3_600_000);
-/// Most campaigns that are known, those that were taken back included.
+/// Maximum number of stored campaigns, including ended and withdrawn ones.
 const KNOWN_MAX: usize = 1_024;
 
-/// All campaigns.
+/// All campaigns of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Campaigns {
     by_id: BTreeMap<EngagementId, StoredCampaign>,
-    books: CampaignsMeta,
-    /// Invariant: when the oldest was made; none: there is none. Derived.
+    meta: CampaignsMeta,
+    /// Derived: the creation time of the oldest campaign, if any.
     exist_since: Option<LedgerTime>,
 }
 
-/// What is known of campaigns beside each of them.
+/// Registry state that does not belong to a single campaign.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignsMeta {
-    /// Counts the changes that concern people. One who was judged at an earlier one may be concerned.
+    /// Counts the changes that can affect users. A user evaluated at a lower count may be out of date.
     changes: u64,
     last_number: u64,
     sweep: Option<Sweep>,
 }
 
-/// People are looked at one after the other.
+/// The progress of a scan that applies campaign changes to all users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sweep {
-    /// The last who was looked at of all. Who is there is found by when each was looked at last, and has no place here.
+    /// The last user that the scan examined. Connected users are found separately, through `Ledger::connected`.
     pub after: Option<UserId>,
-    /// Something changed since it began: once more, from the start.
+    /// Whether a campaign changed during the scan, so that it must run again from the start.
     is_repeated: bool,
-    /// The next ones are not looked at before.
+    /// The earliest time of the next step.
     next_at: LedgerTime,
 }
 
-/// A campaign, as a shard keeps it.
+/// A campaign with its state on this shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct StoredCampaign {
-    standing: CampaignSnapshot,
-    /// What its deliveries share. Derived.
+    snapshot: CampaignSnapshot,
+    /// Derived: the content shared by the campaign's deliveries.
     content: Content,
 }
 
-/// What a snapshot has of a campaign.
+/// The part of a [`StoredCampaign`] that is written to snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignSnapshot {
     campaign: Arc<Campaign>,
-    /// A window that opened up to then counts for an earlier campaign of this id, or an earlier round.
+    /// Windows up to this ID belong to an earlier round, or to an earlier campaign with the same ID.
     asks_since: WindowId,
     totals: Totals,
-    /// Those who are there have been looked at since its start.
+    /// Whether the start time has passed and triggered a sweep.
     has_started: bool,
 }
 
-/// A campaign, and how far it is on one shard.
+/// A campaign with its totals on one shard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CampaignView {
     pub campaign: Arc<Campaign>,
     pub totals: Totals,
 }
 
-/// Which campaigns somebody wants to see.
+/// Selects the campaigns that a query returns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignFilter {
-    /// All, without their payloads.
+    /// All campaigns, without payloads.
     All,
-    /// The same of one.
+    /// One campaign, without its payload.
     Brief(EngagementId),
-    /// One, with its payload.
+    /// One campaign, with its payload.
     Whole(EngagementId),
 }
 
-/// Whether a device of a person is connected.
+/// Whether a user has an attached device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
-    There,
-    Away,
+    Connected,
+    Offline,
 }
 
-/// A campaign that a person is to get.
+/// The content and end time for a campaign delivery.
 pub(crate) struct Due {
     pub content: Content,
     pub ends_at: Option<LedgerTime>,
 }
 
 impl Campaigns {
-    /// Decides on a change, on the shard that decides; the others are brought what came of it.
+    /// Decides and applies a change on the deciding shard. Other shards receive the result through `bring`.
     pub fn change(&mut self, id: &EngagementId, change: Change, moment: Moment) -> CampaignReply {
         let at = moment.at;
-        let before = self.by_id.get(id).map(|kept| &kept.standing.campaign);
-        let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version >= Version::FIFTH;
-        let reply = changed(before, change, (moment, self.books.last_number + 1));
+        let before = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
+        let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version.limits_reopened_campaigns();
+        let reply = changed(before, change, (moment, self.meta.last_number + 1));
         let begins = match &reply {
             CampaignReply::Made(_) => true,
             CampaignReply::Changed(campaign) => has_ended && campaign.state(at) != CampaignState::Ended,
@@ -133,183 +135,185 @@ impl Campaigns {
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {
-        self.by_id.values().filter(|kept| kept.standing.campaign.state(at) != CampaignState::Ended).count()
+        self.by_id.values().filter(|kept| kept.snapshot.campaign.state(at) != CampaignState::Ended).count()
     }
 
-    /// The oldest one that has ended makes way for a new one.
+    /// Evicts the oldest ended campaign if the registry is full.
     fn make_room(&mut self, at: LedgerTime) {
-        let ended = self.by_id.values().map(|kept| &kept.standing.campaign).filter(|campaign| campaign.state(at) == CampaignState::Ended);
+        let ended = self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| campaign.state(at) == CampaignState::Ended);
         let oldest = ended.min_by_key(|campaign| campaign.number).map(|campaign| campaign.id().clone());
         if let Some(oldest) = oldest.filter(|_| self.by_id.len() >= KNOWN_MAX) {
             self.by_id.remove(&oldest);
-            self.reckon_age();
+            self.recompute_exist_since();
         }
     }
 
-    /// Takes a campaign as it is now. One that was known before, or is older than what is known, changes nothing.
+    /// Stores a campaign, unless the same or a newer edition is already stored.
     pub fn bring(&mut self, campaign: Arc<Campaign>, moment: Moment) {
-        self.books.last_number = self.books.last_number.max(campaign.number);
+        self.meta.last_number = self.meta.last_number.max(campaign.number);
         let known = self.by_id.get_mut(campaign.id());
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
         match known {
-            Some(kept) if rank(&kept.standing.campaign) >= rank(&campaign) => return,
-            Some(kept) if kept.standing.campaign.number == campaign.number => kept.take(campaign, moment),
+            Some(kept) if rank(&kept.snapshot.campaign) >= rank(&campaign) => return,
+            Some(kept) if kept.snapshot.campaign.number == campaign.number => kept.take(campaign, moment),
             _ => {
                 let totals = Totals::of_steps(campaign.wanted.engagement.steps);
                 let content = Content::of(&campaign.engagement());
                 let id = campaign.id().clone();
                 let has_started = has_started(&campaign, moment.at);
-                let standing = CampaignSnapshot { campaign, asks_since: moment.last_window, totals, has_started };
-                self.by_id.insert(id, StoredCampaign { standing, content });
+                let snapshot = CampaignSnapshot { campaign, asks_since: moment.last_window, totals, has_started };
+                self.by_id.insert(id, StoredCampaign { snapshot, content });
             }
         }
-        self.reckon_age();
-        self.look_at_people();
+        self.recompute_exist_since();
+        self.start_sweep();
     }
 
-    /// Forgets a campaign, if it is the one with this number.
+    /// Removes a campaign if it still has this number.
     pub fn drop(&mut self, id: &EngagementId, number: u64) {
-        if self.by_id.get(id).is_some_and(|kept| kept.standing.campaign.number == number) {
+        if self.by_id.get(id).is_some_and(|kept| kept.snapshot.campaign.number == number) {
             self.by_id.remove(id);
-            self.reckon_age();
-            self.look_at_people();
+            self.recompute_exist_since();
+            self.start_sweep();
         }
     }
 
-    fn reckon_age(&mut self) {
-        self.exist_since = self.by_id.values().map(|kept| kept.standing.campaign.created_at).min();
+    fn recompute_exist_since(&mut self) {
+        self.exist_since = self.by_id.values().map(|kept| kept.snapshot.campaign.created_at).min();
     }
 
-    /// Since when there are outcomes of campaigns that are known: their answers are kept, also for a while after one was taken back. The shard that made it may have had another clock.
+    /// Returns the time from which outcomes must be retained, so that the answers of every stored campaign stay
+    /// available, including recently withdrawn ones. Allows for clock skew on the shard that created the campaign.
     pub fn exist_since(&self) -> LedgerTime {
         self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCKS_APART))
     }
 
-    /// Something concerns people: who is there is looked at again.
-    fn look_at_people(&mut self) {
-        self.books.changes += 1;
-        match &mut self.books.sweep {
+    /// Counts a change and starts a sweep, or schedules a repeat of the running one.
+    fn start_sweep(&mut self) {
+        self.meta.changes += 1;
+        match &mut self.meta.sweep {
             Some(sweep) => sweep.is_repeated = true,
-            None => self.books.sweep = Some(Sweep { after: None, is_repeated: false, next_at: LedgerTime(0) }),
+            None => self.meta.sweep = Some(Sweep { after: None, is_repeated: false, next_at: LedgerTime(0) }),
         }
     }
 
-    /// Counts the changes; see [`CampaignsMeta`].
+    /// Returns the change count. See [`CampaignsMeta`].
     pub fn changes(&self) -> u64 {
-        self.books.changes
+        self.meta.changes
     }
 
-    /// When something is due: the next people are to be looked at, or else the next one starts.
+    /// Returns the time of the next sweep step, or else of the next campaign start.
     pub fn next_due(&self, now: LedgerTime) -> Option<LedgerTime> {
-        if let Some(sweep) = &self.books.sweep {
+        if let Some(sweep) = &self.meta.sweep {
             return Some(sweep.next_at.max(now));
         }
-        let starts = self.by_id.values().filter(|kept| !kept.standing.has_started);
-        starts.filter_map(|kept| kept.standing.campaign.wanted.starts_at).min()
+        let starts = self.by_id.values().filter(|kept| !kept.snapshot.has_started);
+        starts.filter_map(|kept| kept.snapshot.campaign.wanted.starts_at).min()
     }
 
-    /// Whether the time of one has come, and was not noticed yet.
+    /// Returns whether a campaign's start time has passed but has not been processed.
     pub fn is_start_due(&self, at: LedgerTime) -> bool {
-        self.by_id.values().any(|kept| !kept.standing.has_started && has_started(&kept.standing.campaign, at))
+        self.by_id.values().any(|kept| !kept.snapshot.has_started && has_started(&kept.snapshot.campaign, at))
     }
 
-    /// Notices those whose time has come.
+    /// Starts a sweep if any campaign's start time has passed.
     pub fn pass_time(&mut self, at: LedgerTime) {
         let mut has_news = false;
-        for kept in self.by_id.values_mut().filter(|kept| !kept.standing.has_started) {
-            kept.standing.has_started = has_started(&kept.standing.campaign, at);
-            has_news |= kept.standing.has_started;
+        for kept in self.by_id.values_mut().filter(|kept| !kept.snapshot.has_started) {
+            kept.snapshot.has_started = has_started(&kept.snapshot.campaign, at);
+            has_news |= kept.snapshot.has_started;
         }
         if has_news {
-            self.look_at_people();
+            self.start_sweep();
         }
     }
 
-    /// The sweep that goes on, if its next step is due; [`Campaigns::swept`] says how far it came.
+    /// Returns the running sweep if its next step is due. Report the step's progress with [`Campaigns::swept`].
     pub fn sweep(&self, now: LedgerTime) -> Option<&Sweep> {
-        self.books.sweep.as_ref().filter(|sweep| sweep.next_at <= now)
+        self.meta.sweep.as_ref().filter(|sweep| sweep.next_at <= now)
     }
 
-    /// People were looked at up to this one; none: up to the last.
+    /// Records that the sweep reached `up_to`. `None` means that it reached the last user.
     pub fn swept(&mut self, up_to: Option<UserId>, now: LedgerTime) {
         let next_at = now.plus(SWEEP_EVERY);
-        self.books.sweep = match (self.books.sweep.take(), up_to) {
+        self.meta.sweep = match (self.meta.sweep.take(), up_to) {
             (Some(sweep), Some(after)) => Some(Sweep { after: Some(after), next_at, ..sweep }),
             (Some(Sweep { is_repeated: true, .. }), None) => Some(Sweep { after: None, is_repeated: false, next_at }),
             _ => None,
         };
     }
 
-    /// The campaign that a delivery belongs to, if it was not taken back since.
+    /// Returns the campaign of a delivery, unless it was withdrawn.
     fn of(&self, content: &Content) -> Option<&StoredCampaign> {
         let kept = self.by_id.get(&content.id())?;
-        let campaign = &kept.standing.campaign;
+        let campaign = &kept.snapshot.campaign;
         (Some(campaign.number) == content.campaign() && !campaign.is_taken_back()).then_some(kept)
     }
 
-    /// What a campaign's delivery should hold. `None`: its campaign was taken back.
+    /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
     pub fn due_of(&self, content: &Content) -> Option<Due> {
         self.of(content).map(StoredCampaign::due)
     }
 
-    /// When the campaign of a delivery ends, if it does by itself.
+    /// Returns the scheduled end of a delivery's campaign.
     pub fn ends_at(&self, content: &Content) -> Option<LedgerTime> {
-        self.of(content)?.standing.campaign.wanted.ends_at
+        self.of(content)?.snapshot.campaign.wanted.ends_at
     }
 
-    /// Whether a delivery in this state may be offered now, as far as its campaign goes.
+    /// Returns whether the delivery's campaign, if any, allows an offer in this state.
     pub fn may_offer(&self, content: &Content, state: State) -> bool {
         if content.campaign().is_none() {
             return true;
         }
-        self.of(content).is_some_and(|kept| match (&kept.standing.campaign.ended, kept.standing.campaign.is_paused) {
+        self.of(content).is_some_and(|kept| match (&kept.snapshot.campaign.ended, kept.snapshot.campaign.is_paused) {
             (_, true) => false,
-            // Who has it may finish.
+            // Users who were already offered it may finish.
             (Some(CampaignEnd::Reached(_)), false) => state > State::Queued,
             _ => true,
         })
     }
 
-    /// Whether a campaign's delivery is for this person, and it is time: the campaign as it is now says so. Of who is away nobody knows the tags.
-    pub fn is_meant(&self, content: &Content, at: LedgerTime, (person, presence): (Option<&Profile>, Presence)) -> bool {
-        self.of(content).map(|kept| &kept.standing.campaign).is_some_and(|campaign| {
-            let is_unknown = presence == Presence::Away && campaign.wanted.audience != Audience::Listed;
-            has_started(campaign, at) && (is_unknown || campaign.is_for(person))
+    /// Returns whether a delivery's campaign has started and still targets the user. An offline user's tags are unknown
+    /// and are assumed to match.
+    pub fn is_meant(&self, content: &Content, at: LedgerTime, (profile, presence): (Option<&Profile>, Presence)) -> bool {
+        self.of(content).map(|kept| &kept.snapshot.campaign).is_some_and(|campaign| {
+            let is_unknown = presence == Presence::Offline && campaign.wanted.audience != Audience::Listed;
+            has_started(campaign, at) && (is_unknown || campaign.is_for(profile))
         })
     }
 
-    /// Whether the campaign of a delivery is paused.
+    /// Returns whether a delivery's campaign is paused.
     pub fn is_paused(&self, content: &Content) -> bool {
-        self.of(content).is_some_and(|kept| kept.standing.campaign.is_paused)
+        self.of(content).is_some_and(|kept| kept.snapshot.campaign.is_paused)
     }
 
-    /// Those that a person may get now: they run, and are for people like that. One who is not there gets only what names the person.
-    pub fn for_person(&self, at: LedgerTime, person: Option<&Profile>, presence: Presence) -> Vec<EngagementId> {
-        let running = self.by_id.iter().filter(|(_, kept)| kept.standing.campaign.state(at) == CampaignState::Running);
-        let can_tell = |campaign: &Campaign| presence == Presence::There || campaign.wanted.audience == Audience::Listed;
-        let is_meant = |campaign: &Campaign| can_tell(campaign) && campaign.is_for(person);
-        running.filter(|(_, kept)| is_meant(&kept.standing.campaign)).map(|(id, _)| id.clone()).collect()
+    /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
+    pub fn for_user(&self, at: LedgerTime, profile: Option<&Profile>, presence: Presence) -> Vec<EngagementId> {
+        let running = self.by_id.iter().filter(|(_, kept)| kept.snapshot.campaign.state(at) == CampaignState::Running);
+        let can_tell = |campaign: &Campaign| presence == Presence::Connected || campaign.wanted.audience == Audience::Listed;
+        let is_meant = |campaign: &Campaign| can_tell(campaign) && campaign.is_for(profile);
+        running.filter(|(_, kept)| is_meant(&kept.snapshot.campaign)).map(|(id, _)| id.clone()).collect()
     }
 
-    /// What a person gets of a campaign.
+    /// Returns the content and end time for a new delivery of a campaign.
     pub fn due(&self, id: &EngagementId) -> Option<Due> {
         self.by_id.get(id).map(StoredCampaign::due)
     }
 
-    /// How often the campaign of a delivery has asked everybody again.
+    /// Returns the current round of a delivery's campaign.
     pub fn round_of(&self, content: &Content) -> u32 {
-        let known = self.by_id.get(&content.id()).map(|kept| &kept.standing.campaign);
+        let known = self.by_id.get(&content.id()).map(|kept| &kept.snapshot.campaign);
         known.filter(|known| Some(known.number) == content.campaign()).map_or(0, |known| known.round)
     }
 
-    /// When a campaign's delivery may be offered first, if that was said.
+    /// Returns the scheduled start of a delivery's campaign.
     pub fn starts_at(&self, content: &Content) -> Option<LedgerTime> {
-        self.of(content)?.standing.campaign.wanted.starts_at
+        self.of(content)?.snapshot.campaign.wanted.starts_at
     }
 
-    /// Until when what a person was shown of a campaign keeps it from coming again: its window may be another one by now.
+    /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
     pub fn counts_until(&self, record: &Settled) -> LedgerTime {
-        let content = self.by_id.get(&record.id).filter(|kept| !kept.standing.campaign.is_taken_back()).map(|kept| &kept.content);
+        let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_taken_back()).map(|kept| &kept.content);
         match content {
             Some(content) if content.is_forever() => LedgerTime(u64::MAX),
             Some(content) => content.window().map_or(record.times.closes_at, |window| record.window.opened_at().plus(window)),
@@ -317,33 +321,35 @@ impl Campaigns {
         }
     }
 
-    /// Whether what is remembered of an engagement of this id keeps a person from getting the campaign.
+    /// Returns whether a record counts against the current campaign and round with this ID.
     pub fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
         if let (Some(turn), Some(kept)) = (&record.turn, self.by_id.get(id)) {
-            let campaign = &kept.standing.campaign;
+            let campaign = &kept.snapshot.campaign;
             let is_of_now = turn.campaign == campaign.number && turn.round >= campaign.round;
             return record.reason != Some(Reason::Reset) && (is_of_now || mutant!(FormerTurnCounts));
         }
-        let asks_since = self.by_id.get(id).map(|kept| kept.standing.asks_since).unwrap_or_default();
-        // Where the person had another id, their shard has found that it counts no more: windows of two shards can't be compared.
+        let asks_since = self.by_id.get(id).map(|kept| kept.snapshot.asks_since).unwrap_or_default();
+        // Window IDs of different shards are not comparable. In a merge, the source shard therefore marks records that
+        // no longer count with `Reason::Reset`.
         !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > asks_since
     }
 
-    /// Whether a delivery ended before it was anybody's turn: it expired, and nobody had been shown it, before the campaign begins, or with an end that was put off since.
+    /// Returns whether a delivery expired unseen before the user's turn: either before the campaign's current start
+    /// time, or at an end time that has since been postponed.
     pub fn is_from_before(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
-        let starts_at = self.by_id.get(id).and_then(|kept| kept.standing.campaign.wanted.starts_at);
+        let starts_at = self.by_id.get(id).and_then(|kept| kept.snapshot.campaign.wanted.starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
-        let is_nobodys_turn = match record.turn.filter(|_| version >= Version::FIFTH) {
+        let is_nobodys_turn = match record.turn.filter(|_| version.tracks_campaign_turns()) {
             Some(turn) => !turn.was_seen && (is_early || turn.is_cut_off),
-            // Whether it was seen, nobody noted then.
+            // Without a turn, the record does not store whether the delivery was seen.
             None => is_early,
         };
         record.state == State::Expired && is_nobodys_turn
     }
 
-    /// The number of a campaign to which people can be added one by one.
+    /// Returns the campaign's number if users can be added to its list, or the reason why not.
     pub fn listing(&self, id: &EngagementId, at: LedgerTime) -> Listable {
-        match self.by_id.get(id).map(|kept| &kept.standing.campaign) {
+        match self.by_id.get(id).map(|kept| &kept.snapshot.campaign) {
             None => Listable::Unknown,
             Some(campaign) if campaign.state(at) == CampaignState::Ended => Listable::Ended,
             Some(campaign) if campaign.wanted.audience != Audience::Listed => Listable::NotByName,
@@ -351,37 +357,37 @@ impl Campaigns {
         }
     }
 
-    /// Whether the campaign of this id and number is there still, and was not taken back.
+    /// Returns whether the campaign with this ID and number exists and was not withdrawn.
     pub fn has_number(&self, id: &EngagementId, number: u64) -> bool {
-        let campaign = self.by_id.get(id).map(|kept| &kept.standing.campaign);
+        let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.number == number && !campaign.is_taken_back())
     }
 
-    /// Whether a campaign runs that comes to those who are named for it, wherever they are.
+    /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
     pub fn runs_by_name(&self, id: &EngagementId, at: LedgerTime) -> bool {
-        let campaign = self.by_id.get(id).map(|kept| &kept.standing.campaign);
+        let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.wanted.audience == Audience::Listed && campaign.state(at) == CampaignState::Running)
     }
 
-    /// Changes the totals of the campaign of a delivery, unless it was taken back: then all is counted.
+    /// Updates the totals of a delivery's campaign. The totals of a withdrawn campaign are final.
     pub fn count(&mut self, content: &Content, change: impl FnOnce(&mut Totals)) {
         if let Some(number) = content.campaign() {
             self.count_of(&content.id(), number, change);
         }
     }
 
-    /// The same, by the campaign's number.
+    /// Like [`Campaigns::count`], but selects the campaign by ID and number.
     pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl FnOnce(&mut Totals)) {
         let kept = self.by_id.get_mut(id);
-        if let Some(kept) = kept.filter(|kept| kept.standing.campaign.number == number && !kept.standing.campaign.is_taken_back()) {
-            change(&mut kept.standing.totals);
+        if let Some(kept) = kept.filter(|kept| kept.snapshot.campaign.number == number && !kept.snapshot.campaign.is_taken_back()) {
+            change(&mut kept.snapshot.totals);
         }
     }
 
-    /// What readers see.
+    /// Returns read-only copies of the selected campaigns.
     pub fn views(&self, which: &CampaignFilter) -> Vec<CampaignView> {
         let view = |kept: &StoredCampaign| {
-            let CampaignSnapshot { campaign, totals, .. } = &kept.standing;
+            let CampaignSnapshot { campaign, totals, .. } = &kept.snapshot;
             let campaign =
                 if matches!(which, CampaignFilter::Whole(_)) { Arc::clone(campaign) } else { Arc::new(campaign.without_payload()) };
             CampaignView { campaign, totals: totals.clone() }
@@ -392,27 +398,27 @@ impl Campaigns {
         }
     }
 
-    pub fn books(&self) -> &CampaignsMeta {
-        &self.books
+    pub fn meta(&self) -> &CampaignsMeta {
+        &self.meta
     }
 
-    /// Each, as a snapshot has it.
-    pub fn standings(&self) -> impl ExactSizeIterator<Item = &CampaignSnapshot> {
-        self.by_id.values().map(|kept| &kept.standing)
+    /// Returns the campaigns in their snapshot form.
+    pub fn snapshots(&self) -> impl ExactSizeIterator<Item = &CampaignSnapshot> {
+        self.by_id.values().map(|kept| &kept.snapshot)
     }
 
-    /// Without any, to be filled with [`Campaigns::restore`].
-    pub fn with_books(books: CampaignsMeta) -> Campaigns {
-        Campaigns { books, ..Campaigns::default() }
+    /// Creates an empty registry, to be filled with [`Campaigns::restore`].
+    pub fn with_meta(meta: CampaignsMeta) -> Campaigns {
+        Campaigns { meta, ..Campaigns::default() }
     }
 
-    pub fn restore(&mut self, standing: CampaignSnapshot) {
-        let content = Content::of(&standing.campaign.engagement());
-        self.by_id.insert(standing.campaign.id().clone(), StoredCampaign { standing, content });
-        self.reckon_age();
+    pub fn restore(&mut self, snapshot: CampaignSnapshot) {
+        let content = Content::of(&snapshot.campaign.engagement());
+        self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign { snapshot, content });
+        self.recompute_exist_since();
     }
 
-    /// The same content, shared with the campaign that it is of.
+    /// Returns the campaign's shared copy of `content`, if the two are equal.
     pub fn share(&self, content: &Content) -> Option<Content> {
         content.campaign()?;
         self.by_id.get(&content.id()).map(|kept| &kept.content).filter(|own| *own == content).cloned()
@@ -420,11 +426,11 @@ impl Campaigns {
 }
 
 impl Campaign {
-    /// Whether it is for a person with these tags, who may be named for it.
-    fn is_for(&self, person: Option<&Profile>) -> bool {
+    /// Returns whether the user is in the audience, by tags or by listing.
+    fn is_for(&self, profile: Option<&Profile>) -> bool {
         match &self.wanted.audience {
-            Audience::Listed => person.is_some_and(|person| person.is_listed(self.number)),
-            audience => audience.has(person.and_then(|person| person.tags.as_ref())),
+            Audience::Listed => profile.is_some_and(|profile| profile.is_listed(self.number)),
+            audience => audience.has(profile.and_then(|profile| profile.tags.as_ref())),
         }
     }
 }
@@ -433,29 +439,28 @@ fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
     campaign.wanted.starts_at.is_none_or(|starts_at| starts_at <= at)
 }
 
-/// When a change comes to a shard.
+/// The ledger's state at the time that a campaign change is applied.
 #[derive(Clone, Copy)]
 pub(crate) struct Moment {
     pub at: LedgerTime,
-    /// The last window id that the shard gave out.
+    /// The last window ID that the shard issued.
     pub last_window: WindowId,
-    /// By which rules.
     pub version: Version,
 }
 
-/// Whether people can be added to a campaign one by one.
+/// Whether users can be added to a campaign's list.
 pub(crate) enum Listable {
     Number(u64),
     Unknown,
     Ended,
-    /// It is for others than those who are named.
+    /// The campaign's audience is not `listed`.
     NotByName,
 }
 
 impl StoredCampaign {
-    /// The same campaign, in a later edition.
+    /// Updates the campaign to a later edition.
     fn take(&mut self, campaign: Arc<Campaign>, moment: Moment) {
-        let CampaignSnapshot { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.standing;
+        let CampaignSnapshot { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.snapshot;
         if campaign.round > before.round {
             *asks_since = moment.last_window;
         }
@@ -470,7 +475,7 @@ impl StoredCampaign {
     }
 
     fn due(&self) -> Due {
-        Due { content: self.content.clone(), ends_at: self.standing.campaign.wanted.ends_at }
+        Due { content: self.content.clone(), ends_at: self.snapshot.campaign.wanted.ends_at }
     }
 }
 

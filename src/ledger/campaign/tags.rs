@@ -1,34 +1,34 @@
-//! What a token says of a person, so that a campaign can be meant for some: keys with values.
+//! Tags: key-value pairs from a user's token, which a campaign's audience can select on.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The longest tags, in bytes of all keys and values together.
+/// Maximum combined size of all keys and values.
 pub const TAGS_MAX_BYTES: usize = 1024;
-/// Stands between a key and its value, and in neither.
+/// Separates a key from its value. Neither can contain it, because it is a control character.
 const BETWEEN: char = '\u{1f}';
-/// Stands behind a value.
+/// Terminates a value.
 const BEHIND: char = '\u{1e}';
 
-/// The tags of a person: one text, since many people have some. Its `Debug` shows nothing of them.
+/// A user's tags, stored as one string to save memory. `Debug` prints only the length.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Tags(Box<str>);
 
-/// Why words can't be tags.
+/// Why a set of tags is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TagsError {
-    /// They have more than [`TAGS_MAX_BYTES`].
+    /// The tags exceed [`TAGS_MAX_BYTES`].
     Length,
-    /// One holds a control character.
+    /// A key or value contains a control character.
     Control,
 }
 
 impl Tags {
-    /// Of keys and values; a key may stand there again with another value.
+    /// Builds tags from key-value pairs. A key may repeat with different values.
     ///
     /// # Errors
-    /// [`TagsError`].
+    /// Returns [`TagsError`] if the tags are too long or contain a control character.
     pub fn new<'a>(pairs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Tags, TagsError> {
         let (mut text, mut bytes) = (String::new(), 0);
         for (key, value) in pairs {
@@ -44,18 +44,18 @@ impl Tags {
         Ok(Tags(text.into()))
     }
 
-    /// Whether there are none.
+    /// Returns whether there are no tags.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// About what they take in memory, in bytes.
+    /// Returns the approximate memory use.
     pub(crate) fn bytes(&self) -> u64 {
         self.0.len() as u64
     }
 
-    /// The values of a key.
+    /// Returns the values of a key.
     pub fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
         let pairs = self.0.split_terminator(BEHIND).filter_map(|pair| pair.split_once(BETWEEN));
         pairs.filter(move |(known, _)| *known == key).map(|(_, value)| value)
@@ -73,15 +73,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_has_the_values_that_it_was_given() {
-        let tags = Tags::new([("plan", "pro"), ("role", "admin"), ("role", "editor"), ("", "")]).expect("they are small");
+    fn key_returns_all_its_values() {
+        let tags = Tags::new([("plan", "pro"), ("role", "admin"), ("role", "editor"), ("", "")]).expect("the tags are valid");
         assert_eq!(tags.values("role").collect::<Vec<_>>(), ["admin", "editor"]);
         assert_eq!(tags.values("").collect::<Vec<_>>(), [""]);
         assert_eq!(tags.values("pro").count(), 0);
     }
 
     #[test]
-    fn tags_are_bounded_and_have_no_control_characters() {
+    fn tags_reject_excess_length_and_control_characters() {
         let long = "x".repeat(TAGS_MAX_BYTES - 1);
         assert!(Tags::new([("k", long.as_str())]).is_ok());
         assert_eq!(Tags::new([("kk", long.as_str())]), Err(TagsError::Length));

@@ -1,40 +1,41 @@
-//! How far a campaign is: each delivery counted once, whatever the outcome feed still has.
+//! Campaign totals. They count each delivery once and do not depend on outcome retention.
 
 use serde::{Deserialize, Serialize};
 
 use super::Reached;
 use crate::ledger::model::reply::State;
 
-/// Counts of people, on one shard or on all. Signed: a delivery may begin on one shard and end on another.
+/// A campaign's totals on one shard, or summed over shards. The counts are signed because a merge can move a delivery
+/// to another shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
-    /// Named one by one.
+    /// Users added to the campaign's list.
     pub listed: i64,
-    /// It is on its way to them, and was not offered yet.
+    /// Users who have not been offered it yet.
     pub waiting: i64,
-    /// They were offered it, and it is not settled.
+    /// Deliveries that were offered and are not settled.
     pub open: i64,
-    /// They were ever offered it.
+    /// Deliveries that were offered at least once.
     pub offered: i64,
-    /// They were ever shown it.
+    /// Deliveries that were shown at least once.
     pub shown: i64,
     pub completed: i64,
     pub dismissed: i64,
     pub expired: i64,
     pub withdrawn: i64,
     pub dropped: i64,
-    /// How many have done each step.
+    /// The number of deliveries that finished each step.
     pub steps: Vec<i64>,
 }
 
 impl Totals {
-    /// Nobody, in a campaign of so many steps.
+    /// Returns zero totals for a campaign with this many steps.
     #[must_use]
     pub fn of_steps(steps: u8) -> Totals {
         Totals { steps: vec![0; usize::from(steps)], ..Totals::default() }
     }
 
-    /// The people whose delivery is in a state.
+    /// Returns the counter for deliveries in `state`.
     fn place(&mut self, state: State) -> &mut i64 {
         match state {
             State::Queued => &mut self.waiting,
@@ -47,28 +48,28 @@ impl Totals {
         }
     }
 
-    /// A delivery has come from one state to another.
+    /// Counts a delivery's change of state.
     pub(crate) fn moved(&mut self, from: State, to: State) {
         *self.place(from) -= 1;
         *self.place(to) += 1;
-        // A device may tell of it that was never offered it, by what it knows of its key.
+        // A device that knows the key can ack a delivery that was never offered. That also counts as offered.
         self.offered += i64::from(
             from == State::Queued && matches!(to, State::Offered | State::Shown | State::InProgress | State::Completed | State::Dismissed),
         );
     }
 
-    /// Somebody has done the steps behind `from` up to `to`.
+    /// Counts the steps after `from`, up to and including `to`, as finished.
     pub(crate) fn stepped(&mut self, from: u8, to: u8) {
         self.steps.iter_mut().take(usize::from(to)).skip(usize::from(from)).for_each(|count| *count += 1);
     }
 
-    /// The campaign was taken back: so is each delivery that is not settled.
+    /// Counts all unsettled deliveries as withdrawn.
     pub(crate) fn take_back(&mut self) {
         self.withdrawn += self.waiting + self.open;
         (self.waiting, self.open) = (0, 0);
     }
 
-    /// These together with those of another shard.
+    /// Adds the totals of another shard.
     #[must_use]
     pub fn plus(mut self, other: &Totals) -> Totals {
         let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps } = other;
@@ -87,7 +88,7 @@ impl Totals {
         self
     }
 
-    /// A count that can end a campaign.
+    /// Returns the total that a `stop_after` limit refers to.
     #[must_use]
     pub fn reached(&self, what: Reached) -> i64 {
         match what {

@@ -1,4 +1,4 @@
-//! Keys of copies that made way in a merge: what a device still says of one counts for the copy that stayed.
+//! Key aliases. When a merge discards one of two copies, acks for its key apply to the copy that remains.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,11 +6,10 @@ use super::is_final;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::state::User;
 
-/// Of two copies of an engagement one stayed. This is the key of the other: devices may still name it.
+/// Maps the key of a discarded copy, which devices may still use, to the window of the remaining copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct OtherKey {
     id: EngagementId,
@@ -20,30 +19,30 @@ pub(crate) struct OtherKey {
 }
 
 impl User {
-    /// Notes that the copy in `window` has made way for the one in `now`.
+    /// Records that the copy in window `now` replaced the copy in `window`.
     pub(crate) fn note_other_key(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
-        // The next publish of that id in this session window must not get a key that was used.
+        // The next publish of this ID in the session window must not reuse the discarded key.
         if self.window.is_some_and(|session| session.id == window) {
             self.reset_in = Some(window);
         }
         if window != now {
             let key = OtherKey { id: id.clone(), window, now, at: context.at };
-            self.person.get_or_insert_default().other_keys.push(key);
+            self.profile.get_or_insert_default().other_keys.push(key);
         }
     }
 
-    /// Whether a copy in this window has made way for another one.
+    /// Returns whether the copy in this window was replaced.
     pub(crate) fn has_other_key(&self, id: &EngagementId, window: WindowId) -> bool {
-        self.person.iter().flat_map(|person| &person.other_keys).any(|other| other.id == *id && other.window == window)
+        self.profile.iter().flat_map(|profile| &profile.other_keys).any(|other| other.id == *id && other.window == window)
     }
 
-    /// The window of the copy that stayed, where the one that this device names may not have.
+    /// Resolves a key that `device` sent to the window of the remaining copy. Returns `None` if no alias applies.
     pub fn now_known_as(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
-        let keys = &self.person.as_ref().filter(|_| self.has_other_key(id, window))?.other_keys;
-        if context.settings.version < Version::SIXTH || mutant!(OtherKeyForAllDevices) {
+        let keys = &self.profile.as_ref().filter(|_| self.has_other_key(id, window))?.other_keys;
+        if !context.settings.version.resolves_aliases_per_device() || mutant!(OtherKeyForAllDevices) {
             return last_known_as(keys, id, window);
         }
-        // Each device may have a copy of its own, and not the same one stays for all: the first counts that this device has.
+        // A different copy may remain for each device. Use the first one that this device has open or finalized.
         let mut ended = None;
         for now in all_known_as(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
@@ -57,7 +56,7 @@ impl User {
     }
 }
 
-/// This window, and those of all copies that it has made way for, the nearest first.
+/// Returns `window` and the windows of all copies that replaced it, nearest first.
 fn all_known_as(keys: &[OtherKey], id: &EngagementId, window: WindowId) -> Vec<WindowId> {
     let mut windows = vec![window];
     let mut place = 0;
@@ -72,11 +71,11 @@ fn all_known_as(keys: &[OtherKey], id: &EngagementId, window: WindowId) -> Vec<W
     windows
 }
 
-/// The window of the copy that stayed last, for whichever device.
+/// Follows the aliases to the last remaining copy, regardless of device.
 fn last_known_as(keys: &[OtherKey], id: &EngagementId, window: WindowId) -> Option<WindowId> {
     let next = |window| keys.iter().rev().find(|other| other.id == *id && other.window == window).map(|other| other.now);
     let mut now = next(window)?;
-    // The one that stayed may have made way for a third one since.
+    // A later merge may have replaced the remaining copy too.
     for _ in keys {
         let Some(later) = next(now) else { break };
         now = later;

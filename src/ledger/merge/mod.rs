@@ -1,7 +1,14 @@
-//! Two ids turn out to be one person: an anonymous visitor has signed in. All that the one has moves to the other, which may lie on another shard, some at a time.
+//! Merging two user IDs, typically after an anonymous visitor signs in.
 //!
-//! Whole through any crash: the person's ledger notes first whom it takes in, and keeps that until it is over; what moves stays with the old id until the person has it; and no step
-//! changes anything when it is done again. Whatever is said to the old id from then on is led on to the person. Engagements for each device stand in `merge_spread`.
+//! All state of the source ID moves to the target ID in parts, possibly between shards. Later commands for the source
+//! are redirected to the target. Start with [`MergeStep`] and `User::merge`. `spread` handles device-scoped
+//! engagements, and `aliases` maps the keys of replaced deliveries.
+//!
+//! A merge survives a crash at any point:
+//!
+//! - The target records the merge first and keeps that entry until the merge ends.
+//! - The source keeps every item until the target has received all of them.
+//! - Every step is idempotent.
 
 pub(super) mod spread;
 pub(super) mod aliases;
@@ -25,48 +32,49 @@ use super::user::settled::Settled;
 use super::user::spread::Spread;
 use super::user::state::User;
 
-/// Most deliveries, records and notes that move at once.
+/// Maximum number of items in one [`Part`].
 const PART_COUNT: usize = 64;
-/// Most ids that one person is known to have had.
+/// Maximum number of IDs merged into one user.
 pub const MERGES_MAX: usize = 256;
-/// So long what is said to the old id is led on, and the person is known to have had it. No client should keep an ack for longer.
+/// How long commands for a merged ID are redirected and the target remembers that ID. Clients should not keep an
+/// unconfirmed ack for longer.
 pub const LED_ON_FOR: Millis = Millis(90 * 24 * 3_600_000);
 
-/// A step of a merge, for one of the two.
+/// One step of a merge, applied to either the source or the target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MergeStep {
-    /// The person is going to take the other one in.
+    /// Target: records the merge.
     Begin,
-    /// The old id gives what it has, behind the first `taken` things. Its devices are sent away.
+    /// Source: closes its connections and returns the next part, skipping the first `taken` items.
     Give { taken: u32 },
-    /// The person takes it.
+    /// Target: applies a part.
     Take(Arc<Part>),
-    /// The person has all that the old id had.
+    /// Source: discards its items, because the target has all of them.
     Given,
-    /// The person was forgotten after so much was taken. So is all the rest.
+    /// Source: erases its remaining state, because the target was erased after receiving `taken` items.
     Forget { taken: u32 },
-    /// The person has taken in the other one, and that one knows; or neither is known any more.
+    /// Target: ends the merge, after the source has applied `Given` or `Forget`.
     End,
-    /// Nothing was taken, and nothing will be.
+    /// Target: cancels a merge that has transferred nothing.
     GiveUp,
 }
 
-/// Some of what moves from the one to the other.
+/// A batch of items that moves from the source to the target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
-    /// How much came before.
+    /// The number of items in earlier parts.
     taken: u32,
     things: Vec<Moved>,
 }
 
 impl Part {
-    /// Whether nothing is left to be taken.
+    /// Returns whether the source has nothing left to transfer.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.things.is_empty()
     }
 
-    /// The version that a replica must have to understand it.
+    /// Returns the lowest rule version that can decode this part.
     #[must_use]
     pub fn version(&self) -> Version {
         let is_newer = |thing: &Moved| match thing {
@@ -74,17 +82,17 @@ impl Part {
             Moved::Delivery(delivery) => delivery.was_put_off || delivery.brought_on_by != 0,
             _ => false,
         };
-        if self.things.iter().any(is_newer) { Version::FIFTH } else { Version::SECOND }
+        if self.things.iter().any(is_newer) { Version::EXTENDED_MERGE_PARTS } else { Version::MERGES }
     }
 
-    /// About how many bytes it has.
+    /// Returns the approximate size.
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.things.iter().map(Moved::bytes).sum()
     }
 }
 
-/// One thing that moves.
+/// An item that a merge transfers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Moved {
     Settled(Settled),
@@ -97,7 +105,7 @@ pub(crate) enum Moved {
 }
 
 impl Moved {
-    /// About how many bytes it takes.
+    /// Returns the approximate size.
     pub fn bytes(&self) -> usize {
         const THING_BYTES: usize = 320;
         let texts = match self {
@@ -109,16 +117,16 @@ impl Moved {
     }
 }
 
-/// The person goes by another id.
+/// The source's state after it was merged into another ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Merged {
     pub into: UserId,
     pub at: LedgerTime,
-    /// What moves, until the person has all of it.
+    /// The items to transfer, kept until the target has all of them.
     pub moving: Option<Vec<Moved>>,
 }
 
-/// An id that the person had, or is about to have had.
+/// The target's entry for a source ID, during or after the merge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Merge {
     pub from: UserId,
@@ -131,7 +139,7 @@ impl Merge {
         matches!(self.stage, Stage::Forgotten(_))
     }
 
-    /// The person is forgotten.
+    /// Marks the source for erasure, because the target was erased.
     pub fn forget(&mut self) {
         self.stage = match self.stage {
             Stage::Taking(taken) | Stage::Forgotten(taken) => Stage::Forgotten(taken),
@@ -140,45 +148,45 @@ impl Merge {
     }
 }
 
-/// How far a merge is.
+/// The progress of a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Stage {
-    /// So much was taken.
+    /// In progress, with this many items received.
     Taking(u32),
     Over,
-    /// The person was forgotten after so much was taken; the other id is to be forgotten too.
+    /// The target was erased after receiving this many items. The source must be erased too.
     Forgotten(u32),
 }
 
 impl User {
-    /// The id that the person goes by now, if it is another one.
+    /// Returns the ID that this user was merged into, if any.
     pub fn merged_into(&self) -> Option<&UserId> {
         Some(&self.merged()?.into)
     }
 
     fn merged(&self) -> Option<&Merged> {
-        self.person.as_ref()?.merged.as_ref()
+        self.profile.as_ref()?.merged.as_ref()
     }
 
-    /// Whether something is still to be taken by the id that the person goes by now.
+    /// Returns whether this user is the source of a merge that is still transferring items.
     pub fn is_moving(&self) -> bool {
         self.merged().is_some_and(|merged| merged.moving.is_some())
     }
 
-    /// The merges that are not over, and how far they are.
+    /// Returns the source ID and stage of each unfinished merge into this user.
     pub fn open_merges(&self) -> impl Iterator<Item = (&UserId, Stage)> {
-        let merges = self.person.iter().flat_map(|person| &person.merges);
+        let merges = self.profile.iter().flat_map(|profile| &profile.merges);
         merges.filter(|merge| merge.stage != Stage::Over).map(|merge| (&merge.from, merge.stage))
     }
 
-    /// Takes one step.
+    /// Applies one merge step. `other` is the other ID of the merge.
     pub fn merge(&mut self, context: &mut Context<'_>, other: &UserId, step: &MergeStep) -> MergeReply {
         match step {
             MergeStep::Begin => self.begin_merge(context, other),
             MergeStep::Give { taken } => self.give(context, other, *taken),
             MergeStep::Take(part) => self.take_in(context, other, part),
             MergeStep::Given => {
-                let merged = self.person.as_mut().and_then(|person| person.merged.as_mut());
+                let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
                 if let Some(merged) = merged.filter(|merged| merged.into == *other) {
                     merged.moving = None;
                 }
@@ -197,12 +205,12 @@ impl User {
         if let Some(into) = self.merged_into() {
             return MergeReply::Into(into.clone());
         }
-        let merges = &mut self.person.get_or_insert_default().merges;
+        let merges = &mut self.profile.get_or_insert_default().merges;
         match merges.iter().position(|merge| merge.from == *from) {
             Some(place) => match merges[place].stage {
                 Stage::Taking(taken) => return MergeReply::Taken(taken),
                 Stage::Forgotten(_) => return MergeReply::Busy,
-                // Once more: somebody may have used the old id after it was forgotten.
+                // Merge again, because the old ID may have been used after its redirect was removed.
                 Stage::Over => drop(merges.remove(place)),
             },
             None if merges.len() >= MERGES_MAX => return MergeReply::Full,
@@ -213,13 +221,13 @@ impl User {
     }
 
     fn give(&mut self, context: &mut Context<'_>, into: &UserId, taken: u32) -> MergeReply {
-        // It moves with all that it takes in itself.
+        // Merges into this ID must finish first, so that their items move too.
         if self.open_merges().next().is_some() {
             return MergeReply::Busy;
         }
         if self.merged().is_none() {
-            // Whoever goes on from there has not heard that it is over: the person was forgotten, and this is somebody new.
-            if taken > 0 && context.settings.version >= Version::FIFTH {
+            // The caller is resuming a merge that is over: the user was erased, and this ID now belongs to a new user.
+            if taken > 0 && context.settings.version.merge_detects_erased_source() {
                 return MergeReply::Unknown;
             }
             self.pack(context, into);
@@ -234,31 +242,32 @@ impl User {
         }
     }
 
-    /// When nobody shows a delivery any more: a device on a lease may still.
+    /// Returns when the delivery is certain to be off all screens. A device on a lease may still show it.
     fn off_screens_at(&self, delivery: &Delivery) -> LedgerTime {
         let shown_on = delivery.holders().iter().map(|holder| &holder.device).chain(delivery.former());
         let leases = shown_on.filter(|_| delivery.is_for_active()).filter_map(|device| self.devices.get(device)?.lease_until);
         leases.max().unwrap_or_default()
     }
 
-    /// So long the person is given nothing by campaigns that the other id, which is being taken in, may have had. A shard that doesn't answer holds nothing up for longer.
+    /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
+    /// is limited to one lease in case the source shard does not respond.
     pub fn takes_in_until(&self, settings: &Settings) -> Option<LedgerTime> {
-        let merges = self.person.iter().filter(|_| settings.version >= Version::FOURTH).flat_map(|person| &person.merges);
+        let merges = self.profile.iter().filter(|_| settings.version.campaigns_wait_for_merge()).flat_map(|profile| &profile.merges);
         merges.filter(|merge| matches!(merge.stage, Stage::Taking(_))).map(|merge| merge.at.plus(settings.lease)).max()
     }
 
-    /// Sends the devices away, and keeps nothing but what is to move.
+    /// Closes the source's connections and converts its state into the list of items to transfer.
     fn pack(&mut self, context: &mut Context<'_>, into: &UserId) {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
             context.tell(device.connection, Action::Close(CloseReason::Merged));
         }
         let mut deliveries: Vec<Delivery> = self.replay.iter().map(|delivery| delivery.put_down(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
-        let User { settled, spreads, person, .. } = std::mem::take(self);
-        let Profile { listed, groups, signed_out, merges, other_keys, .. } = person.map(|person| *person).unwrap_or_default();
-        // Whether a campaign asks again, this shard alone can tell: the windows of others have other numbers.
+        let User { settled, spreads, profile, .. } = std::mem::take(self);
+        let Profile { listed, groups, signed_out, merges, other_keys, .. } = profile.map(|profile| *profile).unwrap_or_default();
+        // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
         let is_heeded =
-            |record: &Settled| context.settings.version < Version::FOURTH || context.campaigns.is_blocked_by(&record.id, record);
+            |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
         let as_heeded = |record: Settled| if is_heeded(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
         let mut records: Vec<Settled> = settled.iter().map(as_heeded).collect();
         records.sort_by_key(|record| record.sequence);
@@ -267,18 +276,18 @@ impl User {
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(other_keys.into_iter().map(Moved::Key));
         let moving = moving.chain(merges.into_iter().map(Moved::Merge)).collect();
         let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving) });
-        self.person = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
+        self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
 
-    /// Has again what nobody took.
+    /// Restores the items that the target has not received, so that erasing the source ends them properly.
     fn take_back_from(&mut self, taken: usize) {
-        let Some(merged) = self.person.as_mut().and_then(|person| person.merged.take()) else { return };
+        let Some(merged) = self.profile.as_mut().and_then(|profile| profile.merged.take()) else { return };
         for thing in merged.moving.into_iter().flatten().skip(taken) {
             match thing {
                 Moved::Delivery(delivery) => self.replay.insert(delivery),
                 Moved::Spread(spread) => self.spreads.push(spread),
-                Moved::Listing(listing) => self.person.get_or_insert_default().listed.push(listing),
-                Moved::Merge(merge) => self.person.get_or_insert_default().merges.push(merge),
+                Moved::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
+                Moved::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
                 Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) => {}
             }
         }
@@ -291,16 +300,16 @@ impl User {
             return MergeReply::Taken(taken);
         }
         part.things.iter().for_each(|thing| self.take(context, thing.clone()));
-        // What campaigns have for people like this one may have come with it, or not.
-        self.judged = 0;
+        // The new items may change which campaigns the user should receive.
+        self.evaluated_change = 0;
         let taken = taken + part.things.len() as u32;
-        let merges = self.person.iter_mut().flat_map(|person| &mut person.merges);
+        let merges = self.profile.iter_mut().flat_map(|profile| &mut profile.merges);
         merges.filter(|merge| merge.from == *from).for_each(|merge| merge.stage = Stage::Taking(taken));
         MergeReply::Taken(taken)
     }
 
     fn end_merge(&mut self, from: &UserId, step: &MergeStep) -> MergeReply {
-        let merges = &mut self.person.get_or_insert_default().merges;
+        let merges = &mut self.profile.get_or_insert_default().merges;
         let Some(place) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
         match (merges[place].stage, step) {
             (Stage::Taking(_), MergeStep::End) => merges[place].stage = Stage::Over,
@@ -316,10 +325,10 @@ impl User {
             Moved::Delivery(delivery) => self.take_delivery(context, delivery),
             Moved::Spread(spread) => self.take_spread(context, spread),
             Moved::Listing(listing) => self.take_listing(context, listing),
-            Moved::Shown(shown) => self.person.get_or_insert_default().add_shown(shown),
-            Moved::Key(key) => self.person.get_or_insert_default().other_keys.push(key),
+            Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
+            Moved::Key(key) => self.profile.get_or_insert_default().other_keys.push(key),
             Moved::Merge(merge) => {
-                let merges = &mut self.person.get_or_insert_default().merges;
+                let merges = &mut self.profile.get_or_insert_default().merges;
                 if merge.from != *context.user && merges.iter().all(|known| known.from != merge.from) {
                     merges.push(merge);
                 }
@@ -327,7 +336,7 @@ impl User {
         }
     }
 
-    /// What the old id has settled counts as settled.
+    /// Receives a record. A delivery that settled under the source also counts as settled for the target.
     fn take_record(&mut self, context: &mut Context<'_>, mut record: Settled) {
         context.know_window(record.window);
         record.sequence = self.sequence_of(&record.id, record.window);
@@ -350,32 +359,33 @@ impl User {
             self.end(context, &own_copy, &gone());
             self.note_other_key(context, &id, (own, window));
         } else if let Some(own) = self.blocking_twin(context, &id, (record.scope, device_of(&record))) {
-            let lasts_longer = context.settings.version >= Version::FIFTH && record.times.closes_at > own.times.closes_at;
+            let lasts_longer = context.settings.version.merge_extends_records() && record.times.closes_at > own.times.closes_at;
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer) {
-                // The other id's engagement may be the one that goes on, and must not come to this device again.
-                if record.scope == Scope::Device && context.settings.version >= Version::SIXTH {
+                // The source's spread may be the one that continues, and must not reach this device again.
+                if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
                     self.keep_record(context, &record);
                 }
                 return self.note_other_key(context, &id, (window, own.window));
             }
-            self.let_go_of(context, &own);
+            self.remove_record(context, &own);
             count_until(context, &mut record, own.times.closes_at);
             self.note_other_key(context, &id, (own.window, window));
         }
         self.keep_record(context, &record);
     }
 
-    /// What is open moves; of two copies the one that is further on stays, and one that the person has done stays before any that is open.
+    /// Receives an open delivery. If both copies are open, the more advanced one stays. A final record takes precedence
+    /// over any open copy.
     fn take_delivery(&mut self, context: &mut Context<'_>, mut delivery: Delivery) {
         context.know_window(delivery.window);
         let (id, window, device) = (delivery.id(), delivery.window, delivery.device().cloned());
         let scope = delivery.content.scope();
         delivery.sequence = self.sequence_of(&id, window);
-        let keeps_progress = context.settings.version >= Version::FIFTH;
+        let keeps_progress = context.settings.version.merge_keeps_progress();
         if device.is_some() && !delivery.is_past_its_time(context.at) {
-            self.let_go_of_expired_spread(context, &id, window);
+            self.replace_expired_spread(context, &id, window);
         }
-        // Of an engagement for each device, the person's own goes on.
+        // If the target has a spread of this ID, that spread continues.
         if let Some(spread) = self.spreads.iter().position(|spread| spread.is_of(&id)) {
             let own = self.spreads[spread].window;
             self.note_other_key(context, &id, (window, own));
@@ -406,21 +416,21 @@ impl User {
                 self.note_other_key(context, &id, (window, own.window));
                 return self.end(context, &delivery, &gone());
             }
-            self.let_go_of(context, &own);
+            self.remove_record(context, &own);
             self.note_other_key(context, &id, (own.window, window));
-            // Of earlier merges, a device may have more than one record.
-            if device.is_some() && context.settings.version >= Version::SIXTH {
+            // Earlier merges may have left the device with more than one record.
+            if device.is_some() && context.settings.version.merge_keeps_device_records() {
                 return self.take_delivery(context, delivery);
             }
         }
-        // Without room for a record nothing could say later that it had been there.
+        // Without room for a record, the delivery could not be deduplicated later.
         if self.make_record_room(context).is_err() {
             return self.end(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
         }
         self.insert_or_drop(context, delivery, context.settings.merged_buffer());
     }
 
-    /// The place in the order of publishes: one for all that stands for the same publish.
+    /// Returns the position in the publish order. All deliveries and records of one publish share a position.
     pub(super) fn sequence_of(&mut self, id: &EngagementId, window: WindowId) -> u64 {
         let open = self.replay.of(id).filter(|own| own.window == window).map(|own| own.sequence);
         let settled = self.settled.of(id).filter(|own| own.window == window).map(|own| own.sequence);
@@ -431,7 +441,7 @@ impl User {
         })
     }
 
-    /// What the person has settled of an engagement, if that keeps it from being delivered again.
+    /// Returns the target's record that blocks redelivery of this engagement, if any.
     pub(super) fn blocking_twin(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
         self.settled.of(id).find(|own| (own.scope, device_of(own)) == of && is_blocking(context, own))
     }
@@ -443,7 +453,7 @@ impl User {
         }
     }
 
-    pub(super) fn let_go_of(&mut self, context: &Context<'_>, record: &Settled) {
+    pub(super) fn remove_record(&mut self, context: &Context<'_>, record: &Settled) {
         let carry = context.settings.window_carry;
         let others: Vec<Settled> = self.settled.of(&record.id).filter(|other| other != record).collect();
         self.settled.forget_all_of(&record.id, carry);
@@ -455,15 +465,15 @@ fn is_done(state: State) -> bool {
     matches!(state, State::Completed | State::Dismissed)
 }
 
-/// Whether nothing of the same is offered any more, under whichever id: the person has done it, or a publisher has taken it back.
+/// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or the publisher withdrew it.
 pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
     let is_taken_back = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
-    is_done(record.state) || is_taken_back && context.settings.version >= Version::FOURTH && !mutant!(MergeBringsBack)
+    is_done(record.state) || is_taken_back && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 
-/// What stands for another one counts for as long as that would have.
+/// Extends a record to block for as long as the copy that it replaces would have.
 fn count_until(context: &Context<'_>, record: &mut Settled, closes_at: LedgerTime) {
-    if context.settings.version >= Version::FIFTH {
+    if context.settings.version.merge_extends_records() {
         record.times.closes_at = record.times.closes_at.max(closes_at);
     }
 }
@@ -472,12 +482,12 @@ pub(super) fn is_blocking(context: &Context<'_>, record: &Settled) -> bool {
     record.times.is_blocking(context.at, context.settings.window_carry) && context.campaigns.is_blocked_by(&record.id, record)
 }
 
-/// Whose it is, with [`Scope::Device`].
+/// Returns the device of a device-scoped record.
 fn device_of(record: &Settled) -> Option<&DeviceId> {
     record.device.as_ref().filter(|_| record.scope == Scope::Device)
 }
 
-/// How a copy ends for which another one stays.
+/// Returns the ending for the copy that a merge discards.
 pub(super) fn gone() -> Ending {
     Ending::because(State::Withdrawn, Reason::Merged)
 }

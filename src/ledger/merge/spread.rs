@@ -1,11 +1,11 @@
-//! What a merge does with engagements of `scope: "device"`: one of the two goes on for further devices, and each device keeps what it has done under either id.
+//! Merging device-scoped engagements. One of the two spreads continues for further devices, and each device keeps the
+//! progress that it made under either ID.
 
 use super::{gone, is_blocking, is_final};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::user::context::{Context, OutcomeSubject};
 use crate::ledger::user::delivery::Delivery;
@@ -14,17 +14,18 @@ use crate::ledger::user::spread::Spread;
 use crate::ledger::user::state::User;
 
 impl User {
-    /// The other id's goes on where the person has none of their own.
+    /// Receives a spread from the source. It continues only if the target has no copy of its own.
     pub(crate) fn take_spread(&mut self, context: &mut Context<'_>, mut spread: Spread) {
         context.know_window(spread.window);
         let id = spread.id();
         match spread.ended {
-            None => self.let_go_of_expired_spread(context, &id, spread.window),
-            Some((State::Withdrawn, Reason::Publisher)) => self.take_back_spread(context, &id),
+            None => self.replace_expired_spread(context, &id, spread.window),
+            Some((State::Withdrawn, Reason::Publisher)) => self.withdraw_spread(context, &id),
             Some(_) => {}
         }
-        // What a device still shows of the round before keeps no other from this one, unless that device's copy of this one has made way for it.
-        let heeds_rounds = context.settings.version >= Version::SIXTH && !self.has_other_key(&id, spread.window);
+        // A delivery that is still on screen from the previous window does not block this spread, unless it has
+        // replaced that device's copy of this spread.
+        let heeds_rounds = context.settings.version.merge_ignores_overdue_deliveries() && !self.has_other_key(&id, spread.window);
         let is_over = |own: &Delivery| heeds_rounds && own.device().is_some() && own.is_past_its_time(context.at);
         let is_known = self.spreads.iter().any(|own| own.is_of(&id))
             || self.replay.of(&id).any(|own| own.window != spread.window && !is_over(own))
@@ -42,7 +43,7 @@ impl User {
         }
     }
 
-    /// A device may be further on with an engagement for each device than under the id that stays: there it goes on.
+    /// Transfers a device's progress from the source's delivery to its delivery of the target's spread.
     pub(crate) fn take_progress(&mut self, context: &mut Context<'_>, spread: usize, from: &Delivery) {
         let (Some(device), id) = (from.device(), from.id()) else { return };
         let own = |user: &User| user.replay.position(|own| own.is_of(&id) && own.device() == Some(device));
@@ -59,20 +60,21 @@ impl User {
         let own = self.replay.get_mut(index);
         own.wait_like(from);
         if own.content.steps() == from.content.steps() && own.progress() < from.progress() {
-            own.go_on_from(from);
+            own.resume_from(from);
         }
     }
 
-    /// What a device has done counts for as long as the engagement that goes on could come to it. One that was published after its time is the next round.
+    /// Extends a device's final record until the remaining spread closes, so that the device does not receive it again.
+    /// A spread published after the record's window closed is a new delivery and is ignored.
     pub(crate) fn count_for_spread(&self, context: &Context<'_>, record: &mut Settled) {
-        let is_done = context.settings.version >= Version::SIXTH && record.scope == Scope::Device && is_final(context, record);
+        let is_done = context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && is_final(context, record);
         let is_same = |spread: &&Spread| spread.is_of(&record.id) && spread.ended.is_none() && spread.published_at < record.times.closes_at;
         if let Some(spread) = self.spreads.iter().find(is_same).filter(|_| is_done) {
             record.times.closes_at = record.times.closes_at.max(spread.closes_at);
         }
     }
 
-    /// The same for all that the person's devices have done of it.
+    /// Applies `count_for_spread` to all blocking records of this engagement.
     fn count_records_for_spread(&mut self, context: &Context<'_>, id: &EngagementId) {
         let records: Vec<Settled> = self.settled.of(id).filter(|record| is_blocking(context, record)).collect();
         for record in records {
@@ -82,32 +84,32 @@ impl User {
         }
     }
 
-    /// Has a record of one device count up to that time at least.
+    /// Extends a stored device-scoped record to at least `closes_at`.
     pub(crate) fn let_count_until(&mut self, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
-        if context.settings.version >= Version::SIXTH && record.scope == Scope::Device && record.times.closes_at < closes_at {
-            self.let_go_of(context, record);
+        if context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && record.times.closes_at < closes_at {
+            self.remove_record(context, record);
             self.remember(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
         }
     }
 
-    /// The person's own has expired, and makes way for the one in `window`, which is open.
-    pub(crate) fn let_go_of_expired_spread(&mut self, context: &Context<'_>, id: &EngagementId, window: WindowId) {
+    /// Removes the target's expired spread in favour of the source's open one in `window`.
+    pub(crate) fn replace_expired_spread(&mut self, context: &Context<'_>, id: &EngagementId, window: WindowId) {
         let is_expired = |own: &Spread| own.is_of(id) && own.window != window && matches!(own.ended, Some((State::Expired, _)));
         let Some(index) = self.spreads.iter().position(is_expired) else { return };
-        // Without room, what says that a device has done the other one may not have been kept.
-        if context.settings.version < Version::SIXTH || self.make_record_room(context).is_err() {
+        // At the record limit, the record that a device finished the source's spread may have been dropped.
+        if !context.settings.version.merge_replaces_expired_spread() || self.make_record_room(context).is_err() {
             return;
         }
         let own = self.spreads.remove(index);
         let expired: Vec<Settled> =
             self.settled.of(id).filter(|record| record.window == own.window && !is_final(context, record)).collect();
-        expired.iter().for_each(|record| self.let_go_of(context, record));
+        expired.iter().for_each(|record| self.remove_record(context, record));
         self.note_other_key(context, id, (own.window, window));
     }
 
-    /// A publisher took the other id's back: the person's own ends, on every device.
-    fn take_back_spread(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        if context.settings.version < Version::SIXTH {
+    /// Ends the target's spread on every device, because the publisher withdrew the source's.
+    fn withdraw_spread(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+        if !context.settings.version.merge_withdraws_spread() {
             return;
         }
         if let Some(own) = self.spreads.iter_mut().find(|own| own.is_of(id)) {

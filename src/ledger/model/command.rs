@@ -1,4 +1,4 @@
-//! What a shell asks of the ledger. Every command is safe to send again: its key makes a second one a no-op.
+//! Commands that the ledger applies. They are safe to retry, although a repeated `Notice` repeats its outcome.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -12,69 +12,75 @@ use crate::ledger::campaign::tags::Tags;
 use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// One command. All but the last three concern one user and touch nobody else.
+/// An input to the ledger. A command with a `user` field changes only that user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// A publisher's engagement for a user. Replies [`super::reply::Reply::Publish`].
+    /// Publishes an engagement to a user. Returns [`super::reply::Reply::Publish`].
     Publish { user: UserId, engagement: Arc<Engagement> },
-    /// A device's hello. Replies [`super::reply::Reply::Attach`].
+    /// Attaches a device after its hello. Returns [`super::reply::Reply::Attach`].
     Attach { user: UserId, attach: Attach },
-    /// A connection ended. Replies [`super::reply::Reply::Done`].
+    /// Reports that a connection ended. Returns [`super::reply::Reply::Done`].
     Detach { user: UserId, device: DeviceId, connection: ConnectionId, departure: Departure },
-    /// A device shows or hides itself. Replies [`super::reply::Reply::Done`].
+    /// Reports that a device became visible or hidden. Returns [`super::reply::Reply::Done`].
     Visible { user: UserId, device: DeviceId, connection: ConnectionId, visibility: Visibility },
-    /// A device shown an engagement, or done with a step. Replies [`super::reply::Reply::Ack`].
+    /// Acks that an engagement was shown or a step was finished. Returns [`super::reply::Reply::Ack`].
     Ack { user: UserId, by: By, ack: Ack },
-    /// A device dismisses an engagement. Replies [`super::reply::Reply::Ack`].
+    /// Dismisses or snoozes a delivery. Returns [`super::reply::Reply::Ack`].
     Dismiss { user: UserId, by: By, id: EngagementId, window: WindowId },
-    /// A publisher takes an engagement back. Replies [`super::reply::Reply::Withdraw`].
+    /// Withdraws an engagement. Returns [`super::reply::Reply::Withdraw`].
     Withdraw { user: UserId, id: EngagementId },
-    /// Everything about a user is forgotten. Replies [`super::reply::Reply::Done`].
+    /// Erases a user. Returns [`super::reply::Reply::Done`].
     Forget { user: UserId },
-    /// What became of a notice (fire-and-forget), for the outcome feed alone. Replies [`super::reply::Reply::Done`].
+    /// Appends the outcome of a fire-and-forget notice to the outcome feed. Returns [`super::reply::Reply::Done`].
     Notice { user: UserId, id: EngagementId, device: Option<DeviceId>, outcome: NoticeOutcome },
-    /// Time passes: what is due is done, for at most [`super::ledger::ADVANCE_USERS_MAX`] users. Replies [`super::reply::Reply::Done`].
+    /// Runs timed work for at most [`crate::ledger::ledger::ADVANCE_USERS_MAX`] users. Returns
+    /// [`super::reply::Reply::Done`].
     Advance,
-    /// First entry of a leader, made by [`Command::take_over`]: the settings in force. Every connection gets a lease to report in, and who is on a lease gets a new one: the clock
-    /// of another leader gave the old one. `edges` says nothing, and is empty: the released version reads it.
+    /// A leader's first entry, created by [`Command::take_over`]. Installs the settings and gives every device a new
+    /// lease in which to reattach. Existing leases restart too, because they were based on another leader's clock.
+    ///
+    /// `edges` is always empty. It remains because rule version 1 decodes it.
     Takeover { settings: Settings, edges: Vec<EdgeId> },
-    /// The clock that time is stamped from has jumped ahead: leases that run begin anew, before time passes for who is on them. Replies
+    /// Restarts running leases after the leader's clock jumped ahead, so that the jump does not expire them. Returns
     /// [`super::reply::Reply::Done`].
     RenewLeases,
-    /// From now on the ledger goes by the rules of this version. Replies [`super::reply::Reply::Done`].
+    /// Raises the rule version to the one in `settings`. Returns [`super::reply::Reply::Done`].
     Upgrade { settings: Settings },
-    /// As `Dismiss`, with what the person said to it. Replies [`super::reply::Reply::Ack`].
+    /// A `Dismiss` that includes the user's answers. Returns [`super::reply::Reply::Ack`].
     DismissWithData { user: UserId, by: By, key: Key, data: Payload },
-    /// A named reader of this shard's outcomes has read up to this one; none: it is ended. Replies [`super::reply::Reply::Done`], or `Full` where there are too many.
+    /// Stores a named reader's position in this shard's outcomes, or deletes the reader if `after` is `None`. Returns
+    /// [`super::reply::Reply::Done`], or `Full` if there are too many readers.
     Reader { name: ReaderName, after: Option<u64> },
-    /// An engagement may be shown to its user again. Replies [`super::reply::Reply::Done`].
+    /// Allows an engagement to be delivered to the user again. Returns [`super::reply::Reply::Done`].
     Reset { user: UserId, id: EngagementId },
-    /// Writes a note of this shard, or takes it away, if it still has the revision `seen`. Replies [`super::reply::Reply::Note`].
+    /// Writes or deletes a note if its revision is still `seen`. Returns [`super::reply::Reply::Note`].
     Note { name: NoteName, seen: u64, text: Option<Payload> },
-    /// A change of a campaign, for the shard that decides on them. Replies [`super::reply::Reply::Campaign`].
+    /// Changes a campaign on the shard that decides campaign changes. Returns [`super::reply::Reply::Campaign`].
     ChangeCampaign { id: EngagementId, change: Change },
-    /// What came of it, for the others. Replies [`super::reply::Reply::Done`].
+    /// Copies a changed campaign to one of the other shards. Returns [`super::reply::Reply::Done`].
     BringCampaign(Arc<Campaign>),
-    /// A campaign that was taken back long ago is forgotten, if it still has this number. Replies [`super::reply::Reply::Done`].
+    /// Removes a campaign that was withdrawn long ago, if it still has this number. Returns
+    /// [`super::reply::Reply::Done`].
     DropCampaign { id: EngagementId, number: u64 },
-    /// Names a person for a campaign. Replies [`super::reply::Reply::List`].
+    /// Adds a user to a campaign's list. Returns [`super::reply::Reply::List`].
     List { user: UserId, campaign: EngagementId },
-    /// Tokens of the user that were made before this second are refused. Replies [`super::reply::Reply::Done`], or `Full`.
+    /// Rejects the user's tokens issued before `before`, in Unix seconds. Returns [`super::reply::Reply::Done`] or
+    /// `Full`.
     SignOut { user: UserId, before: u64 },
-    /// Two ids become one person: a step that the ledger of one of them takes. Replies [`super::reply::Reply::Merge`].
+    /// Applies one step of a merge to `user`. Returns [`super::reply::Reply::Merge`].
     Merge { user: UserId, other: UserId, step: MergeStep },
 }
 
 impl Command {
-    /// A leader takes over.
+    /// Creates the first command of a new leader.
     #[must_use]
     pub fn take_over(settings: Settings) -> Command {
         Command::Takeover { settings, edges: Vec::new() }
     }
 
-    /// The user whom it concerns; none for the shard's own commands.
+    /// Returns the affected user, or `None` for a shard-wide command.
     #[must_use]
     pub fn user(&self) -> Option<&UserId> {
         match self {
@@ -104,7 +110,7 @@ impl Command {
         }
     }
 
-    /// The same for replicas of this version: as it is, or the nearest that they know; none where there is nothing near.
+    /// Downgrades the command for replicas of `version` if necessary. Returns `None` if it has no older equivalent.
     #[must_use]
     pub fn for_version(self, version: Version) -> Option<Command> {
         match self {
@@ -119,8 +125,8 @@ impl Command {
         }
     }
 
-    /// The same for the id that the person goes by now; none where it is meant for the old one.
-    pub(crate) fn led_on(&self, user: &UserId) -> Option<Command> {
+    /// Readdresses the command to the merge target `user`. Returns `None` if it applies only to the old ID.
+    pub(crate) fn redirected(&self, user: &UserId) -> Option<Command> {
         let user = user.clone();
         let posted = |by: &By| By::posted(by.device.clone());
         Some(match self.clone() {
@@ -136,15 +142,15 @@ impl Command {
         })
     }
 
-    /// The version that a replica must have to understand it.
+    /// Returns the lowest rule version that can decode this command.
     #[must_use]
     pub fn version(&self) -> Version {
         match self {
-            Command::Publish { engagement, .. } if !engagement.is_as_released() => Version::SECOND,
-            Command::Attach { attach, .. } if !attach.is_as_released() => Version::SECOND,
-            Command::Ack { by, .. } | Command::Dismiss { by, .. } if by.issued_at > 0 => Version::SECOND,
+            Command::Publish { engagement, .. } if !engagement.is_as_released() => Version::EXTENDED_COMMANDS,
+            Command::Attach { attach, .. } if !attach.is_as_released() => Version::EXTENDED_COMMANDS,
+            Command::Ack { by, .. } | Command::Dismiss { by, .. } if by.issued_at > 0 => Version::EXTENDED_COMMANDS,
             Command::Takeover { settings, .. } => settings.version,
-            Command::Upgrade { settings } => settings.version.max(Version::SECOND),
+            Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),
             Command::Reader { .. }
             | Command::Note { .. }
@@ -155,47 +161,47 @@ impl Command {
             | Command::SignOut { .. }
             | Command::Merge { .. }
             | Command::DismissWithData { .. }
-            | Command::Reset { .. } => Version::SECOND,
+            | Command::Reset { .. } => Version::EXTENDED_COMMANDS,
             _ => Version::RELEASED,
         }
     }
 }
 
-/// What a hello says.
+/// The contents of a hello.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Attach {
-    /// The device that connects; an earlier connection of it is replaced.
+    /// The connecting device. Any earlier connection of this device is replaced.
     pub device: DeviceId,
-    /// The connection that effects go to.
+    /// The connection that receives effects.
     pub connection: ConnectionId,
-    /// Whether a person can see it.
     pub visibility: Visibility,
-    /// Most unsettled offers that this connection holds at once; 1 to 256.
+    /// Maximum number of unsettled offers that the connection holds at a time, from 1 to 256.
     pub max_in_flight: u16,
-    /// Acks that the client has no confirm for; taken before anything is offered (G9).
+    /// Acks that the client has no confirm for. They are applied before anything is offered (G9).
     pub acks: Vec<Ack>,
-    /// What the client has on its screen.
+    /// The deliveries that the client has on screen.
     pub open: Vec<Key>,
-    /// Whether the client says hello, or its edge reports it again.
+    /// Whether this is a new hello or the edge is reattaching an existing connection.
     pub greeting: Greeting,
-    /// How long ago the client said its hello when this was sent. A hello that waited may be of a client that has long connected anew elsewhere, and a connection that is reported again is no newer than it was.
+    /// Time between the client's hello and this command. The ledger uses it to date the connection, because a delayed
+    /// hello or a reattach must not appear newer than a connection that the device opened since.
     #[serde(default)]
     pub waited: Millis,
-    /// What the token says of the person.
+    /// The user's tags from the token.
     #[serde(default)]
     pub tags: Tags,
-    /// When the token was made, in seconds since the epoch; 0: it does not say.
+    /// The token's issue time in Unix seconds, or 0 if unknown.
     #[serde(default)]
     pub issued_at: u64,
-    /// The revision of each payload in `open` that the client has; what is missing is 0.
+    /// The payload revision that the client has for each key in `open`. Missing entries count as 0.
     #[serde(default)]
     pub revisions: Vec<u64>,
 }
-grown!(Attach, released: 7, first: &'de str, as_released: Attach::is_as_released);
+impl_extensible!(Attach, released: 7, first: &'de str, as_released: Attach::is_as_released);
 
 impl Attach {
-    /// A hello that says nothing but who connects: all else is as the contract has it for one that leaves it out.
+    /// Creates a hello with the protocol's default for every optional field.
     #[must_use]
     pub fn new(device: DeviceId, connection: ConnectionId) -> Attach {
         Attach {
@@ -213,74 +219,76 @@ impl Attach {
         }
     }
 
-    /// Whether the released version knows all that it says.
+    /// Returns whether rule version 1 can represent all fields.
     fn is_as_released(&self) -> bool {
         self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty()
     }
 
-    /// The same, as far as the released version knows it.
+    /// Clears the fields that rule version 1 does not support.
     #[must_use]
     pub fn as_released(self) -> Attach {
         Attach { waited: Millis(0), tags: Tags::default(), issued_at: 0, revisions: Vec::new(), ..self }
     }
 }
 
-/// Who speaks in an attach.
+/// The origin of an attach.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Greeting {
-    /// The client, on a new connection.
+    /// The client sent a hello on a new connection.
     Hello,
-    /// The edge, of a connection that goes on: the owner changed, or the way to it was broken. What was written to the connection is known exactly, so only what is missing is told.
+    /// The edge reattaches an existing connection after an owner change or a link failure. The edge knows exactly what
+    /// it wrote to the connection, so the ledger sends only what is missing.
     Again {
-        /// The last session window that the connection was told of.
+        /// The last session window sent to the connection.
         window: Option<WindowId>,
-        /// The highest step that it was told of, for each key in `open`.
+        /// The highest step sent to the connection, for each key in `open`.
         steps: Vec<u32>,
-        /// It was told that all that waited at its hello has been offered.
+        /// Whether the connection has already received `CaughtUp`.
         is_caught_up: bool,
     },
 }
 
-/// A delivery, as a device names it (the user and the device are known).
+/// Identifies a delivery, given the user and the device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Key {
     pub id: EngagementId,
     pub window: WindowId,
 }
 
-/// Who acks or dismisses.
+/// The sender of an ack or dismiss.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct By {
     pub device: DeviceId,
-    /// The connection that it came on, and is answered on; `None`: it was posted, or is said in a hello. A later connection of the device must be told what became of what it shows.
+    /// The connection that carried the message and receives the confirm. `None` if the message was posted over HTTP or
+    /// included in a hello. If the device has reconnected since, the new connection must be notified of the change.
     pub connection: Option<ConnectionId>,
-    /// When the token was made of who posts it, in seconds since the epoch; 0: it does not say, or it came on a connection.
+    /// The issue time of the sender's token in Unix seconds. 0 if unknown or if the message came on a connection.
     #[serde(default)]
     pub issued_at: u64,
 }
-grown!(By, released: 2, first: &'de str, as_released: |by| by.issued_at == 0);
+impl_extensible!(By, released: 2, first: &'de str, as_released: |by| by.issued_at == 0);
 
 impl By {
-    /// An ack or a dismiss that did not come on the device's connection, and is answered by itself.
+    /// Creates a sender for a message that did not arrive on the device's connection and gets its own response.
     #[must_use]
     pub fn posted(device: DeviceId) -> By {
         By { device, connection: None, issued_at: 0 }
     }
 }
 
-/// A device's word that something was shown, or done.
+/// A device's report that a delivery was shown or that a step was finished.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ack {
     pub id: EngagementId,
     pub window: WindowId,
-    /// 0: shown. k: the steps 1 to k are done.
+    /// 0 means shown. `k` means that steps 1 to `k` are finished.
     pub step: u32,
-    /// JSON text that replaces the delivery's data; `None`: the data stays.
+    /// JSON text that replaces the delivery's data. `None` leaves the data unchanged.
     pub data: Option<Payload>,
 }
 
-/// Whether a device is in front of a person.
+/// Whether the user can see a device's app.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Visibility {
     Visible,
@@ -290,8 +298,8 @@ pub enum Visibility {
 /// How a connection ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Departure {
-    /// The client closed it: what the device holds is free at once.
+    /// The client closed the connection. The device's deliveries are released immediately.
     Closed,
-    /// It broke, or the server cut it: the device keeps what it holds for the lease.
+    /// The connection broke or the server closed it. The device keeps its deliveries until its lease expires.
     Lost,
 }

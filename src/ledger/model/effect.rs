@@ -1,4 +1,4 @@
-//! What the ledger wants done. Every replica computes the effects; only the owner carries them out, in order.
+//! Messages for connections. Every replica computes the effects, but only the owner executes them, in order.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,9 +6,9 @@ use super::engagement::{Payload, Scope, SettleOn};
 use super::ids::{ConnectionId, EngagementId, UserId, WindowId};
 use super::time::{LedgerTime, Millis};
 use super::window::Window;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// One effect, for one connection of one user.
+/// An action for one connection of one user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Effect {
     pub user: UserId,
@@ -16,73 +16,73 @@ pub struct Effect {
     pub action: Action,
 }
 
-/// What to tell a connection.
+/// A message to a connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
-    /// Here is a delivery; the device holds it from now on.
+    /// Offers a delivery. The device becomes its holder.
     Offer(Box<Offer>),
-    /// Another device went on with what this one shows.
+    /// Another device advanced a delivery that this device shows.
     Progress { id: EngagementId, window: WindowId, step: u32, data: Option<Payload> },
-    /// Take it off the screen.
+    /// Removes a delivery from the screen.
     Withdraw { id: EngagementId, window: WindowId, reason: WithdrawReason, at: LedgerTime },
     /// A new session window is open.
     Window(Window),
-    /// All that was waiting at the hello has been offered.
+    /// Everything that was waiting at the time of the hello has been offered.
     CaughtUp,
-    /// The connection is to be closed.
+    /// Closes the connection.
     Close(CloseReason),
-    /// What it shows has another payload now.
+    /// Replaces the payload of a delivery that the device shows.
     Update { id: EngagementId, window: WindowId, payload: Payload, revision: u64 },
 }
 
-/// An offer of a delivery, as one device gets it.
+/// An offer of a delivery to one device.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Offer {
     pub id: EngagementId,
     pub window: WindowId,
     pub scope: Scope,
-    /// How often this key was offered, this time included.
+    /// The number of offers of this key, including this one.
     pub offer: u32,
-    /// The step to show next, 1 when none is done.
+    /// The step to show next, starting at 1.
     pub step: u32,
     pub steps: u8,
     pub settle_on: SettleOn,
-    /// What was confirmed last.
+    /// The most recently confirmed data.
     pub data: Option<Payload>,
     pub payload: Payload,
     pub priority: i8,
     pub expires_in: Millis,
     pub at: LedgerTime,
-    /// Of the payload; 0: it has none.
+    /// The payload's revision, or 0 if it has none.
     #[serde(default)]
     pub revision: u64,
 }
-grown!(Offer, released: 12, first: &'de str, as_released: |offer| offer.revision == 0);
+impl_extensible!(Offer, released: 12, first: &'de str, as_released: |offer| offer.revision == 0);
 
-/// Why a device is told to take a delivery off its screen.
+/// Why a device must remove a delivery from its screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WithdrawReason {
-    /// It goes (or may go) to another device, or is put off.
+    /// The delivery was snoozed or may move to another device.
     Moved,
     /// It was settled on another device.
     DoneElsewhere,
-    /// The publisher took it back.
+    /// The publisher withdrew it.
     Withdrawn,
     /// It expired or was dropped.
     Expired,
 }
 
-/// Why the ledger ends a connection.
+/// Why the ledger closes a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CloseReason {
-    /// Another connection of the same device took its place.
+    /// A newer connection of the same device replaced it.
     Replaced,
-    /// The user was forgotten.
+    /// The user was erased.
     Forgotten,
-    /// The person signed out, and the connection's token is of before.
+    /// The user signed out after the connection's token was issued.
     SignedOut,
-    /// The person goes by another id.
+    /// The user was merged into another ID.
     Merged,
 }

@@ -1,72 +1,70 @@
-//! What a publish may say. Checked where it enters (the API); the ledger takes it as it is.
+//! The contents of a publish. The API validates them, and the ledger accepts them unchecked.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::ids::{EngagementId, GroupName};
 use super::time::{LedgerTime, Millis};
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// Most steps that an engagement may have.
+/// Maximum number of steps in an engagement.
 pub const STEPS_MAX: u8 = 100;
-/// The longest payload, in bytes of JSON text.
+/// Maximum size of a payload, in bytes of JSON text.
 pub const PAYLOAD_MAX_BYTES: usize = 16 * 1024;
-/// The longest data of an ack, in bytes of JSON text.
+/// Maximum size of an ack's data, in bytes of JSON text.
 pub const DATA_MAX_BYTES: usize = 4 * 1024;
 
-/// Something to be shown to a user once: what stays the same over all its deliveries.
+/// Content to show to a user once, with the options shared by all of its deliveries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Engagement {
-    /// The publisher's name for it.
+    /// The ID chosen by the publisher.
     pub id: EngagementId,
-    /// Opaque JSON text; shared, never copied, never logged.
+    /// Opaque JSON text. It is shared between clones and never logged.
     pub payload: Payload,
-    /// A hash of all that makes the content: two publishes of one key with the same fingerprint say the same.
+    /// A hash of the content. Two publishes of a key with the same fingerprint are duplicates.
     pub fingerprint: u64,
     /// 1 to [`STEPS_MAX`].
     pub steps: u8,
-    /// Which ack is the end of it.
     pub settle_on: SettleOn,
-    /// One delivery for the person, or one for each device.
     pub scope: Scope,
-    /// Who of the user's devices is offered it. Means nothing with [`Scope::Device`].
+    /// Ignored with [`Scope::Device`].
     pub targets: Targets,
-    /// Its own window, opening at the publish; `None`: it lives in the session window.
+    /// The length of its own window, which opens at the publish. `None` uses the session window.
     pub window: Option<Millis>,
-    /// It expires that long after its publish, if its window does not close before.
+    /// Time from the publish until it expires, unless its window closes first.
     pub ttl: Option<Millis>,
-    /// It is not offered earlier.
+    /// The earliest time of the first offer.
     pub not_before: Option<LedgerTime>,
     /// -100 to 100; higher is offered first.
     pub priority: i8,
-    /// When it would be offered more often, it expires. 0: no limit.
+    /// The delivery expires instead of being offered more often than this. 0 means no limit.
     pub max_offers: u32,
-    /// A dismiss puts it off for that long; `None`: a dismiss settles.
+    /// How long a dismiss snoozes the delivery. With `None`, a dismiss settles it.
     pub snooze: Option<Millis>,
-    /// Once it was published, no other of its id is, for as long as the user is known.
+    /// Whether later publishes of this ID are duplicates until the user is erased or the engagement is reset.
     #[serde(default)]
     pub is_forever: bool,
-    /// Published again with a higher one, its payload takes the place of the one that is open. 0: none was given.
+    /// A publish with a higher revision replaces the content of an open delivery. 0 means none.
     #[serde(default)]
     pub revision: u64,
-    /// The number of the campaign that it belongs to; 0: none.
+    /// The number of its campaign, or 0 for a direct publish.
     #[serde(default)]
     pub campaign: u64,
-    /// One of a group is on a person's screens at a time.
+    /// Only one engagement of a group is on a user's screens at a time.
     #[serde(default)]
     pub group: Option<GroupName>,
-    /// So much time must have passed since another of the group was shown.
+    /// Minimum time since another engagement of the group was shown.
     #[serde(default)]
     pub spacing: Option<Millis>,
-    /// It is reported when nobody was shown it so long after it could be offered.
+    /// An `unseen` outcome is reported if the delivery is not shown within this time of becoming eligible.
     #[serde(default)]
     pub unseen_after: Option<Millis>,
 }
-grown!(Engagement, released: 13, first: &'de str, as_released: Engagement::is_as_released);
+impl_extensible!(Engagement, released: 13, first: &'de str, as_released: Engagement::is_as_released);
 
 impl Engagement {
-    /// One that says nothing but what it is: all else is as the contract has it for a publish that leaves it out.
+    /// Creates an engagement with the API's default for every optional field.
     #[must_use]
     pub fn new(id: EngagementId, payload: Payload) -> Engagement {
         Engagement {
@@ -92,7 +90,7 @@ impl Engagement {
         }
     }
 
-    /// Whether the released version knows all that it says.
+    /// Returns whether rule version 1 can represent all fields.
     #[must_use]
     pub fn is_as_released(&self) -> bool {
         let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, .. } = self;
@@ -100,7 +98,7 @@ impl Engagement {
     }
 }
 
-/// JSON text whose `Debug` shows its length only, so that no log can hold a payload.
+/// JSON text. `Debug` prints only the length, so that payloads never reach a log.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Payload(pub Bytes);
@@ -115,23 +113,23 @@ impl std::fmt::Debug for Payload {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SettleOn {
-    /// The ack of showing it.
+    /// The first ack, which reports that it was shown.
     Shown,
     /// The ack of the last step.
     Completed,
 }
 
-/// What a key counts for.
+/// Whether an engagement is delivered once per user or once per device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Scope {
-    /// One delivery for the person.
+    /// One delivery for the user.
     User,
     /// One delivery for each device.
     Device,
 }
 
-/// Who is offered a delivery of [`Scope::User`].
+/// The devices that are offered a delivery of [`Scope::User`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Targets {

@@ -1,4 +1,4 @@
-//! The ids of the ledger: a newtype for each, checked once, where it enters. Nothing here makes up an id but [`WindowId`], from ledger time.
+//! ID types. Text IDs are validated once, when parsed. The ledger generates only [`WindowId`]s, from ledger time.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};
@@ -6,20 +6,20 @@ use std::{fmt, str::FromStr};
 use super::text::Text;
 use super::time::LedgerTime;
 
-/// Why a text is not an id.
+/// Why a string is not a valid ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IdError {
     /// Empty, or longer than `max_bytes`.
     Length { max_bytes: usize },
-    /// It holds a control character.
+    /// Contains a control character.
     Control,
 }
 
 impl fmt::Display for IdError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            IdError::Length { max_bytes } => write!(f, "an id has 1 to {max_bytes} bytes"),
-            IdError::Control => write!(f, "an id has no control characters"),
+            IdError::Length { max_bytes } => write!(f, "an ID must be 1 to {max_bytes} bytes long"),
+            IdError::Control => write!(f, "an ID must not contain control characters"),
         }
     }
 }
@@ -43,31 +43,31 @@ macro_rules! text_id {
         pub struct $name(Text);
 
         impl $name {
-            /// The longest id of this kind, in bytes of UTF-8.
+            /// Maximum length of this ID, in bytes of UTF-8.
             pub const MAX_BYTES: usize = $max;
 
-            /// Checks length and characters (CONTRACT §1).
+            /// Validates the length and characters of `text`.
             ///
             /// # Errors
-            /// [`IdError`], when it is empty, too long, or holds a control character.
+            /// Returns [`IdError`] if `text` is empty, too long, or contains a control character.
             pub fn parse(text: &str) -> Result<Self, IdError> {
                 check(text, Self::MAX_BYTES)?;
                 Ok(Self(Text::new(text)))
             }
 
-            /// Of a text that was checked before.
-            #[allow(dead_code, reason = "not every kind of id is read back")]
+            /// Wraps text that was already validated.
+            #[allow(dead_code, reason = "only some ID types are decoded from packed bytes")]
             pub(crate) fn checked(text: &str) -> Self {
                 Self(Text::new(text))
             }
 
-            /// The id as UTF-8.
+            /// Returns the ID as UTF-8 bytes.
             #[must_use]
             pub fn as_bytes(&self) -> &[u8] {
                 self.0.as_bytes()
             }
 
-            /// The id as text.
+            /// Returns the ID as a string.
             #[must_use]
             pub fn as_str(&self) -> &str {
                 self.0.as_str()
@@ -94,14 +94,14 @@ macro_rules! text_id {
 
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                /// Takes the text as it stands, without a string of its own.
+                /// Validates the borrowed text without allocating a `String`.
                 struct Checked;
 
                 impl serde::de::Visitor<'_> for Checked {
                     type Value = $name;
 
                     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                        write!(f, "an id of 1 to {} bytes", $max)
+                        write!(f, "an ID of 1 to {} bytes", $max)
                     }
 
                     fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<$name, E> {
@@ -116,41 +116,43 @@ macro_rules! text_id {
 }
 
 text_id!(
-    /// A person. All state of the ledger hangs on one.
+    /// Identifies a user.
     UserId, 128);
 text_id!(
-    /// One installation of a client app of a user; made and kept by the client.
+    /// Identifies one installation of a client app. The client generates and stores it.
     DeviceId, 64);
 text_id!(
-    /// What a publisher calls an engagement.
+    /// The publisher's ID for an engagement.
     EngagementId, 128);
 
 text_id!(
-    /// What a reader of the outcomes calls itself.
+    /// The name of a reader of the outcome feed.
     ReaderName, 64);
 
 text_id!(
-    /// What a note is kept under.
+    /// The key of a note.
     NoteName, 64);
 
 text_id!(
-    /// What engagements have in common of which a person gets one at a time.
+    /// The name of a group of engagements that a user sees one at a time.
     GroupName, 64);
 
-/// A window of one user, unique for that user for ever: made from ledger time and counted on, so that it stays unique also when a node
-/// with `storage = "memory"` has forgotten everything.
+/// Identifies a window. It is never reused for a user.
+///
+/// The ID is derived from ledger time plus a counter, so it stays unique even after a node with `storage = "memory"`
+/// loses its state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WindowId(pub(crate) u64);
 
 const WINDOWS_PER_MS: u64 = 1024;
 
 impl WindowId {
-    /// When it was given out.
+    /// Returns the time at which the ID was issued.
     pub(crate) fn opened_at(self) -> LedgerTime {
         LedgerTime(self.0 / WINDOWS_PER_MS)
     }
 
-    /// The id after `last`, no lower than what `at` gives.
+    /// Returns an ID that is greater than `last` and no lower than the first ID for time `at`.
     #[must_use]
     pub fn next(last: WindowId, at: LedgerTime) -> WindowId {
         if mutant!(WindowIdReused) {
@@ -181,7 +183,7 @@ impl fmt::Display for WindowId {
     }
 }
 
-/// A text that is no window id of ours. No window has it, so a delivery that it names is unknown.
+/// The text is not a valid window ID, so any delivery that it refers to is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoWindowId;
 
@@ -198,12 +200,12 @@ impl FromStr for WindowId {
     }
 }
 
-/// One connection of a device, never used again: the run of the node that holds the socket, and a count on it.
+/// Identifies one connection of a device. It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConnectionId {
-    /// A random number that a node draws at each start.
+    /// A random number that the edge node generates at each start.
     pub edge: EdgeId,
-    /// Counts the connections of that run.
+    /// A counter of the connections since that start.
     pub number: u64,
 }
 
@@ -213,7 +215,7 @@ impl fmt::Display for ConnectionId {
     }
 }
 
-/// One run of a node that holds sockets.
+/// Identifies one run of an edge node, from start to exit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct EdgeId(pub u64);
 
@@ -232,7 +234,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_bounded_and_has_no_control_characters() {
+    fn id_rejects_bad_length_and_control_characters() {
         assert!(UserId::parse(&"u".repeat(128)).is_ok());
         assert_eq!(UserId::parse(&"u".repeat(129)), Err(IdError::Length { max_bytes: 128 }));
         assert_eq!(DeviceId::parse(""), Err(IdError::Length { max_bytes: 64 }));
@@ -241,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_id_reads_as_it_is_written() {
+    fn window_id_round_trips_as_text() {
         for number in [0, 1, 35, 36, 1_700_000_000_000 * 1024, u64::MAX] {
             let id = WindowId(number);
             assert_eq!(id.to_string().parse(), Ok(id));
@@ -252,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn window_ids_grow_even_when_time_stands() {
+    fn window_ids_increase_within_one_millisecond() {
         let at = LedgerTime(5);
         let first = WindowId::next(WindowId(0), at);
         assert!(WindowId::next(first, at) > first);

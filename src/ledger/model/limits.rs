@@ -1,79 +1,83 @@
-//! The settings that every replica of a shard must apply alike. They come into the ledger by a command (`Takeover`), never from a configuration,
-//! so that a log replayed under another configuration gives the same state.
+//! Settings that must be identical on every replica of a shard.
+//!
+//! They reach the ledger through a `Takeover` or `Upgrade` command, never directly from the configuration. Replaying a
+//! log under a different configuration therefore gives the same state.
 
 use serde::{Deserialize, Serialize};
 
 use super::time::Millis;
 use super::version::Version;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// What bounds one shard's ledger. In force from the `Takeover` that brought it.
+/// The limits and timings of one shard's ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Settings {
     /// How long a session window is open.
     pub window_length: Millis,
-    /// How long a settled delivery counts as delivered beyond its session window.
+    /// How long after settling a delivery still blocks redelivery, even if its window has closed.
     pub window_carry: Millis,
-    /// How long a holder whose connection was lost keeps what it holds.
+    /// How long a device keeps its deliveries after losing its connection.
     pub lease: Millis,
-    /// Most unsettled deliveries of a user.
+    /// Maximum number of unsettled deliveries per user.
     pub buffer_deliveries_max: u32,
-    /// Most bytes (payloads and ids) of a user's unsettled deliveries.
+    /// Maximum size of a user's unsettled deliveries, counting payloads and IDs.
     pub buffer_bytes_max: u64,
-    /// What happens to a publish that passes the two bounds above.
+    /// How to handle a publish that exceeds either buffer limit.
     pub overflow: Overflow,
-    /// Most deliveries remembered of a user, settled ones included.
+    /// Maximum number of deliveries stored per user, including settled ones.
     pub records_max: u32,
-    /// Most devices of a user that are attached or on a lease.
+    /// Maximum number of attached devices per user. Including devices on a lease, twice as many are allowed.
     pub devices_max: u32,
-    /// Most outcomes that this shard keeps.
+    /// Maximum number of outcomes that this shard retains.
     pub outcomes_max: u32,
-    /// About the most memory that this shard's users may take, in bytes.
+    /// Approximate memory limit for this shard's users.
     pub ledger_bytes_max: u64,
-    /// The rules that the ledger goes by. A takeover never lowers them.
+    /// The rule version in effect. A takeover never lowers it.
     #[serde(default)]
     pub version: Version,
-    /// How long outcomes are kept at least, where there is room.
+    /// Minimum retention of outcomes, provided that they fit the size limit.
     #[serde(default)]
     pub outcomes_keep: Millis,
-    /// About the most memory that the outcomes of this shard may take, in bytes.
+    /// Approximate size limit for this shard's outcomes.
     #[serde(default)]
     pub outcomes_bytes_max: u64,
-    /// Behind which number the outcomes of a new ledger count, so that a cursor of another cluster, or of one that is gone, is not taken for a place in this one.
+    /// The sequence number after which a new ledger numbers its outcomes. The offset prevents a cursor from another
+    /// cluster, or from an earlier one, from being mistaken for a position in this ledger.
     #[serde(default)]
     pub outcomes_behind: u64,
 }
-grown!(Settings, released: 10, first: u64, as_released: |settings| settings.version == Version::RELEASED && settings.window_length.0 > 0);
+impl_extensible!(Settings, released: 10, first: u64, as_released: |settings| settings.version.uses_original_format() && settings.window_length.0 > 0);
 
-/// So many settled deliveries that are remembered for ever don't count as [`Settings::records_max`] has it: nothing would make room for others again.
+/// The number of permanent records that are exempt from [`Settings::records_max`]. Permanent records never expire, so
+/// they would otherwise fill the limit and block all later publishes.
 pub const FOREVER_MAX: usize = 16_384;
 
-/// What `limits.outcomes_per_shard` is unless it is set: then time and bytes bound the outcomes, and nothing else.
+/// The default of `limits.outcomes_per_shard`. With this value, only age and size limit the outcomes.
 pub const OUTCOMES_MAX_UNSET: u32 = 50_000;
 
 impl Settings {
-    /// What a person's replay buffer may hold.
+    /// Returns the limits of a user's replay buffer.
     pub(crate) fn buffer(&self) -> BufferLimits {
         BufferLimits { deliveries_max: self.buffer_deliveries_max.into(), bytes_max: self.buffer_bytes_max, overflow: self.overflow }
     }
 
-    /// The same while another id of the person moves in: two buffers become one, and nobody could be told that something was refused.
+    /// Returns the buffer limits for a merge. It combines two buffers, and there is no caller to return a rejection to.
     pub(crate) fn merged_buffer(&self) -> BufferLimits {
         let BufferLimits { deliveries_max, bytes_max, overflow } = self.buffer();
-        if self.version < Version::THIRD || mutant!(MergeDropsWhatIsTooMuch) {
+        if !self.version.merge_doubles_buffer() || mutant!(MergeDropsWhatIsTooMuch) {
             return BufferLimits { deliveries_max, bytes_max, overflow };
         }
         BufferLimits { deliveries_max: 2 * deliveries_max, bytes_max: 2 * bytes_max, overflow: Overflow::DropOldest }
     }
 
-    /// A count that somebody has set goes on to bound them.
+    /// Returns the limit on the number of outcomes, which applies only if it was changed from the default.
     pub(crate) fn outcomes_count_max(&self) -> u64 {
         if self.outcomes_max == OUTCOMES_MAX_UNSET { u64::MAX } else { u64::from(self.outcomes_max) }
     }
 }
 
-/// The bounds of a replay buffer, and what happens to what passes them.
+/// The limits and overflow policy of a replay buffer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BufferLimits {
     pub deliveries_max: u64,
@@ -81,18 +85,18 @@ pub(crate) struct BufferLimits {
     pub overflow: Overflow,
 }
 
-/// What a full replay buffer does.
+/// How a full replay buffer handles a publish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Overflow {
-    /// Refuses the publish.
+    /// Rejects the publish.
     Reject,
-    /// Drops the oldest delivery that nobody holds.
+    /// Drops the oldest delivery that no device holds.
     DropOldest,
 }
 
 impl Default for Settings {
-    /// The defaults of CONTRACT §10.
+    /// The defaults listed in `docs/reference/configuration.md`.
     fn default() -> Self {
         Settings {
             window_length: Millis(24 * 3_600_000),

@@ -1,4 +1,7 @@
-//! Model.
+//! The data types that the ledger exchanges with the rest of the server.
+//!
+//! A [`command::Command`] goes in, and a [`reply::Reply`] and a list of [`effect::Effect`]s come out. Start with
+//! [`command`]. Read-only queries return the types in [`view`], and [`version`] defines the rule version gates.
 
 pub mod command;
 pub mod effect;

@@ -1,4 +1,4 @@
-//! What the ledger answers to the one who asked. A reply is sent before the effects of its command.
+//! Replies to commands. A reply is sent before the effects of its command.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -13,87 +13,87 @@ use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::notes::NoteReply;
 
-/// All that came of one command.
+/// The result of applying one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Applied {
     /// Ledger time of the command.
     pub at: LedgerTime,
     pub reply: Reply,
-    /// In the order in which they are to be carried out.
+    /// The effects, in execution order.
     pub effects: Vec<Effect>,
 }
 
-/// One variant for each kind of question.
+/// The reply to a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     Publish(PublishReply),
     Attach(AttachReply),
     Ack(AckReply),
-    /// `None`: the ledger knows no such delivery.
+    /// `None` if the delivery is unknown.
     Withdraw(Option<EndState>),
     Done,
-    /// There are as many of these as may be.
+    /// A limit was reached.
     Full,
     Note(NoteReply),
     Campaign(CampaignReply),
     List(ListReply),
     Merge(MergeReply),
-    /// The person goes by another id: this is the command for that one. An id that was merged is asked no more.
+    /// The user was merged into another ID. The caller should submit this command, which is addressed to that ID.
     Merged(Box<Command>),
-    /// It can't be said yet, since the person is just taking in another id. Nothing was done.
+    /// A merge is in progress, so the command had no effect. The caller should retry.
     NotYet,
 }
 
-/// What became of a step of a merge.
+/// The result of a merge step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MergeReply {
-    /// So much was taken.
+    /// The number of items transferred so far.
     Taken(u32),
-    /// What is to be taken next.
+    /// The next items to transfer.
     Part(Arc<Part>),
     Done,
-    /// It goes by this id.
+    /// The user was already merged into this ID.
     Into(UserId),
-    /// It is taking in others itself, or is being forgotten.
+    /// The ID is the target of another merge in progress, or is being erased.
     Busy,
-    /// The person has had as many ids as one may, or the shard is full.
+    /// The user has reached the limit on merged IDs, or the shard is full.
     Full,
-    /// There is no such merge: it is over, or the person was forgotten.
+    /// The merge does not exist. It has finished, or the user was erased.
     Unknown,
 }
 
-/// What became of naming a person for a campaign.
+/// The result of adding a user to a campaign's list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ListReply {
     Listed,
-    /// The person was named before.
+    /// The user was already listed.
     Duplicate,
     /// There is no such campaign.
     Unknown,
-    /// It has ended.
+    /// The campaign has ended.
     Ended,
-    /// It is for others than those who are named.
+    /// The campaign's audience is not `listed`.
     NotByName,
-    /// The person, or the shard, has as much as may be.
+    /// The user is on too many lists, or the shard is full.
     Full,
 }
 
-/// What became of a publish.
+/// The result of a publish.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PublishReply {
-    /// It is the first of its key.
+    /// The key is new and the engagement was accepted.
     Queued { window: WindowId, state: State, closes_at: LedgerTime },
-    /// The key is known; nothing changed. `window` is the first one's.
+    /// The key exists and nothing changed. `window` is that of the first publish.
     Duplicate { window: WindowId, state: State, step: u32, closes_at: LedgerTime },
-    /// The key is known, with other content; the first stays.
+    /// The key exists with different content. The first publish stays in effect.
     Different { window: WindowId, state: State },
-    /// Some bound is reached.
+    /// A limit was reached.
     Full(Bound),
-    /// The payload of the open delivery is this one from now on.
+    /// A higher revision replaced the content of the open delivery.
     Updated { window: WindowId, state: State, step: u32, closes_at: LedgerTime },
 }
 
-/// Which bound was reached, by the name of its configuration key.
+/// The limit that was reached. Each variant corresponds to a configuration key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Bound {
     /// `buffer.max_deliveries`
@@ -106,38 +106,38 @@ pub enum Bound {
     Ledger,
 }
 
-/// What became of a hello.
+/// The result of a hello.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AttachReply {
-    /// The device is attached. `acks` answers the hello's, in their order.
+    /// The device is attached. `acks` has one reply for each ack in the hello, in order.
     Attached { window: Window, acks: Vec<AckReply> },
-    /// `limits.connections_per_user` is reached; `acks` were taken all the same.
+    /// `limits.connections_per_user` was reached. The acks were still applied.
     TooManyDevices { acks: Vec<AckReply> },
-    /// `limits.ledger_bytes_per_shard` is reached.
+    /// `limits.ledger_bytes_per_shard` was reached.
     Full,
-    /// An edge reported a connection again, and a later one of the device has taken its place.
+    /// The edge reattached a connection that a newer connection of the device has replaced.
     Replaced,
-    /// The device has connected anew since this connection said hello.
+    /// The device opened another connection after this hello was sent.
     Late,
-    /// The person has signed out since the token was made.
+    /// The user signed out after the token was issued.
     SignedOut,
 }
 
-/// What became of an ack or a dismiss.
+/// The result of an ack or dismiss.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AckReply {
-    /// It is recorded, or was before.
+    /// The ack is recorded, possibly by an earlier command.
     Confirm(Confirm),
-    /// The ledger knows no such delivery.
+    /// The delivery is unknown.
     Unknown { id: EngagementId, window: WindowId },
-    /// Steps go from 0 to `steps`.
+    /// The step is outside the range 0 to `steps`.
     OutOfRange { id: EngagementId, window: WindowId, steps: u8 },
-    /// The person has signed out since the token was made.
+    /// The user signed out after the token was issued.
     SignedOut { id: EngagementId, window: WindowId },
 }
 
 impl AckReply {
-    /// The same, about the window that was asked for.
+    /// Replaces the window ID with the one that the device used.
     pub(crate) fn about(mut self, asked: WindowId) -> AckReply {
         match &mut self {
             AckReply::Confirm(Confirm { window, .. })
@@ -149,7 +149,7 @@ impl AckReply {
     }
 }
 
-/// The server's word that the ack is recorded.
+/// Confirmation that an ack is recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Confirm {
     pub id: EngagementId,
@@ -157,12 +157,12 @@ pub struct Confirm {
     pub step: u32,
     pub steps: u8,
     pub state: State,
-    /// Whether this device's ack settled it.
+    /// Whether this device's ack settled the delivery.
     pub yours: bool,
     pub at: LedgerTime,
 }
 
-/// In which state a delivery ended, or ended before.
+/// The final state of a delivery. It may have settled before the withdrawal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndState {
     pub state: State,
@@ -170,7 +170,7 @@ pub struct EndState {
     pub step: u32,
 }
 
-/// The states of a delivery, in the order in which they are passed (CONTRACT §4).
+/// The states of a delivery, in lifecycle order. See `docs/reference/delivery-rules.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
@@ -186,7 +186,7 @@ pub enum State {
 }
 
 impl State {
-    /// Whether it is final.
+    /// Returns whether the state is final.
     #[must_use]
     pub fn is_settled(self) -> bool {
         self >= State::Completed

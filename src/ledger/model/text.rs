@@ -1,16 +1,16 @@
-//! The text of an id, small: short ones stand where they are and are copied, without memory of their own; longer ones are shared.
+//! A compact string for IDs. Short strings are stored inline and long strings are reference-counted.
 
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// As many bytes as fit beside the mark of which kind it is, in three words.
+/// The most bytes that fit in three words next to the length and the enum tag.
 const INLINE_BYTES: usize = 22;
 
-/// A text that is not changed.
+/// An immutable string.
 #[derive(Clone)]
 pub(crate) enum Text {
-    /// Invariant: `length` bytes of UTF-8, and zeros behind them.
+    /// Invariant: `length` bytes of UTF-8, followed by zeros.
     Inline { length: u8, bytes: [u8; INLINE_BYTES] },
     /// Invariant: longer than [`INLINE_BYTES`].
     Shared(Arc<str>),
@@ -41,7 +41,7 @@ impl Text {
     }
 }
 
-// The order of UTF-8 is that of its bytes.
+// Comparing UTF-8 bytes gives the same order as comparing strings.
 impl Ord for Text {
     fn cmp(&self, other: &Text) -> Ordering {
         self.as_bytes().cmp(other.as_bytes())
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_what_it_was_made_of_and_has_three_words() {
+    fn text_round_trips_and_takes_three_words() {
         for length in [0, 1, INLINE_BYTES - 1, INLINE_BYTES, INLINE_BYTES + 1, 128] {
             let text = "ä".repeat(length / 2) + &"x".repeat(length % 2);
             assert_eq!(Text::new(&text).as_str(), text);
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_stand_in_the_order_of_strings_whichever_kind_they_are() {
+    fn inline_and_shared_texts_sort_like_strings() {
         let long = "a".repeat(INLINE_BYTES + 1);
         let mut words = ["b", "a", "", &long, "ä", "aa"];
         let mut texts = words.map(Text::new);

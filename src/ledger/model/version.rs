@@ -1,39 +1,367 @@
-//! The version of the rules that a ledger goes by, and of the formats that its shard writes.
+//! Rule versions, and the features that each version enables.
 //!
-//! Replicas of one shard may run on two neighbouring versions of the program. They must come to the same state, so a ledger goes by the rules that all of them know until a command
-//! ([`super::Command::Upgrade`], or the settings of a takeover) raises it, for good. Before that, all is written so that the version before reads it.
+//! During a rolling upgrade, the replicas of a shard run two consecutive releases and must still reach the same state.
+//! A ledger therefore uses a rule version that all replicas support, and writes only formats that this version can
+//! read. [`super::command::Command::Upgrade`] or the settings of a takeover raise the version. It never decreases.
+//!
+//! Every version gate is named for its feature and defined here. Use a predicate to choose between behaviours, or a
+//! constant where a [`Version`] value is needed.
 
 use serde::{Deserialize, Serialize};
 
-/// See the head of the file.
+/// A version of the ledger's rules and of the formats that a shard writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Version(pub u16);
 
 impl Version {
-    /// What commit 1f145af writes.
+    /// Rule version 1: the original rules and formats.
     pub const RELEASED: Version = Version(1);
-    /// Times that begin with the publish, `forever`, answers in outcomes, readers, campaigns, merges.
+    /// Rule version 2: lifetimes that start at the publish, `forever`, answers in outcomes, readers, campaigns, merges.
     pub const SECOND: Version = Version(2);
-    /// Outcomes go when their time is over, also where few happen, and stay while their campaign exists. A merge takes nothing away for want of room. A `ttl` ends what is on a screen,
-    /// wherever the session window ends.
+    /// Rule version 3: timed outcome retention, a larger replay buffer after a merge, and a strict `ttl`.
     pub const THIRD: Version = Version(3);
-    /// An edit of a campaign concerns those, too, who wait for it. What a publisher took back from one id of a person ends the other's. Who puts something off has seen it.
-    /// Nodes tell each other all that a newer token says, and what happened to an engagement that is remembered no more.
+    /// Rule version 4: campaign edits apply to waiting deliveries, and withdrawals survive a merge.
     pub const FOURTH: Version = Version(4);
-    /// A campaign whose end is put off comes to those who were not shown it before; whoever is in the midst of one that asks again is asked once; what was done in one stays done when it
-    /// asks more seldom, or the person gets another id. Who puts something off has seen it in every respect. The newest token's tags count though its device has gone.
-    /// Changes of campaigns come first to those who are there. Outcomes take room before they are packed, too, and of a few pieces none goes whole.
+    /// Rule version 5: campaign turns, progress that survives a merge, and a stricter size limit for outcomes.
     pub const FIFTH: Version = Version(5);
-    /// Where both ids of a merge had an engagement for each device, every device's answer counts for its own copy; what a device has done, or a publisher has taken back, does not
-    /// come from the other id; and what is open goes on though the person's own has expired. A withdrawal waits for a merge that is under way.
+    /// Rule version 6: merges handle device-scoped engagements per device, and a withdrawal waits for a merge.
     pub const SIXTH: Version = Version(6);
-    /// What this program knows.
+    /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::SIXTH;
 }
 
+// Rule version 1 only. Later versions replace these behaviours.
+impl Version {
+    /// Settings and snapshots have only their original fields, and snapshots store outcomes unpacked.
+    pub(crate) fn uses_original_format(self) -> bool {
+        self == Version::RELEASED
+    }
+
+    /// A delivery without its own window ends with the session window, however late it was published.
+    pub(crate) fn delivery_shares_session_window(self) -> bool {
+        self == Version::RELEASED
+    }
+
+    /// A delivery that ended early is carried into the next window even if the user never saw it.
+    pub(crate) fn carries_unseen_deliveries(self) -> bool {
+        self == Version::RELEASED
+    }
+
+    /// Outcome retention is limited only by count.
+    pub(crate) fn retains_outcomes_by_count(self) -> bool {
+        self == Version::RELEASED
+    }
+
+    /// History queries return no outcomes, because outcomes lack answers and still name erased users.
+    pub(crate) fn hides_past_outcomes(self) -> bool {
+        self == Version::RELEASED
+    }
+}
+
+// Rule version 2 only.
+impl Version {
+    /// Outcomes expire a whole segment at a time, and only when a new outcome is appended.
+    pub(crate) fn expires_outcomes_only_on_push(self) -> bool {
+        self == Version::SECOND
+    }
+}
+
+// Rule version 2 and later.
+impl Version {
+    /// The first version that decodes the commands and command fields added after rule version 1.
+    pub(crate) const EXTENDED_COMMANDS: Version = Version::SECOND;
+
+    /// The first version that supports merging two user IDs.
+    pub(crate) const MERGES: Version = Version::SECOND;
+
+    /// The first version whose owners serve dry-run publishes for other nodes.
+    pub(crate) const DRY_RUN_QUERY: Version = Version::SECOND;
+
+    /// Erasing a user also anonymizes the user's outcomes.
+    pub(crate) fn erase_anonymizes_outcomes(self) -> bool {
+        self >= Version::SECOND
+    }
+
+    /// A new ledger numbers its outcomes starting after `Settings::outcomes_behind`.
+    pub(crate) fn offsets_outcome_numbers(self) -> bool {
+        self >= Version::SECOND
+    }
+
+    /// Outcomes include the user's answers.
+    pub(crate) fn outcomes_carry_data(self) -> bool {
+        self >= Version::SECOND
+    }
+
+    /// A shown delivery may stay on a visible screen after its window closes, so devices record when they hid.
+    pub(crate) fn shown_delivery_outlives_window(self) -> bool {
+        self >= Version::SECOND
+    }
+
+    /// The owner decodes the attach and device message fields added after rule version 1.
+    pub(crate) fn accepts_extended_device_messages(self) -> bool {
+        self >= Version::SECOND
+    }
+}
+
+// Rule version 3 and later.
+impl Version {
+    /// After a merge the replay buffer may hold twice its limit, and a publish does not evict all the excess.
+    pub(crate) fn merge_doubles_buffer(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// Outcomes expire on time even on an idle shard, but are retained while their campaign exists.
+    pub(crate) fn expires_outcomes_on_timer(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// A user's tags come from the newest token instead of the latest hello.
+    pub(crate) fn newest_token_sets_tags(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// A `ttl` ends a delivery that is on screen, even if the `ttl` reaches past the end of the window.
+    pub(crate) fn ttl_ends_shown_delivery(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// A new revision keeps the `ttl` of the original publish.
+    pub(crate) fn revision_keeps_ttl(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// No `unseen` outcome is reported while a delivery's group or campaign prevents it from being offered.
+    pub(crate) fn unseen_waits_while_blocked(self) -> bool {
+        self >= Version::THIRD
+    }
+
+    /// Up to `FOREVER_MAX` permanent records do not count toward the user's record limit.
+    pub(crate) fn exempts_forever_records(self) -> bool {
+        self >= Version::THIRD
+    }
+}
+
+// Rule version 4 and later.
+impl Version {
+    /// The first version whose owners serve an engagement's history to other nodes.
+    pub(crate) const PAST_QUERY: Version = Version::FOURTH;
+
+    /// Edits to a campaign's audience or start time apply to deliveries that the user has not seen yet.
+    pub(crate) fn campaign_edit_affects_unseen(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// A delivery that expired before its campaign's postponed start does not block the campaign.
+    pub(crate) fn postponed_campaign_redelivers(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// A merge in progress delays new campaign deliveries for up to one lease.
+    pub(crate) fn campaigns_wait_for_merge(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// The source shard of a merge marks records that no longer block their campaign as reset.
+    pub(crate) fn merge_voids_stale_records(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// A delivery withdrawn under one ID of a merge ends the other ID's copy.
+    pub(crate) fn withdrawal_survives_merge(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// Snoozing a delivery cancels its pending `unseen` outcome.
+    pub(crate) fn snooze_cancels_unseen(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// A publish gets a new window ID if the session window would outlive the delivery.
+    pub(crate) fn avoids_window_id_reuse(self) -> bool {
+        self >= Version::FOURTH
+    }
+
+    /// Nodes forward all claims of a renewed token instead of only its expiry time.
+    pub(crate) fn forwards_whole_token(self) -> bool {
+        self >= Version::FOURTH
+    }
+}
+
+// Rule version 5 and later.
+impl Version {
+    /// The first version that decodes campaign turns, snooze flags and device hashes in a merge part.
+    pub(crate) const EXTENDED_MERGE_PARTS: Version = Version::FIFTH;
+
+    /// The first version whose snapshots store a user's `tags_issued_at` and `next_turn_at`.
+    pub(crate) const EXTENDED_USER_SNAPSHOT: Version = Version::FIFTH;
+
+    /// Snapshots store a user's `tags_issued_at` and `next_turn_at`.
+    pub(crate) fn has_extended_user_snapshot(self) -> bool {
+        self >= Version::EXTENDED_USER_SNAPSHOT
+    }
+
+    /// Settled records store their campaign turn, and whether the engagement had revisions.
+    pub(crate) fn tracks_campaign_turns(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// Lengthening a campaign's window also extends the records of users who have seen it.
+    pub(crate) fn campaign_window_extends_records(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// Editing a campaign's `unseen_after` or start time reschedules pending `unseen` outcomes.
+    pub(crate) fn campaign_edit_moves_unseen(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A paused campaign that has reached `stop_after` can be resumed, so that open deliveries can finish.
+    pub(crate) fn resumes_stopped_campaign(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// An edit that reopens an ended campaign is subject to the limit on running campaigns.
+    pub(crate) fn limits_reopened_campaigns(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// The campaign sweep visits connected users before offline users.
+    pub(crate) fn sweep_visits_connected_first(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// The sweep checks each listing against its work limit and skips offline users with nothing to update.
+    pub(crate) fn sweep_checks_listings(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A publish of an unknown key waits up to one lease for a merge in progress.
+    pub(crate) fn publish_waits_for_merge(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// When a merge drops one of two copies, the remaining copy inherits its snooze and device progress.
+    pub(crate) fn merge_keeps_progress(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A record that replaces another copy in a merge blocks redelivery for as long as that copy would have.
+    pub(crate) fn merge_extends_records(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A resumed merge does not restart if its source ID was erased in the meantime.
+    pub(crate) fn merge_detects_erased_source(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A merged ID that is signed out rejects a hello whose token has no issue time.
+    pub(crate) fn merged_id_rejects_undated_token(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// Outcomes count toward the size limit before they are packed.
+    pub(crate) fn counts_unpacked_outcomes(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A small outcome log drops part of a segment at a time instead of a whole segment.
+    pub(crate) fn trims_outcomes_gradually(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A reset reports an outcome even if the delivery had already settled.
+    pub(crate) fn reset_always_reports_outcome(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// An ack that changes the data without advancing the step reports a `step` outcome.
+    pub(crate) fn reports_corrected_answers(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A delivery records which device acked its latest step.
+    pub(crate) fn tracks_advancing_device(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A dismiss with a signed-out token is rejected even if the delivery is settled or unknown.
+    pub(crate) fn dismiss_checks_sign_out_first(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A dismissed or snoozed delivery counts as seen, including in campaign totals.
+    pub(crate) fn dismiss_counts_as_seen(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// The newest token's tags stay in effect after its device leaves, as long as another device remains.
+    pub(crate) fn tags_outlive_their_device(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// An unseen delivery that expires while another of its group is on screen has the reason `spacing`.
+    pub(crate) fn group_wait_expires_as_spacing(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// Spacing after a device-scoped engagement starts when the first device shows it.
+    pub(crate) fn spacing_starts_at_first_device(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// A delivery still on screen from a closed window neither blocks nor takes a device-scoped publish.
+    pub(crate) fn publish_ignores_overdue_deliveries(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// The owner accepts attach messages that carry the time at which the edge sent them.
+    pub(crate) fn attach_has_send_time(self) -> bool {
+        self >= Version::FIFTH
+    }
+
+    /// The edge accepts visibility changes that the owner received by another route.
+    pub(crate) fn edge_accepts_visibility(self) -> bool {
+        self >= Version::FIFTH
+    }
+}
+
+// Rule version 6 and later.
+impl Version {
+    /// A withdrawal waits for a merge in progress, so that it also ends the incoming copy.
+    pub(crate) fn withdraw_waits_for_merge(self) -> bool {
+        self >= Version::SIXTH
+    }
+
+    /// After a merge, each device's ack applies to that device's own copy.
+    pub(crate) fn resolves_aliases_per_device(self) -> bool {
+        self >= Version::SIXTH
+    }
+
+    /// A device that finished an engagement under either ID of a merge does not receive it again.
+    pub(crate) fn merge_keeps_device_records(self) -> bool {
+        self >= Version::SIXTH
+    }
+
+    /// A delivery still on screen from a closed window does not block an incoming spread.
+    pub(crate) fn merge_ignores_overdue_deliveries(self) -> bool {
+        self >= Version::SIXTH
+    }
+
+    /// An incoming open spread replaces the user's expired spread.
+    pub(crate) fn merge_replaces_expired_spread(self) -> bool {
+        self >= Version::SIXTH
+    }
+
+    /// An incoming withdrawn spread ends the user's spread on every device.
+    pub(crate) fn merge_withdraws_spread(self) -> bool {
+        self >= Version::SIXTH
+    }
+}
+
 impl Default for Version {
-    /// A log that says nothing of it was begun by the released version.
+    /// A log that records no version was created under rule version 1.
     fn default() -> Version {
         Version::RELEASED
     }

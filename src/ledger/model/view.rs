@@ -1,4 +1,4 @@
-//! What a reader may see of the ledger: plain copies, made under the reader's own time, for status calls.
+//! Read-only copies of ledger state, returned by status queries.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,30 +10,30 @@ use super::window::Window;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
 use crate::ledger::outcomes::readers::Reader;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::Note;
 
-/// A user, as `GET /v1/users/{user}` shows it.
+/// A user, as returned by `GET /v1/users/{user}`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserView {
     /// The session window, while one is open.
     pub window: Option<Window>,
-    /// Attached devices, and those on a lease.
+    /// Devices that are attached or on a lease.
     pub devices: Vec<DeviceView>,
-    /// Unsettled deliveries, and their bytes.
+    /// The number of unsettled deliveries.
     pub buffered_count: u64,
     pub buffered_bytes: u64,
 }
 
-/// How far a shard's outcomes go, who reads them, and the notes of the shard.
+/// The extent of a shard's outcome log, with its readers and the shard's notes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeedState {
-    /// The sequence number before the oldest that is kept.
+    /// The sequence number before the oldest retained outcome.
     pub before_oldest: u64,
     pub last: u64,
-    /// How many there ever were.
+    /// The number of outcomes ever appended.
     pub ever: u64,
-    /// About what they take, and the most that they may.
+    /// Approximate size of the retained outcomes.
     pub bytes: u64,
     pub bytes_max: u64,
     pub readers: Vec<(ReaderName, Reader)>,
@@ -41,27 +41,27 @@ pub struct FeedState {
 }
 
 impl FeedState {
-    /// How many are kept behind a position.
+    /// Returns the number of retained outcomes after `position`.
     #[must_use]
     pub fn kept_after(&self, position: u64) -> u64 {
         self.last.saturating_sub(position.max(self.before_oldest))
     }
 
-    /// The place of a reader, if it is known.
+    /// Looks up a reader by name.
     #[must_use]
     pub fn reader(&self, name: &ReaderName) -> Option<&Reader> {
         self.readers.iter().find(|(known, _)| known == name).map(|(_, reader)| reader)
     }
 }
 
-/// A merge of two ids that is not over.
+/// A merge in progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MergeView {
     pub into: UserId,
     pub from: UserId,
-    /// How much was taken.
+    /// The number of items transferred so far.
     pub taken: u32,
-    /// The person was forgotten since: so is to be all that stands under the other id.
+    /// Whether the user was erased during the merge. If so, `from` must be erased too.
     pub is_forgotten: bool,
 }
 
@@ -72,49 +72,48 @@ pub struct DeviceView {
     pub connection: ConnectionId,
     pub visible: bool,
     pub connected_at: LedgerTime,
-    /// It lost its connection and keeps what it holds until then.
+    /// When the lease expires, if the device lost its connection.
     pub lease_until: Option<LedgerTime>,
 }
 
-/// A delivery, as the delivery routes show it.
+/// A delivery, as returned by the HTTP API.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct DeliveryView {
-    /// The order of publishes within a user; the cursor of a listing.
+    /// The position in the user's publish order. Also the cursor for listings.
     pub sequence: u64,
     pub id: EngagementId,
     pub window: WindowId,
-    /// The device of a delivery of `scope: "device"`; none while no device has connected.
+    /// The device of a device-scoped delivery. `None` until a device connects.
     pub device: Option<DeviceId>,
     pub scope: Scope,
     pub state: State,
     pub reason: Option<Reason>,
     pub step: u32,
     pub steps: u8,
-    /// These are gone once it is settled.
+    /// `None` once the delivery is settled.
     pub open: Option<OpenView>,
-    /// When it settled.
     pub settled_at: Option<LedgerTime>,
-    /// Why it is not offered now though somebody is there.
+    /// Why the delivery would not be offered now, even to a connected device.
     #[serde(default)]
     pub waits: Option<Waits>,
 }
-grown!(DeliveryView, released: 11, first: u64, as_released: |view| view.waits.is_none());
+impl_extensible!(DeliveryView, released: 11, first: u64, as_released: |view| view.waits.is_none());
 
-/// What a delivery waits for.
+/// The reason that a delivery is held back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Waits {
-    /// Its `not_before`.
+    /// Its `not_before` time has not arrived.
     NotBefore(LedgerTime),
-    /// It was put off until then.
+    /// It is snoozed until this time.
     Snooze(LedgerTime),
-    /// Another of its group was shown too short a time ago.
+    /// Another engagement of its group was shown too recently.
     Spacing(LedgerTime),
-    /// Another of its group is on a screen.
+    /// Another engagement of its group is on screen.
     Group,
 }
 
-/// What is known of a delivery that is not settled.
+/// Details of an unsettled delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenView {
     pub targets: Targets,
@@ -124,21 +123,21 @@ pub struct OpenView {
     pub holders: Vec<DeviceId>,
     pub published_at: LedgerTime,
     pub expires_at: LedgerTime,
-    /// It is not offered before then (`not_before`, or a snooze).
+    /// The earliest time of the next offer, set by `not_before` or a snooze.
     pub waits_until: Option<LedgerTime>,
 }
 
-/// All deliveries of one engagement id, with what happened to them as far as it is kept.
+/// All deliveries of one engagement ID, with their retained outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngagementView {
-    /// One, or one for each device; in order of publish.
+    /// One delivery, or one per device, in publish order.
     pub deliveries: Vec<DeliveryView>,
     /// Oldest first.
     pub timeline: Vec<Outcome>,
 }
 
 impl EngagementView {
-    /// Looks the timeline up: that of the deliveries shown, so that what came before a user was forgotten is not shown again.
+    /// Builds the view. The timeline covers only `deliveries`, so outcomes from before an erase do not reappear.
     #[must_use]
     pub fn new(deliveries: Vec<DeliveryView>, outcomes: &OutcomeLog, user: &UserId, id: &EngagementId) -> EngagementView {
         let is_shown = |outcome: &Outcome| deliveries.iter().any(|delivery| outcome.window == Some(delivery.window));
@@ -147,14 +146,14 @@ impl EngagementView {
     }
 }
 
-/// How much a shard holds.
+/// Totals for one shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     pub users: u64,
-    /// Attached, or on a lease.
+    /// Devices that are attached or on a lease.
     pub devices: u64,
     pub buffered_deliveries: u64,
     pub buffered_bytes: u64,
-    /// About what all of it takes.
+    /// Approximate memory use of all users.
     pub ledger_bytes: u64,
 }

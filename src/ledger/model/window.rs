@@ -14,13 +14,13 @@ pub struct Window {
 }
 
 impl Window {
-    /// Opens one now.
+    /// Opens a window that starts at `at`.
     #[must_use]
     pub fn open(id: WindowId, at: LedgerTime, length: Millis) -> Window {
         Window { id, opened_at: at, closes_at: at.plus(length) }
     }
 
-    /// Whether it is over.
+    /// Returns whether the window has closed by `at`.
     #[must_use]
     pub fn is_closed(&self, at: LedgerTime) -> bool {
         self.closes_at <= at

@@ -1,6 +1,7 @@
-//! What became of deliveries, kept for publishers: a log that is replicated with the ledger and read by sequence number. What doesn't change any more is packed.
+//! The outcome log, which is replicated with the ledger and read by sequence number.
 //!
-//! It is kept by time and by bytes; what a named reader has not read yet is kept beyond the time.
+//! The newest outcomes are stored individually and older ones in packed segments. Retention is limited by age and size.
+//! Outcomes that a named reader has not read are retained past the age limit.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -15,103 +16,104 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 
-/// Outcomes in a piece of the log.
-const PIECE_COUNT: usize = 1024;
-/// What an outcome that is not packed yet counts beside its data: about what it takes packed, with its ids.
+/// The number of outcomes in a full segment.
+const SEGMENT_LEN: usize = 1024;
+/// The size counted for an unpacked outcome, excluding its data. It approximates the packed size with IDs.
 const OUTCOME_BYTES: u64 = 32;
-/// A log of fewer pieces loses no whole one at once, but so many of its oldest outcomes. As many of the newest stay, whatever they take.
+/// A log with fewer than `PARTS` segments is trimmed by `PART_COUNT` outcomes at a time instead of by whole segments.
+/// The size limit never removes the newest `PART_COUNT` outcomes.
 const PARTS: usize = 8;
-const PART_COUNT: usize = PIECE_COUNT / PARTS;
-/// In so many steps at most is forgotten what happened in the time for which it is kept: each is an entry of its own where nothing else happens.
+const PART_COUNT: usize = SEGMENT_LEN / PARTS;
+/// The maximum number of expiry steps per retention period. On an idle shard, each step costs a log entry.
 const FORGOTTEN_IN: u64 = 64;
-/// So many that a reader has read are worth a step, where they are packed.
+/// The minimum number of read outcomes that justifies repacking a segment.
 const FORGOTTEN_MIN: u64 = 64;
 
-/// The outcomes kept, oldest first. Sequence numbers start at 1 and have no gaps.
+/// The retained outcomes, oldest first. Sequence numbers start at 1 and have no gaps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OutcomeLog {
-    /// Invariant: each holds [`PIECE_COUNT`], but for the first, which may have lost some of its oldest.
+    /// Invariant: each segment has [`SEGMENT_LEN`] outcomes, except that the first may have lost its oldest ones.
     sealed: VecDeque<Arc<Segment>>,
-    /// Invariant: the sum of their bytes.
+    /// Invariant: the total size of `sealed`.
     sealed_bytes: u64,
-    /// Invariant: the sum of the bytes of those that lie in memory.
+    /// Invariant: the total size of the segments that are in memory.
     memory_bytes: u64,
-    /// The newest. Invariant: at most [`PIECE_COUNT`].
+    /// The newest outcomes, not yet packed. Invariant: at most [`SEGMENT_LEN`].
     open: Arc<Vec<Outcome>>,
-    /// Invariant: the sum of what those count.
+    /// Invariant: the total counted size of `open`.
     open_bytes: u64,
-    /// How many were dropped for good; the sequence number before the first kept.
+    /// The sequence number before the oldest retained outcome.
     dropped: u64,
-    /// How many of each [`OutcomeKind`] there ever were, by its place in [`OutcomeKind::ALL`].
+    /// The number of outcomes ever appended of each kind, indexed like [`OutcomeKind::ALL`].
     totals: [u64; OutcomeKind::ALL.len()],
     pub(crate) readers: Readers,
 }
 
-/// What the log knows beside the outcomes that it keeps.
+/// The log's counters, as stored in a snapshot's header.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct OutcomeLogMeta {
-    /// Outcomes that stand one by one.
+    /// The number of unpacked outcomes in the snapshot.
     pub kept: u64,
     dropped: u64,
     totals: [u64; OutcomeKind::RELEASED_COUNT],
 }
 
-/// Packed outcomes that lie in memory and may as well lie in a file.
+/// An in-memory segment that can be moved to a file.
 #[derive(Clone, Debug)]
 pub struct Spillable {
-    /// The sequence number before the first.
+    /// The sequence number before the segment's first outcome.
     before: u64,
-    /// Never changes.
+    /// The immutable bytes of the segment.
     pub packed: Bytes,
 }
 
-/// Some outcomes of a log, as it was when they were asked for. Cheap to make; unpacked by whoever reads them.
+/// An immutable range of the log. It is cheap to create, and the reader pays for unpacking it.
 #[derive(Clone, Debug)]
 pub struct OutcomePart {
-    pieces: Vec<Arc<Segment>>,
+    segments: Vec<Arc<Segment>>,
     open: Option<Arc<Vec<Outcome>>>,
-    /// How many of the first piece are left out.
+    /// The number of outcomes to skip in the first segment.
     skip: usize,
     limit: usize,
     first: u64,
 }
 
 impl OutcomePart {
-    /// The outcomes, each with its sequence number.
+    /// Unpacks the outcomes, each with its sequence number.
     #[must_use]
     pub fn read(self) -> Vec<(u64, Outcome)> {
-        let mut read = Vec::with_capacity(self.limit.min(PIECE_COUNT));
-        let sealed = self.pieces.iter().flat_map(|piece| unpack(piece));
+        let mut read = Vec::with_capacity(self.limit.min(SEGMENT_LEN));
+        let sealed = self.segments.iter().flat_map(|segment| unpack(segment));
         let open = self.open.iter().flat_map(|open| open.iter().cloned());
         read.extend((self.first..).zip(sealed.chain(open).skip(self.skip).take(self.limit)));
         read
     }
 }
 
-fn unpack(piece: &Segment) -> Vec<Outcome> {
-    piece.unpack().expect("invariant: a piece is packed here, or checked when it comes from a snapshot")
+fn unpack(segment: &Segment) -> Vec<Outcome> {
+    segment.unpack().expect("invariant: segments are packed locally or validated on restore")
 }
 
 impl OutcomeLog {
-    /// Appends one, and drops the oldest that need not be kept any more. What campaigns have brought since `exist_since` is needed.
+    /// Appends an outcome and applies retention. Outcomes since `exist_since` are needed by campaigns.
     pub(crate) fn push(&mut self, outcome: Outcome, settings: &Settings, exist_since: LedgerTime) {
         self.totals[outcome.what as usize] += 1;
         let at = outcome.at;
         self.restore(outcome);
         match settings.version {
-            Version::RELEASED => {
+            version if version.retains_outcomes_by_count() => {
                 while !self.sealed.is_empty() && self.kept_count() > u64::from(settings.outcomes_max) {
                     self.drop_oldest();
                 }
             }
-            Version::SECOND => self.forget_old(settings, at),
+            version if version.expires_outcomes_only_on_push() => self.forget_old(settings, at),
             _ => self.pass_time(settings, (at, exist_since)),
         }
     }
 
-    /// Drops whatever is too much, and, some at a time, what is older than it is kept for and nobody needs.
+    /// Enforces the size and count limits, and drops a batch of expired outcomes that no reader or campaign needs.
     pub(crate) fn pass_time(&mut self, settings: &Settings, (at, exist_since): (LedgerTime, LedgerTime)) {
-        if settings.version < Version::THIRD {
+        if !settings.version.expires_outcomes_on_timer() {
             return;
         }
         self.make_room(settings);
@@ -147,10 +149,11 @@ impl OutcomeLog {
         self.dropped += old_count;
     }
 
-    /// When the oldest is old enough that it is worth while to look for more like it; where a reader needs it, when that one has been silent for too long. None where a campaign needs it, or there is nothing.
+    /// Returns when the next batch of outcomes expires. If a reader still needs them, returns when a reader next times
+    /// out instead. Returns `None` if the log is empty or a campaign needs the oldest outcome.
     pub(crate) fn next_due(&self, settings: &Settings, (at, exist_since): (LedgerTime, LedgerTime)) -> Option<LedgerTime> {
-        let oldest = self.sealed.front().map(|piece| piece.first_at).or_else(|| Some(self.open.first()?.at))?;
-        if settings.version < Version::THIRD || oldest >= exist_since {
+        let oldest = self.sealed.front().map(|segment| segment.first_at).or_else(|| Some(self.open.first()?.at))?;
+        if !settings.version.expires_outcomes_on_timer() || oldest >= exist_since {
             return None;
         }
         let Millis(keep) = settings.outcomes_keep;
@@ -159,12 +162,12 @@ impl OutcomeLog {
             return Some(due);
         }
         let read_count = self.readers.needed_after(at).saturating_sub(self.dropped);
-        // A reader may go on one by one, and a piece is packed anew for whatever goes.
-        let least = self.sealed.front().map_or(1, |piece| FORGOTTEN_MIN.min(piece.count.into()));
+        // A reader may advance one outcome at a time, and every removal repacks the segment.
+        let least = self.sealed.front().map_or(1, |segment| FORGOTTEN_MIN.min(segment.count.into()));
         if read_count >= least { Some(due) } else { self.readers.silent_at(at) }
     }
 
-    /// Drops what is older than it is kept for, unless a reader needs it; and whatever is too much.
+    /// Applies the retention of rule version 2: drops whole segments that are over a limit, or expired and read.
     fn forget_old(&mut self, settings: &Settings, at: LedgerTime) {
         while let Some(oldest) = self.sealed.front() {
             let last = self.dropped + u64::from(oldest.count);
@@ -177,14 +180,15 @@ impl OutcomeLog {
     }
 
     fn is_too_much(&self, settings: &Settings) -> bool {
-        let open_bytes = if settings.version >= Version::FIFTH { self.open_bytes } else { 0 };
+        let open_bytes = if settings.version.counts_unpacked_outcomes() { self.open_bytes } else { 0 };
         self.sealed_bytes + open_bytes > settings.outcomes_bytes_max || self.kept_count() > settings.outcomes_count_max()
     }
 
-    /// Drops the oldest while there is too much: a whole piece of many, and otherwise a part at a time, since a piece may be most of what a small log has.
+    /// Drops the oldest outcomes until the log is within its limits. A small log is trimmed in parts, because one
+    /// segment may be most of it.
     fn make_room(&mut self, settings: &Settings) {
         while self.is_too_much(settings) {
-            let is_by_parts = settings.version >= Version::FIFTH && self.sealed.len() < PARTS;
+            let is_by_parts = settings.version.trims_outcomes_gradually() && self.sealed.len() < PARTS;
             match self.sealed.front() {
                 Some(oldest) if is_by_parts && oldest.count as usize > PART_COUNT => {
                     let outcomes = unpack(oldest);
@@ -202,7 +206,7 @@ impl OutcomeLog {
         }
     }
 
-    /// Takes the oldest out of what is not packed yet.
+    /// Removes the oldest `count` unpacked outcomes.
     fn take_from_open(&mut self, count: usize) {
         let gone_bytes: u64 = Arc::make_mut(&mut self.open).drain(..count).map(|outcome| counted_bytes(&outcome)).sum();
         self.open_bytes -= gone_bytes;
@@ -215,13 +219,13 @@ impl OutcomeLog {
         }
     }
 
-    pub(crate) fn books(&self, version: Version) -> OutcomeLogMeta {
-        let kept = if version == Version::RELEASED { self.kept_count() } else { self.open.len() as u64 };
+    pub(crate) fn meta(&self, version: Version) -> OutcomeLogMeta {
+        let kept = if version.uses_original_format() { self.kept_count() } else { self.open.len() as u64 };
         let totals = std::array::from_fn(|place| self.totals[place]);
         OutcomeLogMeta { kept, dropped: self.dropped, totals }
     }
 
-    /// The totals that the released books have no place for.
+    /// Returns the totals of the outcome kinds that [`OutcomeLogMeta`] has no fields for.
     pub(crate) fn newer_totals(&self) -> Vec<u64> {
         self.totals[OutcomeKind::RELEASED_COUNT..].to_vec()
     }
@@ -230,90 +234,90 @@ impl OutcomeLog {
         self.totals[OutcomeKind::RELEASED_COUNT..].iter_mut().zip(totals).for_each(|(own, total)| *own = *total);
     }
 
-    /// A log with these books, to be filled with [`OutcomeLog::restore_piece`] and then [`OutcomeLog::restore`].
-    pub(crate) fn with_books(books: &OutcomeLogMeta) -> OutcomeLog {
-        let totals = std::array::from_fn(|place| books.totals.get(place).copied().unwrap_or(0));
-        OutcomeLog { dropped: books.dropped, totals, ..OutcomeLog::default() }
+    /// Creates an empty log, to be filled with [`OutcomeLog::restore_segment`] and then [`OutcomeLog::restore`].
+    pub(crate) fn with_meta(meta: &OutcomeLogMeta) -> OutcomeLog {
+        let totals = std::array::from_fn(|place| meta.totals.get(place).copied().unwrap_or(0));
+        OutcomeLog { dropped: meta.dropped, totals, ..OutcomeLog::default() }
     }
 
-    /// Appends an outcome that the books count already.
+    /// Appends an outcome that the totals already include.
     pub(crate) fn restore(&mut self, outcome: Outcome) {
-        if self.open.len() >= PIECE_COUNT {
-            let piece = Segment::of(&std::mem::take(&mut self.open));
+        if self.open.len() >= SEGMENT_LEN {
+            let segment = Segment::of(&std::mem::take(&mut self.open));
             self.open_bytes = 0;
-            self.seal(piece);
+            self.seal(segment);
         }
         self.open_bytes += counted_bytes(&outcome);
         Arc::make_mut(&mut self.open).push(outcome);
     }
 
-    /// Appends a packed piece. `None`: it is damaged.
-    pub(crate) fn restore_piece(&mut self, piece: Segment) -> Option<()> {
+    /// Appends a packed segment. Returns `None` if it is corrupt.
+    pub(crate) fn restore_segment(&mut self, segment: Segment) -> Option<()> {
         let may_be_short = self.sealed.is_empty();
-        let is_sound = |count: usize| count == PIECE_COUNT || may_be_short && (1..PIECE_COUNT).contains(&count);
-        self.seal(piece.checked().filter(|piece| is_sound(piece.count as usize))?);
+        let is_sound = |count: usize| count == SEGMENT_LEN || may_be_short && (1..SEGMENT_LEN).contains(&count);
+        self.seal(segment.checked().filter(|segment| is_sound(segment.count as usize))?);
         Some(())
     }
 
-    fn seal(&mut self, piece: Segment) {
-        self.count_in(&piece);
-        self.sealed.push_back(Arc::new(piece));
+    fn seal(&mut self, segment: Segment) {
+        self.count_in(&segment);
+        self.sealed.push_back(Arc::new(segment));
     }
 
-    fn replace(&mut self, place: usize, piece: Segment) {
-        self.count_in(&piece);
-        let before = std::mem::replace(&mut self.sealed[place], Arc::new(piece));
+    fn replace(&mut self, place: usize, segment: Segment) {
+        self.count_in(&segment);
+        let before = std::mem::replace(&mut self.sealed[place], Arc::new(segment));
         self.count_out(&before);
     }
 
-    fn count_in(&mut self, piece: &Segment) {
-        self.sealed_bytes += piece.bytes();
-        self.memory_bytes += if piece.is_in_memory { piece.bytes() } else { 0 };
+    fn count_in(&mut self, segment: &Segment) {
+        self.sealed_bytes += segment.bytes();
+        self.memory_bytes += if segment.is_in_memory { segment.bytes() } else { 0 };
     }
 
-    fn count_out(&mut self, piece: &Segment) {
-        self.sealed_bytes -= piece.bytes();
-        self.memory_bytes -= if piece.is_in_memory { piece.bytes() } else { 0 };
+    fn count_out(&mut self, segment: &Segment) {
+        self.sealed_bytes -= segment.bytes();
+        self.memory_bytes -= if segment.is_in_memory { segment.bytes() } else { 0 };
     }
 
-    /// About what packed outcomes take in memory, and what they take in files.
+    /// Returns the approximate size of the segments in memory and of those in files.
     #[must_use]
     pub fn packed_bytes(&self) -> (u64, u64) {
         (self.memory_bytes, self.sealed_bytes - self.memory_bytes)
     }
 
-    /// Packed outcomes that lie in memory, oldest first: about `bytes_max` of them.
+    /// Returns the oldest in-memory segments, up to about `bytes_max`.
     #[must_use]
     pub fn spillable(&self, bytes_max: u64) -> Vec<Spillable> {
         let mut bytes = 0;
-        let numbered = self.sealed.iter().scan(self.dropped, |next, piece| {
+        let numbered = self.sealed.iter().scan(self.dropped, |next, segment| {
             let before = *next;
-            *next += u64::from(piece.count);
-            Some((before, piece))
+            *next += u64::from(segment.count);
+            Some((before, segment))
         });
-        let in_memory = numbered.filter(|(_, piece)| piece.is_in_memory).take_while(|(_, piece)| {
+        let in_memory = numbered.filter(|(_, segment)| segment.is_in_memory).take_while(|(_, segment)| {
             let has_room = bytes < bytes_max;
-            bytes += piece.bytes();
+            bytes += segment.bytes();
             has_room
         });
-        in_memory.map(|(before, piece)| Spillable { before, packed: piece.packed().clone() }).collect()
+        in_memory.map(|(before, segment)| Spillable { before, packed: segment.packed().clone() }).collect()
     }
 
-    /// Has outcomes lie where they were copied to. What was dropped or made anonymous since they were asked for stays that.
+    /// Switches segments to their file-backed copies. Skips segments that were dropped or rewritten in the meantime.
     pub(crate) fn spilled(&mut self, copies: Vec<(Spillable, Bytes)>) {
         for (Spillable { before, packed }, copy) in copies {
             let Some(before) = before.checked_sub(self.dropped).and_then(|before| usize::try_from(before).ok()) else { continue };
             let (place, _) = self.place_of(before);
-            let Some(piece) = self.sealed.get(place) else { continue };
-            // The same memory, which can't have been given to another piece meanwhile.
-            if piece.packed().as_ptr() == packed.as_ptr() {
-                let piece = piece.spilled(copy);
-                self.replace(place, piece);
+            let Some(segment) = self.sealed.get(place) else { continue };
+            // Comparing addresses is safe: `packed` keeps the allocation alive, so no other segment can reuse it.
+            if segment.packed().as_ptr() == packed.as_ptr() {
+                let segment = segment.spilled(copy);
+                self.replace(place, segment);
             }
         }
     }
 
-    pub(crate) fn pieces(&self) -> impl Iterator<Item = &Segment> {
+    pub(crate) fn segments(&self) -> impl Iterator<Item = &Segment> {
         self.sealed.iter().map(Arc::as_ref)
     }
 
@@ -321,18 +325,18 @@ impl OutcomeLog {
         self.open.iter()
     }
 
-    /// All that is kept, one by one.
+    /// Iterates over all retained outcomes.
     pub(crate) fn iter(&self) -> impl Iterator<Item = Outcome> + '_ {
-        self.pieces().flat_map(unpack).chain(self.open.iter().cloned())
+        self.segments().flat_map(unpack).chain(self.open.iter().cloned())
     }
 
-    /// Has the oldest outcome kept follow this sequence number, and the others follow on.
+    /// Shifts all sequence numbers so that the oldest retained outcome follows `before_oldest`.
     pub(crate) fn renumber(&mut self, before_oldest: u64) {
         self.readers.renumber(self.dropped, before_oldest);
         self.dropped = before_oldest;
     }
 
-    /// Nothing says any more that it was this user. Costs a piece for each in which there was something.
+    /// Removes the user ID, device and data from the user's outcomes. Repacks every segment that contains one.
     pub(crate) fn make_anonymous(&mut self, user: &UserId) {
         for place in 0..self.sealed.len() {
             if !self.sealed[place].may_hold(user) {
@@ -349,89 +353,90 @@ impl OutcomeLog {
         }
     }
 
-    /// The sequence number of the newest outcome; 0 when there was none.
+    /// Returns the sequence number of the newest outcome, or [`OutcomeLog::before_oldest`] if the log is empty.
     #[must_use]
     pub fn last(&self) -> u64 {
         self.dropped + self.kept_count()
     }
 
-    /// The sequence number before the oldest kept outcome.
+    /// Returns the sequence number before the oldest retained outcome.
     #[must_use]
     pub fn before_oldest(&self) -> u64 {
         self.dropped
     }
 
-    /// About what the kept ones take, as their bound counts them.
+    /// Returns the approximate size of the retained outcomes, as counted for the size limit.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.sealed_bytes + self.open_bytes
     }
 
-    /// How many of each there ever were on this shard.
+    /// Returns the number of outcomes of this kind ever appended on this shard.
     #[must_use]
     pub fn total(&self, what: OutcomeKind) -> u64 {
         self.totals[what as usize]
     }
 
-    /// The named readers.
+    /// Returns the named readers.
     #[must_use]
     pub fn readers(&self) -> &Readers {
         &self.readers
     }
 
-    /// The outcomes after the sequence number `after`, at most `limit`.
+    /// Returns up to `limit` outcomes after the sequence number `after`, without unpacking them.
     ///
     /// # Errors
-    /// [`CursorExpired`], when some of them were dropped.
+    /// Returns [`CursorExpired`] if some of them were already dropped.
     pub fn part(&self, after: u64, limit: usize) -> Result<OutcomePart, CursorExpired> {
         if after < self.dropped {
             return Err(CursorExpired { oldest: self.dropped });
         }
         let before = usize::try_from(after - self.dropped).unwrap_or(usize::MAX);
-        let (first_piece, behind) = self.place_of(before);
-        let piece_count = behind.saturating_add(limit).div_ceil(PIECE_COUNT);
-        let skip = if first_piece == 0 { behind - self.lost_count() } else { behind };
-        let pieces: Vec<Arc<Segment>> = self.sealed.iter().skip(first_piece).take(piece_count).cloned().collect();
-        let has_open = first_piece <= self.sealed.len() && pieces.len() < piece_count;
-        Ok(OutcomePart { pieces, open: has_open.then(|| Arc::clone(&self.open)), skip, limit, first: after.saturating_add(1) })
+        let (first_segment, behind) = self.place_of(before);
+        let segment_count = behind.saturating_add(limit).div_ceil(SEGMENT_LEN);
+        let skip = if first_segment == 0 { behind - self.lost_count() } else { behind };
+        let segments: Vec<Arc<Segment>> = self.sealed.iter().skip(first_segment).take(segment_count).cloned().collect();
+        let has_open = first_segment <= self.sealed.len() && segments.len() < segment_count;
+        Ok(OutcomePart { segments, open: has_open.then(|| Arc::clone(&self.open)), skip, limit, first: after.saturating_add(1) })
     }
 
-    /// The same, read at once, each with its number.
+    /// Like [`OutcomeLog::part`], but unpacks the outcomes immediately.
     ///
     /// # Errors
-    /// [`CursorExpired`].
+    /// Returns [`CursorExpired`] if some of them were already dropped.
     pub fn after(&self, after: u64, limit: usize) -> Result<Vec<(u64, Outcome)>, CursorExpired> {
         self.part(after, limit).map(OutcomePart::read)
     }
 
-    /// The kept outcomes of one engagement of one user, oldest first.
+    /// Returns the retained outcomes of one engagement of one user, oldest first.
     pub(crate) fn of(&self, user: &UserId, id: &EngagementId) -> Vec<Outcome> {
         let is_of = |outcome: &Outcome| outcome.id == *id && outcome.user == *user && !outcome.is_anonymous;
-        let sealed = self.pieces().filter(|piece| piece.may_hold(user)).flat_map(unpack);
+        let sealed = self.segments().filter(|segment| segment.may_hold(user)).flat_map(unpack);
         sealed.filter(&is_of).chain(self.open.iter().filter(|outcome| is_of(outcome)).cloned()).collect()
     }
 
-    /// In which piece the outcome lies that has so many before it, and how many stand before it there, with those that the first piece has lost.
+    /// Converts an index among the retained outcomes to a segment index and an offset. The offset includes the outcomes
+    /// that the first segment has lost.
     fn place_of(&self, before: usize) -> (usize, usize) {
         let before = before.saturating_add(self.lost_count());
-        (before / PIECE_COUNT, before % PIECE_COUNT)
+        (before / SEGMENT_LEN, before % SEGMENT_LEN)
     }
 
     fn lost_count(&self) -> usize {
-        self.sealed.front().map_or(0, |first| PIECE_COUNT - first.count as usize)
+        self.sealed.front().map_or(0, |first| SEGMENT_LEN - first.count as usize)
     }
 
     fn kept_count(&self) -> u64 {
-        (self.sealed.len() * PIECE_COUNT + self.open.len() - self.lost_count()) as u64
+        (self.sealed.len() * SEGMENT_LEN + self.open.len() - self.lost_count()) as u64
     }
 }
 
-/// What an outcome counts while it is not packed. The same on all replicas: what is dropped hangs on it.
+/// Returns the counted size of an unpacked outcome. Retention depends on it, so it must be equal on all replicas.
 fn counted_bytes(outcome: &Outcome) -> u64 {
     OUTCOME_BYTES + outcome.data.as_ref().map_or(0, |data| data.0.len() as u64)
 }
 
-/// Whether there was anything of the user.
+/// Anonymizes the user's outcomes. Returns whether there were any.
 fn anonymous(outcomes: &mut [Outcome], user: &UserId) -> bool {
     let mut any = false;
     for outcome in outcomes.iter_mut().filter(|outcome| outcome.user == *user && !outcome.is_anonymous) {

@@ -1,4 +1,8 @@
-//! Outcomes.
+//! The outcome log: the history of deliveries that publishers read through the outcome feed.
+//!
+//! [`outcome`] defines the events. Start with [`log::OutcomeLog`], which appends, retains and reads them. Older
+//! outcomes are compressed into segments (`segment`, `dictionary`). [`readers`] tracks named readers, and [`past`]
+//! looks up the history of one engagement.
 
 pub mod outcome;
 pub mod log;

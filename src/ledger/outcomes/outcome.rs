@@ -1,36 +1,36 @@
-//! What became of deliveries, in the words of the contract. How it is kept stands in `outcome_log`.
+//! The events in the outcome feed. [`super::log`] stores them.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// One line of the outcome feed.
+/// One event in the outcome feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Outcome {
     pub at: LedgerTime,
     pub what: OutcomeKind,
     pub user: UserId,
-    /// The device that it happened on, where there is one.
+    /// The device involved, if any.
     pub device: Option<DeviceId>,
     pub id: EngagementId,
-    /// None for a notice.
+    /// `None` for a notice, or for a reset that found no open delivery.
     pub window: Option<WindowId>,
     pub step: u32,
     pub reason: Option<Reason>,
-    /// What the person answered so far, where the delivery went on or ended.
+    /// The user's answers so far, if the delivery advanced or settled.
     #[serde(default)]
     pub data: Option<Payload>,
-    /// The user was forgotten since, and `user` is nobody's.
+    /// Whether the user has been erased. If so, `user` is a placeholder.
     #[serde(default)]
     pub is_anonymous: bool,
 }
-grown!(Outcome, released: 8, first: u64, as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0);
+impl_extensible!(Outcome, released: 8, first: u64, as_released: |outcome| outcome.data.is_none() && !outcome.is_anonymous && outcome.at.0 > 0);
 
-/// What happened.
+/// The type of an outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OutcomeKind {
@@ -45,12 +45,12 @@ pub enum OutcomeKind {
     Dropped,
     NoticeSent,
     NoticeSeen,
-    /// Nobody was shown it in the time in which somebody should have been.
+    /// The delivery was not shown within its `unseen_after` time.
     Unseen,
 }
 
 impl OutcomeKind {
-    /// All of them, in the order of their numbers.
+    /// All kinds, in discriminant order.
     pub const ALL: [OutcomeKind; 12] = [
         OutcomeKind::Published,
         OutcomeKind::Offered,
@@ -65,10 +65,10 @@ impl OutcomeKind {
         OutcomeKind::NoticeSeen,
         OutcomeKind::Unseen,
     ];
-    /// So many of them the released version knows.
+    /// The number of kinds in rule version 1.
     pub(crate) const RELEASED_COUNT: usize = 11;
 
-    /// The word of the contract.
+    /// Returns the name used in the API.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
@@ -88,7 +88,7 @@ impl OutcomeKind {
     }
 }
 
-/// Why a delivery ended without the person's doing.
+/// Why a delivery settled without the user completing or dismissing it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reason {
@@ -101,14 +101,14 @@ pub enum Reason {
     Reset,
     /// Its campaign has ended.
     CampaignEnded,
-    /// Another of its group had been shown too short a time before.
+    /// Its group held it back until it expired.
     Spacing,
-    /// Two ids became one person, and the other id's copy stayed.
+    /// A merge kept the other ID's copy.
     Merged,
 }
 
 impl Reason {
-    /// All of them, in the order of their numbers.
+    /// All reasons, in discriminant order.
     pub const ALL: [Reason; 10] = [
         Reason::WindowClosed,
         Reason::Ttl,
@@ -123,17 +123,17 @@ impl Reason {
     ];
 }
 
-/// What can become of a notice.
+/// The outcome of a fire-and-forget notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NoticeOutcome {
     Sent,
     Seen,
 }
 
-/// The outcomes after a cursor are no longer all kept.
+/// Some of the outcomes after a cursor have been dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CursorExpired {
-    /// The oldest cursor that can be read after.
+    /// The oldest valid cursor.
     pub oldest: u64,
 }
 

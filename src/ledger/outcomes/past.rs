@@ -1,4 +1,5 @@
-//! What is left of an engagement that the ledger remembers no more, or that the person had under another id: its outcomes. Nothing here changes a ledger.
+//! Read-only history of an engagement, built from its outcomes. Used when its record has expired or when the user
+//! received it under a merged ID.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,21 +9,20 @@ use crate::ledger::ledger::Ledger;
 use crate::ledger::merge::Stage;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 
-/// What happened to an engagement of a user, whatever the ledger still remembers of it.
+/// The history of one engagement of one user, independent of the ledger's records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PastView {
-    /// Oldest first, as far as it is kept.
+    /// The retained outcomes, oldest first.
     pub timeline: Vec<Outcome>,
-    /// The ids that the person had before: what happened then stands under them.
+    /// The IDs merged into this user. Outcomes from before a merge remain under those IDs.
     pub other_ids: Vec<UserId>,
-    /// What has settled since then is remembered, unless it was reset.
+    /// A delivery that settled after this time still has a record, unless it was reset.
     pub remembered_since: LedgerTime,
 }
 
 impl PastView {
-    /// Looks the timeline up.
+    /// Fills in the timeline from the outcome log.
     #[must_use]
     pub fn with_timeline(self, outcomes: &OutcomeLog, user: &UserId, id: &EngagementId) -> PastView {
         PastView { timeline: outcomes.of(user, id), ..self }
@@ -30,17 +30,18 @@ impl PastView {
 }
 
 impl Ledger {
-    /// The past of a user without a timeline, and a copy of the outcomes (it shares them) in which a reader looks for that by itself: there may be many.
+    /// Returns a user's history without the timeline, and a cheap clone of the outcome log. Searching the log can be
+    /// slow, so it is left to the caller.
     #[must_use]
     pub fn past(&self, user: &UserId) -> (PastView, OutcomeLog) {
         let carry = self.settings.window_carry;
         let known = self.users.get(user).map(|known| known.user(carry));
-        let merges = known.iter().flat_map(|known| &known.person).flat_map(|person| &person.merges);
+        let merges = known.iter().flat_map(|known| &known.profile).flat_map(|profile| &profile.merges);
         let other_ids = merges.filter(|merge| merge.stage == Stage::Over).map(|merge| merge.from.clone()).collect();
-        // The released version has no answers in its outcomes, and leaves those of people who were forgotten as they are.
-        let outcomes = if self.settings.version == Version::RELEASED { OutcomeLog::default() } else { self.outcomes.clone() };
-        // By the rules of today a reset leaves an outcome whatever it ends.
-        let remembered_since = if self.settings.version < Version::FIFTH { self.now.before(carry) } else { LedgerTime(u64::MAX) };
+        // Under rule version 1, outcomes have no answers and are not anonymized when a user is erased.
+        let outcomes = if self.settings.version.hides_past_outcomes() { OutcomeLog::default() } else { self.outcomes.clone() };
+        // From rule version 5, every reset has an outcome, so it need not be inferred from a missing record.
+        let remembered_since = if !self.settings.version.reset_always_reports_outcome() { self.now.before(carry) } else { LedgerTime(u64::MAX) };
         (PastView { timeline: Vec::new(), other_ids, remembered_since }, outcomes)
     }
 }

@@ -1,6 +1,8 @@
-//! A thousand outcomes in some kilobytes, and back. Each field stands in a column of its own, texts once, times and windows as differences, and all of it is compressed.
+//! The packed format of the outcome log, which stores about a thousand outcomes in a few kilobytes.
 //!
-//! Most of what happens to one person says the same user, device and window as what happened to that person before: those cost next to nothing.
+//! Each field has its own column. Strings are stored once, times and window IDs are delta-encoded, and the result is
+//! compressed with LZ4. Most outcomes repeat the device and window of the user's previous outcome, so those fields cost
+//! almost nothing.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -12,32 +14,33 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::time::LedgerTime;
 
-/// No piece of ours is longer; a longer one is damage.
+/// A segment that claims a larger uncompressed size is corrupt.
 const UNPACKED_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-// What the first mark says beside what happened.
+// The layout of a byte in the `MARKS` column: the outcome kind and four flags.
 const WHAT_BITS: u8 = 0b0000_1111;
 const HAS_DEVICE: u8 = 1 << 4;
 const HAS_WINDOW: u8 = 1 << 5;
 const HAS_DATA: u8 = 1 << 6;
 const IS_ANONYMOUS: u8 = 1 << 7;
 
-/// Outcomes that don't change any more.
+/// An immutable batch of packed outcomes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Segment {
     pub count: u32,
-    /// The time of the newest.
+    /// The time of the newest outcome.
     pub last_at: LedgerTime,
-    /// That of the oldest. Derived; [`Segment::checked`] reads it after it was written.
+    /// The time of the oldest outcome. Derived; [`Segment::checked`] restores it after deserialization.
     #[serde(skip)]
     pub first_at: LedgerTime,
-    /// Of whom it may hold something: hashes of users, sorted, each once. All users of a shard share their first bits, so that these alone tell few apart where there are many shards.
+    /// A filter for the users in the segment: the top 16 bits of their hashes, sorted and deduplicated. All users of a
+    /// shard share their top bits, so this filter alone is weak when there are many shards.
     users: Vec<u16>,
-    /// The same by other bits, which are shared by nobody. Derived, as `first_at` is.
+    /// A second filter on the low 16 bits, which are independent of the shard. Derived like `first_at`.
     #[serde(skip)]
     users_apart: Vec<u16>,
     packed: Bytes,
-    /// Whether its bytes lie in memory, and not in a file. Of this replica alone.
+    /// Whether the bytes are in memory rather than in a file. Local to this replica.
     #[serde(skip, default = "in_memory")]
     pub is_in_memory: bool,
 }
@@ -49,10 +52,10 @@ fn in_memory() -> bool {
 impl Segment {
     /// Packs outcomes, oldest first.
     pub fn of(outcomes: &[Outcome]) -> Segment {
-        let mut columns = Columns::with_room(outcomes.len());
+        let mut columns = Columns::with_capacity(outcomes.len());
         outcomes.iter().for_each(|outcome| columns.put(outcome));
         Segment {
-            count: u32::try_from(outcomes.len()).expect("a piece is small"),
+            count: u32::try_from(outcomes.len()).expect("a segment's length fits in a u32"),
             last_at: outcomes.last().map_or(LedgerTime(0), |outcome| outcome.at),
             first_at: outcomes.first().map_or(LedgerTime(0), |outcome| outcome.at),
             users: hashes(outcomes, first_bits),
@@ -62,34 +65,35 @@ impl Segment {
         }
     }
 
-    /// One that was read, if it is whole.
+    /// Validates a deserialized segment and restores its derived fields. Returns `None` if it is corrupt.
     pub fn checked(self) -> Option<Segment> {
         let outcomes = self.unpack()?;
         Some(Segment { first_at: outcomes.first()?.at, users_apart: hashes(&outcomes, last_bits), ..self })
     }
 
-    /// What it was packed to.
+    /// Returns the compressed bytes.
     pub fn packed(&self) -> &Bytes {
         &self.packed
     }
 
-    /// The same, with its bytes in a file.
+    /// Returns a copy backed by `packed`, which holds the same bytes in a file.
     pub fn spilled(&self, packed: Bytes) -> Segment {
-        debug_assert_eq!(self.packed, packed, "a piece never changes");
+        debug_assert_eq!(self.packed, packed, "a spilled segment has the same bytes");
         Segment { packed, is_in_memory: false, ..self.clone() }
     }
 
-    /// About what it takes in memory, by the rule that all replicas go by.
+    /// Returns the approximate memory use. Retention depends on this formula, so all replicas must use the same one.
     pub fn bytes(&self) -> u64 {
         (self.packed.len() + 2 * self.users.len() + 64) as u64
     }
 
-    /// Whether it may hold something of a user. Mostly right where it says yes, always where it says no.
+    /// Returns whether the segment may contain outcomes of the user. It can give false positives, but no false
+    /// negatives.
     pub fn may_hold(&self, user: &UserId) -> bool {
         self.users.binary_search(&first_bits(user)).is_ok() && self.users_apart.binary_search(&last_bits(user)).is_ok()
     }
 
-    /// The outcomes; none where they are not what [`Segment::of`] packed.
+    /// Decodes the outcomes. Returns `None` if the segment is corrupt.
     pub fn unpack(&self) -> Option<Vec<Outcome>> {
         let (size, _) = lz4_flex::block::uncompressed_size(&self.packed).ok().filter(|(size, _)| *size <= UNPACKED_BYTES_MAX)?;
         let bytes = Bytes::from(lz4_flex::decompress_size_prepended(&self.packed).ok().filter(|bytes| bytes.len() == size)?);
@@ -106,7 +110,7 @@ fn last_bits(user: &UserId) -> u16 {
     xxh3_64(user.as_bytes()) as u16
 }
 
-/// Of all users, sorted, each once.
+/// Returns the hashes of all users, sorted and deduplicated.
 fn hashes(outcomes: &[Outcome], hash: fn(&UserId) -> u16) -> Vec<u16> {
     let mut hashes: Vec<u16> = outcomes.iter().map(|outcome| hash(&outcome.user)).collect();
     hashes.sort_unstable();
@@ -115,7 +119,7 @@ fn hashes(outcomes: &[Outcome], hash: fn(&UserId) -> u16) -> Vec<u16> {
     hashes
 }
 
-/// The columns, in the order in which they stand.
+/// The number of columns. Their indexes follow, in storage order.
 const COLUMNS: usize = 9;
 const TIMES: usize = 0;
 const MARKS: usize = 1;
@@ -127,10 +131,10 @@ const WINDOWS: usize = 6;
 const IDS: usize = 7;
 const DATA: usize = 8;
 
-/// Texts that an outcome names: its user, device and engagement.
+/// The number of strings per outcome: user, device and engagement ID.
 const TEXTS: usize = 3;
 
-/// What is likely to be said again of a user.
+/// A user's previous window and device, which the next outcome is likely to repeat.
 #[derive(Clone, Copy, Default)]
 struct Last {
     window: u64,
@@ -144,19 +148,19 @@ struct Columns<'a> {
     at: u64,
     id: u64,
     window: u64,
-    /// By the place of the user's text.
+    /// Indexed by the dictionary number of the user ID.
     last: Vec<Option<Last>>,
 }
 
 impl<'a> Columns<'a> {
-    /// For so many outcomes.
-    fn with_room(count: usize) -> Columns<'a> {
+    /// Allocates columns for `count` outcomes.
+    fn with_capacity(count: usize) -> Columns<'a> {
         let text_count = TEXTS * count;
         Columns {
             // Most numbers take one or two bytes.
             columns: std::array::from_fn(|column| Vec::with_capacity(if column == DATA { 0 } else { 2 * count })),
             texts: Vec::new(),
-            dictionary: Dictionary::with_room(text_count),
+            dictionary: Dictionary::with_capacity(text_count),
             at: 0,
             id: 0,
             window: 0,
@@ -183,7 +187,7 @@ impl<'a> Columns<'a> {
         let mut last = self.last[user].unwrap_or(Last { window: self.window, device: 0 });
         if let Some(device) = device {
             let device = self.place(device.as_str()) + 1;
-            // 0: the same as before.
+            // 0 means the same device as in the user's previous outcome.
             put_number(&mut self.columns[DEVICES], if device == last.device { 0 } else { device });
             last.device = device;
         }
@@ -201,7 +205,7 @@ impl<'a> Columns<'a> {
         self.last[user] = Some(last);
     }
 
-    /// The place of a text among all that were said so far.
+    /// Returns the dictionary number of a string, adding the string if it is new.
     fn place(&mut self, text: &'a str) -> u64 {
         let (place, is_new) = self.dictionary.number(text);
         if is_new {
@@ -223,13 +227,13 @@ impl<'a> Columns<'a> {
 
 struct ColumnReader<'a> {
     columns: [&'a [u8]; COLUMNS],
-    /// All of it, of which data are parts.
+    /// The whole uncompressed buffer, which outcome data is sliced from.
     bytes: &'a Bytes,
     texts: Vec<&'a str>,
     at: u64,
     id: u64,
     window: u64,
-    /// By the place of the user's text.
+    /// Indexed by the dictionary number of the user ID.
     last: Vec<Option<Last>>,
 }
 
@@ -317,7 +321,7 @@ impl<'a> ColumnReader<'a> {
     }
 }
 
-/// Seven bits to a byte, lowest first.
+/// Writes an unsigned LEB128 varint.
 fn put_number(bytes: &mut Vec<u8>, number: u64) {
     let mut rest = number;
     while rest >= 0x80 {
@@ -340,7 +344,7 @@ fn take_number(bytes: &mut &[u8]) -> Option<u64> {
     None
 }
 
-/// Small numbers for what is a little above or below 0.
+/// Zigzag-encodes a signed difference, so that values near zero give short varints.
 fn zigzag(number: u64) -> u64 {
     (number << 1) ^ ((number as i64 >> 63) as u64)
 }
@@ -370,30 +374,30 @@ mod tests {
     }
 
     #[test]
-    fn outcomes_are_had_back_as_they_were() {
+    fn segment_round_trips() {
         for count in [1, 2, 1024] {
             let outcomes: Vec<Outcome> = (0..count).map(outcome).collect();
-            let piece = Segment::of(&outcomes);
-            assert_eq!(piece.unpack().unwrap(), outcomes);
-            assert!(outcomes.iter().all(|outcome| piece.may_hold(&outcome.user)));
+            let segment = Segment::of(&outcomes);
+            assert_eq!(segment.unpack().unwrap(), outcomes);
+            assert!(outcomes.iter().all(|outcome| segment.may_hold(&outcome.user)));
         }
     }
 
     #[test]
-    fn strangers_of_the_same_shard_are_told_apart_from_those_whom_it_holds() {
-        // One of 64 shards: that many share their first bits.
-        let mut people = (0..).map(|number| UserId::parse(&format!("user-{number}")).unwrap()).filter(|user| first_bits(user) >> 10 == 17);
-        let outcomes: Vec<Outcome> = people.by_ref().take(1_024).map(|user| Outcome { user, ..outcome(1) }).collect();
+    fn user_filter_rejects_other_users_of_the_shard() {
+        // With 64 shards, the users of one shard share the top 6 bits of their hashes.
+        let mut users = (0..).map(|number| UserId::parse(&format!("user-{number}")).unwrap()).filter(|user| first_bits(user) >> 10 == 17);
+        let outcomes: Vec<Outcome> = users.by_ref().take(1_024).map(|user| Outcome { user, ..outcome(1) }).collect();
         let written = postcard::to_allocvec(&Segment::of(&outcomes)).unwrap();
-        let piece = postcard::from_bytes::<Segment>(&written).unwrap().checked().unwrap();
-        assert_eq!(piece, Segment::of(&outcomes));
-        let mistaken_count = people.take(1_000).filter(|user| piece.may_hold(user)).count();
+        let segment = postcard::from_bytes::<Segment>(&written).unwrap().checked().unwrap();
+        assert_eq!(segment, Segment::of(&outcomes));
+        let mistaken_count = users.take(1_000).filter(|user| segment.may_hold(user)).count();
         assert!(mistaken_count < 50, "{mistaken_count} of 1,000");
     }
 
     #[test]
-    fn an_outcome_takes_a_tenth_of_what_it_is_in_memory() {
-        // A campaign: a thousand people, each published to, offered, shown, and done.
+    fn packing_shrinks_outcomes_tenfold() {
+        // A typical campaign: each user has a published, offered, shown and completed outcome.
         let event = |number: u64| Outcome {
             what: [OutcomeKind::Published, OutcomeKind::Offered, OutcomeKind::Shown, OutcomeKind::Completed][number as usize % 4],
             device: (!number.is_multiple_of(4)).then(|| DeviceId::parse(&format!("device-{}", number / 4 * 7_919)).unwrap()),
@@ -411,14 +415,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_piece_is_refused_and_never_a_panic() {
-        let piece = Segment::of(&(0..50).map(outcome).collect::<Vec<_>>());
-        for at in 0..piece.packed.len() {
-            let mut bent = piece.packed.to_vec();
+    fn corrupt_segment_does_not_panic() {
+        let segment = Segment::of(&(0..50).map(outcome).collect::<Vec<_>>());
+        for at in 0..segment.packed.len() {
+            let mut bent = segment.packed.to_vec();
             bent[at] ^= 0x41;
-            let _ = Segment { packed: bent.into(), ..piece.clone() }.unpack();
-            assert!(Segment { packed: piece.packed.slice(..at), ..piece.clone() }.unpack().is_none());
+            let _ = Segment { packed: bent.into(), ..segment.clone() }.unpack();
+            assert!(Segment { packed: segment.packed.slice(..at), ..segment.clone() }.unpack().is_none());
         }
-        assert!(Segment { count: 51, ..piece }.unpack().is_none());
+        assert!(Segment { count: 51, ..segment }.unpack().is_none());
     }
 }

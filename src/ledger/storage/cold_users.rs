@@ -1,4 +1,6 @@
-//! People of whom only memories are kept, packed, some dozens in a piece: most who were there once don't come back for weeks, and a person by itself takes ten times as much.
+//! Cold users: idle users that are serialized and compressed in chunks of a few dozen.
+//!
+//! Most users do not return for weeks, and a hot user takes about ten times as much memory.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -10,22 +12,22 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::user::state::User;
 
-/// Bounds of a piece, so that waking one person takes some microseconds.
+/// Limits on a chunk, which keep the time to load one user at a few microseconds.
 const COUNT_MAX: usize = 64;
 const BYTES_MAX: usize = 8 * 1024;
-/// A smaller piece goes into the next one that is made.
+/// A smaller chunk is merged with its neighbours the next time that its bucket is packed.
 const COUNT_MIN: usize = COUNT_MAX / 4;
 
-/// One person, packed.
+/// One serialized user.
 #[derive(Clone, Debug)]
 pub(crate) struct ColdUser {
     pub id: UserId,
-    /// When something is due next.
+    /// The user's next due time.
     pub due: Option<LedgerTime>,
     user: Bytes,
 }
 
-/// The same as it is written.
+/// The encoding of a [`ColdUser`] inside a chunk.
 #[derive(Serialize, Deserialize)]
 struct Written<'a> {
     id: &'a str,
@@ -34,14 +36,14 @@ struct Written<'a> {
 }
 
 impl<'a> Written<'a> {
-    /// The one that is written at this place, which goes on to the next.
+    /// Decodes the entry at `place` and advances `place` to the next entry.
     fn read(unpacked: &'a [u8], place: &mut usize) -> Written<'a> {
-        let (written, rest) = postcard::take_from_bytes(&unpacked[*place..]).expect("invariant: a person was packed");
+        let (written, rest) = postcard::take_from_bytes(&unpacked[*place..]).expect("invariant: a chunk contains valid entries");
         *place = unpacked.len() - rest.len();
         written
     }
 
-    fn sleeper(&self, unpacked: &Bytes) -> ColdUser {
+    fn cold_user(&self, unpacked: &Bytes) -> ColdUser {
         ColdUser { id: UserId::checked(self.id), due: self.due, user: unpacked.slice_ref(self.user) }
     }
 }
@@ -49,19 +51,19 @@ impl<'a> Written<'a> {
 impl ColdUser {
     pub fn of(id: &UserId, mut user: User) -> ColdUser {
         let due = user.due.take();
-        let packed = postcard::to_allocvec(&(&user, NewerOfUser(&user, Version::NEWEST))).expect("the ledger's own types encode");
+        let packed = postcard::to_allocvec(&(&user, NewerOfUser(&user, Version::NEWEST))).expect("ledger types always serialize");
         ColdUser { id: id.clone(), due, user: packed.into() }
     }
 
-    /// The person, with the times of memories as this carry has them.
-    pub fn wake(&self, carry: Millis) -> User {
-        let (mut user, newer): (User, ReadOfUser) = postcard::from_bytes(&self.user).expect("invariant: it was packed from a user");
+    /// Deserializes the user, and computes record expiry times from `carry`.
+    pub fn load(&self, carry: Millis) -> User {
+        let (mut user, newer): (User, ReadOfUser) = postcard::from_bytes(&self.user).expect("invariant: the bytes are a serialized user");
         user.take_newer(newer);
-        user.settled.reckon_due(carry);
+        user.settled.recompute_due(carry);
         User { due: self.due, ..user }
     }
 
-    /// The same, as the shard's books have it.
+    /// Returns the user's entry for the expiry index.
     pub fn when_due(&self) -> Option<(LedgerTime, UserId)> {
         Some((self.due?, self.id.clone()))
     }
@@ -71,74 +73,74 @@ impl ColdUser {
     }
 }
 
-/// Some of them. Invariant: in the order of their ids, and at least one is left.
+/// A compressed chunk of cold users. Invariant: sorted by ID, with at least one user remaining.
 #[derive(Clone, Debug)]
 pub(crate) struct ColdUsers {
     pub first: UserId,
-    /// A hash of each id: so nothing is unpacked for a person who is not among them.
+    /// A hash of each ID, which avoids decompressing the chunk for most absent users.
     hashes: Box<[u16]>,
-    /// Who woke up since, a bit for each.
+    /// One bit for each user that has been taken out of the chunk.
     gone: u64,
     packed: Bytes,
 }
 
-/// By its last bits: all users of a shard share the first ones.
+/// Uses the low bits, because all users of a shard share the top bits.
 fn short_hash(id: &UserId) -> u16 {
     xxh3_64(id.as_bytes()) as u16
 }
 
-/// For whom of these something is due first.
-pub(crate) fn first_due(sleepers: &[ColdUser]) -> Option<(LedgerTime, UserId)> {
-    let first = sleepers.iter().filter(|sleeper| sleeper.due.is_some()).min_by_key(|sleeper| (sleeper.due, &sleeper.id));
+/// Returns the expiry index entry of the user that is due first.
+pub(crate) fn first_due(cold_users: &[ColdUser]) -> Option<(LedgerTime, UserId)> {
+    let first = cold_users.iter().filter(|cold_user| cold_user.due.is_some()).min_by_key(|cold_user| (cold_user.due, &cold_user.id));
     first.and_then(ColdUser::when_due)
 }
 
-/// Splits them into as many pieces as they need.
-pub(crate) fn split(sleepers: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]> {
-    let piece_count = sleepers.len().div_ceil(COUNT_MAX).max(1);
-    let count_max = sleepers.len().div_ceil(piece_count);
-    let mut rest = sleepers;
+/// Splits users into slices that fit the chunk limits.
+pub(crate) fn split(cold_users: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]> {
+    let chunk_count = cold_users.len().div_ceil(COUNT_MAX).max(1);
+    let count_max = cold_users.len().div_ceil(chunk_count);
+    let mut rest = cold_users;
     std::iter::from_fn(move || {
         let mut bytes = 0;
-        let fits = |sleeper: &&ColdUser| {
-            bytes += sleeper.bytes();
+        let fits = |cold_user: &&ColdUser| {
+            bytes += cold_user.bytes();
             bytes <= BYTES_MAX
         };
         let count = rest.iter().take(count_max).take_while(fits).count().max(1);
-        let (piece, behind) = rest.split_at_checked(count)?;
+        let (chunk, behind) = rest.split_at_checked(count)?;
         rest = behind;
-        Some(piece)
+        Some(chunk)
     })
 }
 
 impl ColdUsers {
-    /// Packs them in one piece.
-    pub fn piece(sleepers: &[ColdUser]) -> ColdUsers {
+    /// Compresses users into one chunk.
+    pub fn of(cold_users: &[ColdUser]) -> ColdUsers {
         let mut bytes = Vec::new();
-        for ColdUser { id, due, user } in sleepers {
+        for ColdUser { id, due, user } in cold_users {
             let written = Written { id: id.as_str(), due: *due, user };
-            bytes = postcard::to_extend(&written, bytes).expect("the ledger's own types encode");
+            bytes = postcard::to_extend(&written, bytes).expect("ledger types always serialize");
         }
         ColdUsers {
-            first: sleepers[0].id.clone(),
-            hashes: sleepers.iter().map(|sleeper| short_hash(&sleeper.id)).collect(),
+            first: cold_users[0].id.clone(),
+            hashes: cold_users.iter().map(|cold_user| short_hash(&cold_user.id)).collect(),
             gone: 0,
             packed: lz4_flex::compress_prepend_size(&bytes).into(),
         }
     }
 
-    /// What they take in memory.
+    /// Returns the memory use.
     #[cfg(test)]
     pub fn bytes(&self) -> usize {
         size_of::<ColdUsers>() + size_of_val(&*self.hashes) + self.packed.len()
     }
 
-    /// How many are left.
+    /// Returns the number of users remaining.
     pub fn count(&self) -> usize {
         self.hashes.len() - self.gone.count_ones() as usize
     }
 
-    /// Whether it should be packed anew with what comes next.
+    /// Returns whether the chunk is small or sparse enough to be repacked.
     pub fn is_loose(&self) -> bool {
         self.count() < COUNT_MIN.max(self.hashes.len() / 2)
     }
@@ -148,41 +150,41 @@ impl ColdUsers {
     }
 
     fn unpack(&self) -> Bytes {
-        lz4_flex::decompress_size_prepended(&self.packed).expect("invariant: it was packed").into()
+        lz4_flex::decompress_size_prepended(&self.packed).expect("invariant: the chunk is valid LZ4").into()
     }
 
-    /// Those who are left.
+    /// Iterates over the remaining users.
     pub fn iter(&self) -> impl Iterator<Item = ColdUser> + use<'_> {
         let (unpacked, mut place) = (self.unpack(), 0);
         (0..self.hashes.len()).filter_map(move |index| {
             let written = Written::read(&unpacked, &mut place);
-            if self.is_gone(index) { None } else { Some(written.sleeper(&unpacked)) }
+            if self.is_gone(index) { None } else { Some(written.cold_user(&unpacked)) }
         })
     }
 
-    /// The same with their places, as they are written.
+    /// Iterates over the remaining entries with their indexes.
     fn written<'a>(&self, unpacked: &'a [u8]) -> impl Iterator<Item = (usize, Written<'a>)> {
         let mut place = 0;
         let all = (0..self.hashes.len()).map(move |index| (index, Written::read(unpacked, &mut place)));
         all.filter(|(index, _)| !self.is_gone(*index))
     }
 
-    /// Whether somebody may be among them. Mostly right where it says yes, always where it says no.
+    /// Returns whether the chunk may contain the user. It can give false positives, but no false negatives.
     pub fn may_hold(&self, id: &UserId) -> bool {
         let hash = short_hash(id);
         self.hashes.iter().enumerate().any(|(index, other)| *other == hash && !self.is_gone(index))
     }
 
-    /// One of them.
+    /// Returns a copy of one user.
     pub fn get(&self, id: &UserId) -> Option<ColdUser> {
         if !self.may_hold(id) {
             return None;
         }
         let unpacked = self.unpack();
-        self.written(&unpacked).find(|(_, written)| written.id == id.as_str()).map(|(_, written)| written.sleeper(&unpacked))
+        self.written(&unpacked).find(|(_, written)| written.id == id.as_str()).map(|(_, written)| written.cold_user(&unpacked))
     }
 
-    /// Lets one go; beside it, for whom something is due first of those who stay.
+    /// Removes and returns a user, along with the expiry index entry of the remaining user that is due first.
     pub fn take(&mut self, id: &UserId) -> Option<(ColdUser, Option<(LedgerTime, UserId)>)> {
         if !self.may_hold(id) {
             return None;
@@ -190,10 +192,10 @@ impl ColdUsers {
         let unpacked = self.unpack();
         let (index, found) = self.written(&unpacked).find(|(_, written)| written.id == id.as_str())?;
         self.gone |= 1 << index;
-        Some((found.sleeper(&unpacked), self.first_due_of(&unpacked)))
+        Some((found.cold_user(&unpacked), self.first_due_of(&unpacked)))
     }
 
-    /// For whom something is due first.
+    /// Returns the expiry index entry of the remaining user that is due first.
     pub fn first_due(&self) -> Option<(LedgerTime, UserId)> {
         self.first_due_of(&self.unpack())
     }

@@ -1,4 +1,4 @@
-//! What the ledger keeps of an engagement: all of it, payload included, in one piece of memory that its deliveries share. An [`Engagement`] goes in, and can be had back.
+//! The stored form of an [`Engagement`]: all fields and the payload in one allocation, which its deliveries share.
 
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -9,7 +9,7 @@ use crate::ledger::model::engagement::{Engagement, Payload, Scope, SettleOn, Tar
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 
-// Where things are. Behind the head stand those of the numbers that it has, the id, and the payload.
+// Offsets in the header. It is followed by the optional numbers, the optional extension, the ID and the payload.
 const FINGERPRINT_BYTES: usize = 8;
 const STEPS: usize = 8;
 const PRIORITY: usize = 9;
@@ -18,31 +18,32 @@ const ID_LENGTH: usize = 11;
 const HEAD_BYTES: usize = 12;
 const NUMBER_BYTES: usize = 8;
 
-// What the flags say.
+// Bits of the flags byte.
 const COMPLETED: u8 = 1;
 const DEVICE: u8 = 1 << 1;
 const ALL: u8 = 1 << 2;
-/// The numbers, in the order in which they stand.
+/// Presence bits of the optional numbers, in storage order.
 const WINDOW: u8 = 1 << 3;
 const TTL: u8 = 1 << 4;
 const NOT_BEFORE: u8 = 1 << 5;
 const MAX_OFFERS: u8 = 1 << 6;
 const SNOOZE: u8 = 1 << 7;
 const NUMBERS: u8 = WINDOW | TTL | NOT_BEFORE | MAX_OFFERS | SNOOZE;
-/// Beside the steps, of which there are fewer: behind the numbers stand more flags, and what those say.
+/// Set in the steps byte, whose top bit is unused, if an extension follows the numbers. The extension starts with a
+/// second flags byte, whose bits are defined below.
 const HAS_MORE: u8 = 1 << 7;
 
 const FOREVER: u8 = 1;
-/// More numbers, in the order in which they stand.
+/// Presence bits of the extension's numbers, in storage order.
 const REVISION: u8 = 1 << 1;
 const CAMPAIGN: u8 = 1 << 2;
 const SPACING: u8 = 1 << 3;
 const UNSEEN_AFTER: u8 = 1 << 4;
 const MORE_NUMBERS: u8 = REVISION | CAMPAIGN | SPACING | UNSEEN_AFTER;
-/// Behind them stands the name of the group, with its length before it.
+/// The extension ends with a length-prefixed group name.
 const GROUP: u8 = 1 << 5;
 
-/// An engagement, packed. Invariant: laid out as [`Content::read`] checks it.
+/// A packed engagement. Invariant: the bytes pass the checks in [`Content::read`].
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Content(Arc<[u8]>);
 
@@ -76,8 +77,8 @@ impl Content {
         let more_bytes = if more == 0 { 0 } else { 1 + numbers_bytes(more & MORE_NUMBERS) + group.map_or(0, |group| 1 + group.len()) };
         let head_bytes = HEAD_BYTES + numbers_bytes(flags & NUMBERS) + more_bytes;
         let mut packed: Arc<[u8]> = std::iter::repeat_n(0, head_bytes + id.len() + payload.len()).collect();
-        // In place: what is built elsewhere first is asked for and copied twice.
-        let mut rest = Arc::get_mut(&mut packed).expect("nobody else has it yet");
+        // Write in place. Building a `Vec` first would allocate and copy twice.
+        let mut rest = Arc::get_mut(&mut packed).expect("the new allocation is not shared yet");
         let mut put = |bytes: &[u8]| {
             let (place, behind) = std::mem::take(&mut rest).split_at_mut(bytes.len());
             place.copy_from_slice(bytes);
@@ -99,7 +100,7 @@ impl Content {
         Content(packed)
     }
 
-    /// Takes what was packed before. `None`: it is not laid out so.
+    /// Validates packed bytes. Returns `None` if they are malformed.
     fn read(packed: &[u8]) -> Option<Content> {
         let (_, rest) = packed.split_at_checked(id_start(packed)?)?;
         let (id, _) = rest.split_at_checked(usize::from(packed[ID_LENGTH]))?;
@@ -111,7 +112,7 @@ impl Content {
     }
 
     pub fn fingerprint(&self) -> u64 {
-        u64::from_le_bytes(self.0[..FINGERPRINT_BYTES].try_into().expect("it has that many bytes"))
+        u64::from_le_bytes(self.0[..FINGERPRINT_BYTES].try_into().expect("the slice is eight bytes long"))
     }
 
     pub fn steps(&self) -> u8 {
@@ -134,7 +135,7 @@ impl Content {
         if self.has(ALL) { Targets::All } else { Targets::Active }
     }
 
-    /// How long it can be delivered, where it says so itself.
+    /// Returns the length of the engagement's own window, if it has one.
     pub fn window(&self) -> Option<Millis> {
         self.number(WINDOW).map(Millis)
     }
@@ -143,12 +144,12 @@ impl Content {
         self.number(TTL).map(Millis)
     }
 
-    /// 0: none was given.
+    /// Returns the revision, or 0 if there is none.
     pub fn revision(&self) -> u64 {
         self.further(REVISION).unwrap_or(0)
     }
 
-    /// The number of the campaign that it belongs to.
+    /// Returns the number of the engagement's campaign.
     pub fn campaign(&self) -> Option<u64> {
         self.further(CAMPAIGN)
     }
@@ -174,7 +175,6 @@ impl Content {
         Some(&self.0[start + 1..start + 1 + usize::from(self.0[start])])
     }
 
-    /// Whether it brings its own window.
     pub fn has_own_window(&self) -> bool {
         self.has(WINDOW)
     }
@@ -191,7 +191,7 @@ impl Content {
         self.number(SNOOZE).map(Millis)
     }
 
-    /// Whether nothing of its id is published to this person again.
+    /// Returns whether the engagement was published with `window: "forever"`.
     pub fn is_forever(&self) -> bool {
         self.more() & FOREVER != 0
     }
@@ -204,12 +204,12 @@ impl Content {
         self.id_bytes() == id.as_bytes()
     }
 
-    /// The payload; shared, not copied.
+    /// Returns the payload without copying it.
     pub fn payload(&self) -> Payload {
         Payload(Bytes::from_owner(Arc::clone(&self.0)).slice(self.payload_start()..))
     }
 
-    /// The bytes of id and payload.
+    /// Returns the combined size of the ID and the payload.
     pub fn text_bytes(&self) -> usize {
         self.0.len() - self.id_start()
     }
@@ -219,18 +219,18 @@ impl Content {
     }
 
     fn number(&self, number: u8) -> Option<u64> {
-        // Those with lower flags stand before it.
+        // Numbers with lower flag bits are stored first.
         self.has(number).then(|| self.number_at(HEAD_BYTES + numbers_bytes(self.0[FLAGS] & NUMBERS & (number - 1))))
     }
 
-    /// The same, of those behind the further flags.
+    /// Like `number`, for the extension's numbers.
     fn further(&self, number: u8) -> Option<u64> {
         let more = self.more();
         (more & number != 0).then(|| self.number_at(self.more_start() + 1 + numbers_bytes(more & MORE_NUMBERS & (number - 1))))
     }
 
     fn number_at(&self, start: usize) -> u64 {
-        u64::from_le_bytes(self.0[start..start + NUMBER_BYTES].try_into().expect("it has that many bytes"))
+        u64::from_le_bytes(self.0[start..start + NUMBER_BYTES].try_into().expect("the slice is eight bytes long"))
     }
 
     fn more_start(&self) -> usize {
@@ -242,7 +242,7 @@ impl Content {
     }
 
     fn id_start(&self) -> usize {
-        id_start(&self.0).expect("invariant: it is laid out so")
+        id_start(&self.0).expect("invariant: the content is well formed")
     }
 
     fn payload_start(&self) -> usize {
@@ -254,7 +254,7 @@ impl Content {
     }
 }
 
-/// Where the id begins. `None`: it ends before.
+/// Returns the offset of the ID, or `None` if the bytes are truncated.
 fn id_start(packed: &[u8]) -> Option<usize> {
     let more_start = HEAD_BYTES + numbers_bytes(packed.get(FLAGS)? & NUMBERS);
     if packed[STEPS] & HAS_MORE == 0 {
@@ -265,7 +265,7 @@ fn id_start(packed: &[u8]) -> Option<usize> {
     if more & GROUP == 0 { Some(group_start) } else { Some(group_start + 1 + usize::from(*packed.get(group_start)?)) }
 }
 
-/// How long the numbers are that these flags say are there.
+/// Returns the size of the numbers whose presence bits are set.
 fn numbers_bytes(flags: u8) -> usize {
     flags.count_ones() as usize * NUMBER_BYTES
 }
@@ -285,11 +285,12 @@ impl Serialize for Content {
 impl<'de> Deserialize<'de> for Content {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let packed = <&[u8]>::deserialize(deserializer)?;
-        Content::read(packed).ok_or_else(|| serde::de::Error::custom("an engagement is not laid out as one"))
+        Content::read(packed).ok_or_else(|| serde::de::Error::custom("packed engagement is malformed"))
     }
 }
 
-/// Contents that came lately: what is published to many users is kept once. Derived; what it has forgotten is kept once more, and means the same.
+/// A cache of recent contents, so that an engagement published to many users is stored once. A miss only costs memory
+/// and does not change the logical state.
 #[derive(Clone, Debug)]
 pub(crate) struct RecentContents {
     slots: Vec<Option<Content>>,
@@ -297,17 +298,17 @@ pub(crate) struct RecentContents {
 
 impl Default for RecentContents {
     fn default() -> Self {
-        RecentContents::with_room(64)
+        RecentContents::with_capacity(64)
     }
 }
 
 impl RecentContents {
-    /// For so many, and not two whose fingerprints leave the same rest.
-    pub fn with_room(count: usize) -> RecentContents {
+    /// Creates a direct-mapped cache with `count` slots, indexed by fingerprint.
+    pub fn with_capacity(count: usize) -> RecentContents {
         RecentContents { slots: vec![None; count] }
     }
 
-    /// This content, or one that is equal and was there before.
+    /// Returns an equal cached content, or caches and returns this one.
     pub fn share(&mut self, content: Content) -> Content {
         let place = (content.fingerprint() % self.slots.len() as u64) as usize;
         match &self.slots[place] {
@@ -345,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn all_of_an_engagement_can_be_had_back() {
+    fn content_round_trips() {
         for flags in 0..2 * 256_u16 {
             let engagement = Engagement { is_forever: flags > 255, ..engagement(flags as u8) };
             let content = Content::of(&engagement);
@@ -375,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_short_or_has_no_id_is_refused() {
+    fn read_rejects_truncated_bytes_and_invalid_id() {
         let content = Content::of(&engagement(WINDOW));
         for length in 0..content.payload_start() {
             assert_eq!(Content::read(&content.0[..length]), None);
@@ -389,11 +390,11 @@ mod tests {
     }
 
     #[test]
-    fn what_is_published_to_many_is_kept_once() {
-        let mut lately = RecentContents::default();
-        let first = lately.share(Content::of(&engagement(0)));
-        assert!(Arc::ptr_eq(&first.0, &lately.share(Content::of(&engagement(0))).0));
-        // The same fingerprint, and another content.
-        assert!(!Arc::ptr_eq(&first.0, &lately.share(Content::of(&engagement(TTL))).0));
+    fn equal_contents_share_one_allocation() {
+        let mut recent = RecentContents::default();
+        let first = recent.share(Content::of(&engagement(0)));
+        assert!(Arc::ptr_eq(&first.0, &recent.share(Content::of(&engagement(0))).0));
+        // Same fingerprint, different content.
+        assert!(!Arc::ptr_eq(&first.0, &recent.share(Content::of(&engagement(TTL))).0));
     }
 }

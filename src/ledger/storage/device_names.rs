@@ -1,16 +1,16 @@
-//! The devices that a user's records name: each once, however many records name it.
+//! Interns the device IDs in a user's settled records, so that each ID is stored once.
 
 use super::packed::Name;
 use crate::ledger::model::ids::DeviceId;
 
-/// A table of names. A place that is free is used again.
+/// A reference-counted table of device IDs. Free slots are reused.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Names(Vec<Entry>);
 
 #[derive(Clone, Debug)]
 struct Entry {
     device: DeviceId,
-    /// 0: the place is free.
+    /// 0 if the slot is free.
     uses: u32,
 }
 
@@ -19,11 +19,11 @@ impl Names {
         &self.0[name.0 as usize].device
     }
 
-    /// One more record names this device.
+    /// Adds a reference to the device and returns its index.
     pub fn take(&mut self, device: &DeviceId) -> Name {
         let known = self.0.iter().position(|entry| entry.uses > 0 && entry.device == *device);
         let place = known.or_else(|| self.0.iter().position(|entry| entry.uses == 0)).unwrap_or_else(|| {
-            // Most users have one: no room is made for more ahead of time.
+            // Most users have one device, so allocate little spare capacity.
             self.0.reserve_exact(1 + self.0.len() / 4);
             self.0.push(Entry { device: device.clone(), uses: 0 });
             self.0.len() - 1
@@ -36,7 +36,7 @@ impl Names {
         Name(place as u32)
     }
 
-    /// One record less names it.
+    /// Removes one reference.
     pub fn release(&mut self, name: Name) {
         self.0[name.0 as usize].uses -= 1;
         while self.0.last().is_some_and(|entry| entry.uses == 0) {
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_stands_once_and_its_place_is_used_again() {
+    fn names_are_interned_and_slots_reused() {
         let device = |number: u32| DeviceId::parse(&format!("d{number}")).expect("a valid id");
         let mut names = Names::default();
         let (first, second) = (names.take(&device(1)), names.take(&device(2)));

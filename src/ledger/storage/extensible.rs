@@ -1,8 +1,13 @@
-//! How a struct gets new fields while what was written before is still read, and is still written where nothing new is said.
+//! Adds fields to a serialized struct while staying compatible with older versions.
 //!
-//! The bytes of a struct are its fields one behind the other, without names or a count. So one that has grown since it was released is written as it was then, while its newer fields
-//! say nothing; else as a 0, the number of fields that follow, and those: all, or as many as a version since had, where the newer ones say nothing. That 0 can't be the first
-//! field of the released form, which is an id (never empty) or a number that is never 0. A newer field has a default, and stands behind all others.
+//! The binary format writes a struct's fields in order, without names or a count. An extensible struct has two forms:
+//!
+//! - The original form has only the fields of rule version 1. It is written while all newer fields have their defaults.
+//! - The extended form is a 0 marker, a field count, and that many fields. The count is the lowest one that some rule
+//!   version defined and that covers all non-default fields.
+//!
+//! The marker is unambiguous because the first field of the original form is a non-empty ID or a non-zero number. A new
+//! field must have a default and must come after all existing fields.
 
 use serde::de::value::{BorrowedStrDeserializer, U64Deserializer};
 use serde::de::{DeserializeSeed, Deserializer, Error as _, SeqAccess, Visitor};
@@ -11,23 +16,28 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::marker::PhantomData;
 
-/// Most fields that a struct may have.
+/// Maximum number of fields, because the count is one byte.
 const FIELDS_MAX: usize = u8::MAX as usize;
 
-/// The fields of a struct, all of them, as its derived code writes and reads them.
+/// A struct with both forms. `write` and `read` are its derived serde code, which handles all fields.
 pub(crate) trait Extensible: Sized {
-    /// How many it had when it was released.
+    /// The number of fields in the original form.
     const RELEASED_COUNT: usize;
 
-    /// How many of its fields say all of it: as many as it had when it was released, or in a version since.
+    /// Returns the number of fields that must be written, or `usize::MAX` for all of them.
     fn needed_count(&self) -> usize;
     fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error>;
     fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error>;
 }
 
-/// Has a struct with `#[serde(remote = "Self")]` written and read in these forms. `first` is what its first field is, as text or as a number. `until` has the counts of fields of versions
-/// since then, lowest first, and whether those say all of it: who knows no more must be able to read it.
-macro_rules! grown {
+/// Implements `Serialize` and `Deserialize` with both forms for a struct that has `#[serde(remote = "Self")]`.
+///
+/// - `released`: the number of fields in the original form.
+/// - `first`: the type to decode the first field as, either `&'de str` or `u64`.
+/// - `as_released`: returns whether the original form can represent the value.
+/// - `until N`: returns whether the first `N` fields can represent the value, so that a version with only those fields
+///   can read it. List these in ascending order.
+macro_rules! impl_extensible {
     ($name:ident, released: $count:expr, first: $first:ty, as_released: $as_released:expr $(, until $later:literal: $says_all:expr)*) => {
         impl $crate::ledger::storage::extensible::Extensible for $name {
             const RELEASED_COUNT: usize = $count;
@@ -68,7 +78,7 @@ macro_rules! grown {
         }
     };
 }
-pub(crate) use grown;
+pub(crate) use impl_extensible;
 
 pub(crate) fn serialize<T: Extensible, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
     if serializer.is_human_readable() {
@@ -85,25 +95,25 @@ pub(crate) fn deserialize<'de, T: Extensible, F: First<'de>, D: Deserializer<'de
     if deserializer.is_human_readable() {
         return T::read(deserializer);
     }
-    // The mark and the count may stand before the fields. Whoever reads stops behind the last one.
+    // Allow for the marker and the count. The visitor stops after the last field.
     deserializer.deserialize_tuple(FIELDS_MAX + 2, Forms::<T, F>(PhantomData))
 }
 
 #[derive(Clone, Copy)]
 enum Form {
-    /// So many fields, and nothing else.
+    /// The original form, with this many fields.
     Released(usize),
-    /// A mark, and as many fields as are needed, or all there are.
+    /// The extended form, with at most this many fields.
     Later(usize),
 }
 
-/// Writes one struct, and nothing but a struct.
+/// A serializer that writes one struct in the given form and rejects all other types.
 struct Writer<S> {
     serializer: S,
     form: Form,
 }
 
-/// The fields that are written.
+/// Writes the first `left` fields and skips the rest.
 struct FieldWriter<T> {
     fields: T,
     left: usize,
@@ -113,7 +123,7 @@ macro_rules! no_struct {
     ($($name:ident($($argument:ident: $kind:ty),*) -> $result:ty;)*) => {
         $(fn $name(self, $($argument: $kind),*) -> Result<$result, S::Error> {
             $(let _ = $argument;)*
-            Err(S::Error::custom("only a struct can have grown"))
+            Err(S::Error::custom("only structs are extensible"))
         })*
     };
 }
@@ -209,9 +219,9 @@ impl<T: SerializeTuple> SerializeStruct for FieldWriter<T> {
     }
 }
 
-/// What the first field is, where it is read before anybody knows which form it belongs to.
+/// The type of the first value, which must be decoded before the form is known.
 pub(crate) trait First<'de>: Deserialize<'de> {
-    /// Whether it is no field, but says that the whole form follows.
+    /// Returns whether the value is the marker of the extended form rather than a field.
     fn is_mark(&self) -> bool;
     fn give<S: DeserializeSeed<'de>, E: serde::de::Error>(self, to: S) -> Result<S::Value, E>;
 }
@@ -236,18 +246,18 @@ impl<'de> First<'de> for u64 {
     }
 }
 
-/// Reads either form.
+/// A visitor that reads either form.
 struct Forms<T, F>(PhantomData<(T, F)>);
 
 impl<'de, T: Extensible, F: First<'de>> Visitor<'de> for Forms<T, F> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a struct of this version or an earlier one")
+        f.write_str("a struct written by this or an earlier version")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut written: A) -> Result<T, A::Error> {
-        let missing = || A::Error::custom("it ends early");
+        let missing = || A::Error::custom("unexpected end of data");
         let first: F = written.next_element()?.ok_or_else(missing)?;
         if first.is_mark() {
             let count: u8 = written.next_element()?.ok_or_else(missing)?;
@@ -257,7 +267,7 @@ impl<'de, T: Extensible, F: First<'de>> Visitor<'de> for Forms<T, F> {
     }
 }
 
-/// Gives so many fields, and no more.
+/// A deserializer that yields exactly `left` fields.
 struct FieldReader<F, A> {
     written: A,
     first: Option<F>,
@@ -268,7 +278,7 @@ impl<'de, F: First<'de>, A: SeqAccess<'de>> Deserializer<'de> for FieldReader<F,
     type Error = A::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, _visitor: V) -> Result<V::Value, A::Error> {
-        Err(A::Error::custom("only a struct can have grown"))
+        Err(A::Error::custom("only structs are extensible"))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -278,7 +288,7 @@ impl<'de, F: First<'de>, A: SeqAccess<'de>> Deserializer<'de> for FieldReader<F,
         visitor: V,
     ) -> Result<V::Value, A::Error> {
         if self.left > known.len() {
-            return Err(A::Error::custom("a later version wrote it"));
+            return Err(A::Error::custom("data was written by a newer version"));
         }
         visitor.visit_seq(self)
     }
@@ -326,7 +336,7 @@ mod tests {
         #[serde(default)]
         colour: Option<String>,
     }
-    grown!(Now, released: 2, first: &'de str, as_released: |now| now.colour.is_none());
+    impl_extensible!(Now, released: 2, first: &'de str, as_released: |now| now.colour.is_none());
 
     #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
     #[serde(remote = "Self")]
@@ -338,25 +348,25 @@ mod tests {
         #[serde(default)]
         weight: u32,
     }
-    grown!(Later, released: 2, first: &'de str, as_released: |later| later.colour.is_none() && later.weight == 0, until 3: |later| later.weight == 0);
+    impl_extensible!(Later, released: 2, first: &'de str, as_released: |later| later.colour.is_none() && later.weight == 0, until 3: |later| later.weight == 0);
 
     fn now(colour: Option<&str>) -> Now {
         Now { name: "a".to_owned(), size: 7, colour: colour.map(str::to_owned) }
     }
 
     #[test]
-    fn what_says_nothing_new_is_written_as_it_was_released() {
+    fn default_fields_keep_the_original_form() {
         let released = postcard::to_stdvec(&(Released { name: "a".to_owned(), size: 7 }, 9_u8)).unwrap();
         assert_eq!(postcard::to_stdvec(&(now(None), 9_u8)).unwrap(), released);
         assert_eq!(postcard::from_bytes::<(Now, u8)>(&released), Ok((now(None), 9)));
     }
 
     #[test]
-    fn each_version_reads_the_one_before_and_refuses_the_next() {
+    fn version_reads_older_form_and_rejects_newer() {
         let bytes = postcard::to_stdvec(&(now(Some("red")), 9_u8)).unwrap();
         assert_eq!(postcard::from_bytes::<(Now, u8)>(&bytes), Ok((now(Some("red")), 9)));
         let later = Later { name: "a".to_owned(), size: 7, colour: Some("red".to_owned()), weight: 0 };
-        assert_eq!(postcard::to_stdvec(&(&later, 9_u8)).unwrap(), bytes, "what says nothing newer is written for the version before");
+        assert_eq!(postcard::to_stdvec(&(&later, 9_u8)).unwrap(), bytes, "a default newest field keeps the previous form");
         assert_eq!(postcard::from_bytes::<(Later, u8)>(&bytes), Ok((later, 9)));
         let later = postcard::to_stdvec(&Later { name: "a".to_owned(), size: 7, colour: None, weight: 3 }).unwrap();
         assert!(postcard::from_bytes::<Now>(&later).is_err());

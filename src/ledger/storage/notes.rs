@@ -1,4 +1,6 @@
-//! Small texts that the shell has replicated: what they say is the shell's business. A change names the revision that it was made of, so that of two at once one is told so.
+//! Notes: small replicated values that other modules store in a shard, such as webhook definitions.
+//!
+//! The ledger does not interpret them. A write is a compare-and-swap on the note's revision.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -6,37 +8,37 @@ use std::collections::BTreeMap;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::NoteName;
 
-/// Most notes of a shard.
+/// Maximum number of notes in a shard.
 pub const NOTES_MAX: usize = 64;
 
-/// A note.
+/// An opaque value with its revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
-    /// No other text of this shard's notes ever had it.
+    /// Unique among all writes to this shard's notes.
     pub revision: u64,
     pub text: Payload,
 }
 
-/// All of them, by name.
+/// A shard's notes, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notes {
     last_revision: u64,
     by_name: BTreeMap<NoteName, Note>,
 }
 
-/// What became of a change.
+/// The result of writing a note.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NoteReply {
-    /// It has this revision now.
+    /// The write succeeded and has this revision.
     Written(u64),
-    /// It was another one than that which the change was made of; nothing changed. 0: there is none.
+    /// The write was rejected because the note has this other revision. 0 means that the note does not exist.
     Another(u64),
-    /// There are as many as may be.
+    /// The limit on notes was reached.
     Full,
 }
 
 impl Notes {
-    /// Writes or takes away a note, if it still has the revision `seen`. 0: there was none.
+    /// Writes or deletes a note if its revision is still `seen`. Pass 0 for a note that does not exist yet.
     pub(crate) fn write(&mut self, name: NoteName, seen: u64, text: Option<Payload>) -> NoteReply {
         let revision = self.by_name.get(&name).map_or(0, |note| note.revision);
         if revision != seen {
@@ -53,7 +55,7 @@ impl Notes {
         NoteReply::Written(self.last_revision)
     }
 
-    /// Gives notes other texts; none: a note stays as it is.
+    /// Replaces the text of each note for which `new_text` returns a value.
     pub(crate) fn reword(&mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) {
         for (name, note) in &mut self.by_name {
             if let Some(text) = new_text(name, &note.text) {
@@ -63,7 +65,7 @@ impl Notes {
         }
     }
 
-    /// Each with its name.
+    /// Iterates over the notes with their names.
     pub fn iter(&self) -> impl Iterator<Item = (&NoteName, &Note)> {
         self.by_name.iter()
     }

@@ -1,4 +1,5 @@
-//! A settled delivery in about fifty bytes, and back. Records stand one behind the other, each with its length before it. Pure bytes: which record goes where is `remembered`'s.
+//! The byte format of a settled record, about 50 bytes each. Records are length-prefixed and concatenated.
+//! `settled_records` decides their order and chunking.
 
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
@@ -7,32 +8,32 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::settled::{Settled, Times, Turn};
 
-/// A device's place in the user's table of names.
+/// An index into the user's table of device names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Name(pub u32);
 
 const STATES: [State; 5] = [State::Completed, State::Dismissed, State::Expired, State::Withdrawn, State::Dropped];
 const WINDOW_BYTES: usize = 8;
 const FINGERPRINT_BYTES: usize = 8;
-// Two bytes of marks: state and the rest, and the reason.
+// The layout of the first marks byte: the state and four flags. The second byte holds the reason.
 const STATE_BITS: u8 = 0b0111;
 const DEVICE: u8 = 1 << 3;
 const MAY_BE_CARRIED: u8 = 1 << 4;
 const OF_CAMPAIGN: u8 = 1 << 5;
-/// Its turn stands at the end.
+/// The record ends with a campaign turn.
 const TURN: u8 = 1 << 6;
 
-/// Most bytes of a record: one tells its length.
+/// Maximum size of a record, because its length prefix is one byte.
 const RECORD_BYTES_MAX: usize = u8::MAX as usize;
 
-/// A record, packed and as short as it is.
+/// An encoded record in a stack buffer.
 pub(crate) struct Packed {
     bytes: [u8; RECORD_BYTES_MAX + 1],
     length: usize,
 }
 
 impl Packed {
-    /// Packs a record whose device stands at `name` in the table.
+    /// Encodes a record. `name` is the index of its device in the name table.
     pub fn of(record: &Settled, name: Option<Name>) -> Packed {
         let mut packed = Packed { bytes: [0; RECORD_BYTES_MAX + 1], length: 1 };
         let id = record.id.as_bytes();
@@ -41,7 +42,7 @@ impl Packed {
         packed.put(&record.window.0.to_le_bytes());
         packed.put(&record.fingerprint.to_le_bytes());
         let state = STATES.iter().position(|state| *state == record.state).expect("invariant: a settled delivery has a settled state");
-        let reason = record.reason.map_or(0, |reason| 1 + Reason::ALL.iter().position(|known| *known == reason).expect("all are listed"));
+        let reason = record.reason.map_or(0, |reason| 1 + Reason::ALL.iter().position(|known| *known == reason).expect("`Reason::ALL` lists every reason"));
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let device = flag(record.scope == Scope::Device, DEVICE);
         let carried = flag(record.times.may_be_carried, MAY_BE_CARRIED);
@@ -71,7 +72,7 @@ impl Packed {
         self.length += bytes.len();
     }
 
-    /// Seven bits to a byte, lowest first.
+    /// Writes an unsigned LEB128 varint.
     fn put_number(&mut self, number: u64) {
         let mut rest = number;
         while rest >= 0x80 {
@@ -82,7 +83,7 @@ impl Packed {
     }
 }
 
-/// Small numbers for what is a little above or below 0.
+/// Zigzag-encodes a signed difference, so that values near zero give short varints.
 fn zigzag(number: u64) -> u64 {
     (number << 1) ^ ((number as i64 >> 63) as u64)
 }
@@ -91,11 +92,11 @@ fn unzigzag(number: u64) -> u64 {
     (number >> 1) ^ (number & 1).wrapping_neg()
 }
 
-/// A packed record, where it stands.
+/// A borrowed encoded record.
 #[derive(Clone, Copy)]
 pub(crate) struct Slot<'a>(&'a [u8]);
 
-/// The records of a piece of memory.
+/// An iterator over concatenated records.
 pub(crate) struct Slots<'a>(pub &'a [u8]);
 
 impl<'a> Iterator for Slots<'a> {
@@ -134,7 +135,7 @@ impl<'a> Slot<'a> {
         self.tail().name
     }
 
-    /// All but the device, which the table knows.
+    /// Decodes the record, except for the device, which the caller looks up in the name table.
     pub fn record(self) -> Settled {
         let id = EngagementId::checked(std::str::from_utf8(self.id_bytes()).expect("invariant: an id is UTF-8"));
         let (marks, Tail { times, sequence, turn, .. }) = (self.marks(), self.tail());
@@ -160,7 +161,7 @@ impl<'a> Slot<'a> {
     }
 
     fn fixed(self, start: usize) -> u64 {
-        u64::from_le_bytes(self.0[start..start + WINDOW_BYTES].try_into().expect("it has that many bytes"))
+        u64::from_le_bytes(self.0[start..start + WINDOW_BYTES].try_into().expect("the slice is eight bytes long"))
     }
 
     fn marks_start(self) -> usize {
@@ -186,7 +187,7 @@ impl<'a> Slot<'a> {
     }
 }
 
-/// The numbers at the end of a record.
+/// The variable-length fields at the end of a record.
 struct Tail {
     times: Times,
     sequence: u64,
@@ -212,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_record_reads_as_it_was_packed_whatever_its_numbers() {
+    fn record_round_trips_with_extreme_values() {
         let times = [0, 1, 1_790_000_000_000, u64::MAX];
         for (place, state) in STATES.into_iter().enumerate() {
             for settled_at in times {
@@ -254,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn a_usual_record_takes_about_fifty_bytes() {
+    fn typical_record_takes_fifty_bytes() {
         let record = Settled {
             id: EngagementId::parse("survey-000000001").expect("a valid id"),
             window: WindowId(1_790_000_000_000 * 1_024),

@@ -1,4 +1,5 @@
-//! The settled deliveries of one user: packed, in pieces of some dozens, so that a record takes about fifty bytes and putting one in or forgetting one touches one piece.
+//! The settled records of one user, packed to about 50 bytes each. They are stored in chunks of a few dozen, so that an
+//! insert or removal rewrites only one chunk.
 
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -11,26 +12,27 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::user::settled::Settled;
 
-/// A piece with more is cut in two.
-const PIECE_COUNT_MAX: u32 = 64;
+/// A chunk with more records is split in two.
+const CHUNK_LEN_MAX: u32 = 64;
 
 /// The records of one user.
 #[derive(Clone, Default)]
 pub(crate) struct SettledRecords {
-    /// Invariant: none is empty; all records together are sorted by id, window, device, so that a key is found by bisection. How they are cut into pieces means nothing.
-    pieces: Vec<RecordChunk>,
-    /// Invariant: names the devices of the records, and no others.
+    /// Invariant: no chunk is empty, and the records are sorted by ID, window and device for binary search. Chunk
+    /// boundaries are not observable.
+    chunks: Vec<RecordChunk>,
+    /// Invariant: contains exactly the devices that the records refer to.
     names: Names,
 }
 
-/// Records that stand together.
+/// A run of consecutive packed records.
 #[derive(Clone)]
 struct RecordChunk {
     packed: Box<[u8]>,
     count: u32,
-    /// Invariant: how many of them are never forgotten.
+    /// Invariant: the number of permanent records.
     forever_count: u32,
-    /// Invariant: the earliest time at which one of them may be forgotten, under the carry in force.
+    /// Invariant: the earliest expiry time of any record, under the current carry.
     forget_due: LedgerTime,
 }
 
@@ -41,46 +43,46 @@ impl RecordChunk {
             count += 1;
             forever_count += u32::from(slot.times().is_forever());
         }
-        let mut piece = RecordChunk { packed, count, forever_count, forget_due: LedgerTime(0) };
-        piece.reckon_due(carry);
-        piece
+        let mut chunk = RecordChunk { packed, count, forever_count, forget_due: LedgerTime(0) };
+        chunk.recompute_due(carry);
+        chunk
     }
 
     fn slots(&self) -> Slots<'_> {
         Slots(&self.packed)
     }
 
-    fn reckon_due(&mut self, carry: Millis) {
+    fn recompute_due(&mut self, carry: Millis) {
         let due = self.slots().map(|slot| slot.times().forget_at(carry)).min();
-        self.forget_due = due.expect("invariant: a piece is not empty");
+        self.forget_due = due.expect("invariant: a chunk is not empty");
     }
 }
 
 impl SettledRecords {
     pub fn len(&self) -> usize {
-        self.pieces.iter().map(|piece| piece.count as usize).sum()
+        self.chunks.iter().map(|chunk| chunk.count as usize).sum()
     }
 
-    /// How many are never forgotten.
+    /// Returns the number of permanent records.
     pub fn forever_count(&self) -> usize {
-        self.pieces.iter().map(|piece| piece.forever_count as usize).sum()
+        self.chunks.iter().map(|chunk| chunk.forever_count as usize).sum()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.pieces.is_empty()
+        self.chunks.is_empty()
     }
 
-    /// All of them, in order.
+    /// Iterates over all records in sorted order.
     pub fn iter(&self) -> impl Iterator<Item = Settled> {
         self.slots().map(|slot| self.record(slot))
     }
 
-    /// The records of one engagement id, in the order of their windows.
+    /// Iterates over the records of one engagement ID, in window order.
     pub fn of(&self, id: &EngagementId) -> impl Iterator<Item = Settled> {
         let id = id.as_bytes();
-        // Those of an id may begin in the piece before the first one that begins with it.
-        let later = self.pieces.partition_point(|piece| first_id(piece) < id);
-        let slots = self.pieces[later.saturating_sub(1)..].iter().flat_map(RecordChunk::slots);
+        // The ID's records may start in the chunk before the first chunk that starts with the ID.
+        let later = self.chunks.partition_point(|chunk| first_id(chunk) < id);
+        let slots = self.chunks[later.saturating_sub(1)..].iter().flat_map(RecordChunk::slots);
         slots.skip_while(move |slot| slot.id_bytes() < id).take_while(move |slot| slot.id_bytes() == id).map(|slot| self.record(slot))
     }
 
@@ -90,66 +92,66 @@ impl SettledRecords {
 
     pub fn insert(&mut self, record: &Settled, carry: Millis) {
         let order = (record.id.as_bytes(), record.window, record.device.as_ref());
-        let after = self.pieces.partition_point(|piece| piece.slots().next().is_some_and(|slot| self.order(slot) <= order));
+        let after = self.chunks.partition_point(|chunk| chunk.slots().next().is_some_and(|slot| self.order(slot) <= order));
         let before_bytes: usize = match after.checked_sub(1) {
-            Some(place) => self.pieces[place].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum(),
+            Some(place) => self.chunks[place].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum(),
             None => 0,
         };
         let packed = Packed::of(record, record.device.as_ref().map(|device| self.names.take(device)));
         let forget_at = record.times.forget_at(carry);
-        if self.pieces.is_empty() {
-            // Most users have one piece: no room is made for more ahead of time.
-            self.pieces.reserve_exact(1);
-            return self.pieces.push(RecordChunk::of(packed.as_bytes().into(), carry));
+        if self.chunks.is_empty() {
+            // Most users have one chunk, so do not allocate spare capacity.
+            self.chunks.reserve_exact(1);
+            return self.chunks.push(RecordChunk::of(packed.as_bytes().into(), carry));
         }
         let place = after.saturating_sub(1);
-        let piece = &mut self.pieces[place];
-        let (before, behind) = piece.packed.split_at(before_bytes);
-        piece.packed = [before, packed.as_bytes(), behind].concat().into();
-        piece.count += 1;
-        piece.forever_count += u32::from(record.times.is_forever());
-        piece.forget_due = piece.forget_due.min(forget_at);
-        if piece.count > PIECE_COUNT_MAX {
+        let chunk = &mut self.chunks[place];
+        let (before, behind) = chunk.packed.split_at(before_bytes);
+        chunk.packed = [before, packed.as_bytes(), behind].concat().into();
+        chunk.count += 1;
+        chunk.forever_count += u32::from(record.times.is_forever());
+        chunk.forget_due = chunk.forget_due.min(forget_at);
+        if chunk.count > CHUNK_LEN_MAX {
             self.cut(place, carry);
         }
     }
 
-    /// When the next record may be forgotten.
+    /// Returns when the next record expires.
     pub fn forget_due(&self) -> Option<LedgerTime> {
-        self.pieces.iter().map(|piece| piece.forget_due).min()
+        self.chunks.iter().map(|chunk| chunk.forget_due).min()
     }
 
-    /// Forgets what is due.
+    /// Removes the records that have expired by `at`.
     pub fn forget(&mut self, at: LedgerTime, carry: Millis) {
-        for place in 0..self.pieces.len() {
-            if self.pieces[place].forget_due <= at {
+        for place in 0..self.chunks.len() {
+            if self.chunks[place].forget_due <= at {
                 self.retain(place, carry, |slot| slot.times().forget_at(carry) > at);
             }
         }
         self.tidy(carry);
     }
 
-    /// Forgets all records of an engagement id.
+    /// Removes all records of an engagement ID.
     pub fn forget_all_of(&mut self, id: &EngagementId, carry: Millis) {
-        for place in 0..self.pieces.len() {
-            if self.pieces[place].slots().any(|slot| slot.id_bytes() == id.as_bytes()) {
+        for place in 0..self.chunks.len() {
+            if self.chunks[place].slots().any(|slot| slot.id_bytes() == id.as_bytes()) {
                 self.retain(place, carry, |slot| slot.id_bytes() != id.as_bytes());
             }
         }
         self.tidy(carry);
     }
 
-    /// Another carry is in force, or none was known.
-    pub fn reckon_due(&mut self, carry: Millis) {
-        self.pieces.iter_mut().for_each(|piece| piece.reckon_due(carry));
+    /// Recomputes expiry times after deserialization or a change of the carry.
+    pub fn recompute_due(&mut self, carry: Millis) {
+        self.chunks.iter_mut().for_each(|chunk| chunk.recompute_due(carry));
     }
 
-    /// Forgets, oldest first, records that block nothing, until no more than `count_max` are left or none can go.
+    /// Removes non-blocking records, oldest first, until at most `count_max` records remain or none can be removed.
     pub fn make_room(&mut self, count_max: usize, at: LedgerTime, carry: Millis) {
         let Some(too_many) = self.len().checked_sub(count_max).filter(|count| *count > 0) else { return };
         let mut free = Vec::new();
-        for (place, piece) in self.pieces.iter().enumerate() {
-            let slots = piece.slots().enumerate().filter(|(_, slot)| !slot.times().is_blocking(at, carry));
+        for (place, chunk) in self.chunks.iter().enumerate() {
+            let slots = chunk.slots().enumerate().filter(|(_, slot)| !slot.times().is_blocking(at, carry));
             free.extend(slots.map(|(index, slot)| (slot.times().settled_at, slot.sequence(), place, index)));
         }
         free.sort_unstable();
@@ -166,9 +168,9 @@ impl SettledRecords {
         self.tidy(carry);
     }
 
-    /// Keeps those records of a piece; it may be empty afterwards.
+    /// Keeps the records of one chunk for which `stays` returns true. The chunk may become empty.
     fn retain(&mut self, place: usize, carry: Millis, mut stays: impl FnMut(Slot<'_>) -> bool) {
-        let packed = std::mem::take(&mut self.pieces[place].packed);
+        let packed = std::mem::take(&mut self.chunks[place].packed);
         let mut kept = Vec::with_capacity(packed.len());
         for slot in Slots(&packed) {
             if stays(slot) {
@@ -177,43 +179,43 @@ impl SettledRecords {
                 self.names.release(name);
             }
         }
-        self.pieces[place] = match kept.is_empty() {
+        self.chunks[place] = match kept.is_empty() {
             true => RecordChunk { packed: Box::default(), count: 0, forever_count: 0, forget_due: LedgerTime(u64::MAX) },
             false => RecordChunk::of(kept.into(), carry),
         };
     }
 
-    /// Lets go of empty pieces, and makes one of neighbours that are small.
+    /// Removes empty chunks and joins small neighbours.
     fn tidy(&mut self, carry: Millis) {
-        let before = self.pieces.len();
-        self.pieces.retain(|piece| piece.count > 0);
+        let before = self.chunks.len();
+        self.chunks.retain(|chunk| chunk.count > 0);
         let mut place = 1;
-        while place < self.pieces.len() {
-            if self.pieces[place - 1].count + self.pieces[place].count > PIECE_COUNT_MAX / 2 {
+        while place < self.chunks.len() {
+            if self.chunks[place - 1].count + self.chunks[place].count > CHUNK_LEN_MAX / 2 {
                 place += 1;
                 continue;
             }
-            let behind = self.pieces.remove(place);
-            let joined = [&*self.pieces[place - 1].packed, &*behind.packed].concat();
-            self.pieces[place - 1] = RecordChunk::of(joined.into(), carry);
+            let behind = self.chunks.remove(place);
+            let joined = [&*self.chunks[place - 1].packed, &*behind.packed].concat();
+            self.chunks[place - 1] = RecordChunk::of(joined.into(), carry);
         }
-        if self.pieces.len() < before {
-            self.pieces.shrink_to_fit();
+        if self.chunks.len() < before {
+            self.chunks.shrink_to_fit();
         }
     }
 
-    /// Makes two pieces of one.
+    /// Splits a chunk in half.
     fn cut(&mut self, place: usize, carry: Millis) {
-        let piece = &self.pieces[place];
-        let half = piece.slots().take(piece.count as usize / 2).map(|slot| slot.as_bytes().len()).sum();
-        let (first, second) = piece.packed.split_at(half);
+        let chunk = &self.chunks[place];
+        let half = chunk.slots().take(chunk.count as usize / 2).map(|slot| slot.as_bytes().len()).sum();
+        let (first, second) = chunk.packed.split_at(half);
         let (first, second) = (RecordChunk::of(first.into(), carry), RecordChunk::of(second.into(), carry));
-        self.pieces[place] = first;
-        self.pieces.insert(place + 1, second);
+        self.chunks[place] = first;
+        self.chunks.insert(place + 1, second);
     }
 
     fn slots(&self) -> impl Iterator<Item = Slot<'_>> {
-        self.pieces.iter().flat_map(RecordChunk::slots)
+        self.chunks.iter().flat_map(RecordChunk::slots)
     }
 
     fn order<'a>(&'a self, slot: Slot<'a>) -> (&'a [u8], WindowId, Option<&'a DeviceId>) {
@@ -225,8 +227,8 @@ impl SettledRecords {
     }
 }
 
-fn first_id(piece: &RecordChunk) -> &[u8] {
-    piece.slots().next().map_or(&[], Slot::id_bytes)
+fn first_id(chunk: &RecordChunk) -> &[u8] {
+    chunk.slots().next().map_or(&[], Slot::id_bytes)
 }
 
 impl fmt::Debug for SettledRecords {
@@ -253,7 +255,7 @@ impl Serialize for SettledRecords {
 }
 
 impl<'de> Deserialize<'de> for SettledRecords {
-    /// Without the carry, which the user does not know: [`SettledRecords::reckon_due`] is called next.
+    /// The carry is unknown here, so the caller must call [`SettledRecords::recompute_due`] afterwards.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Records;
 
@@ -268,7 +270,7 @@ impl<'de> Deserialize<'de> for SettledRecords {
                 let mut records = SettledRecords::default();
                 while let Some(record) = written.next_element::<Settled>()? {
                     if !record.state.is_settled() {
-                        return Err(serde::de::Error::custom("a settled delivery is not settled"));
+                        return Err(serde::de::Error::custom("a settled record has an unsettled state"));
                     }
                     records.insert(&record, Millis(0));
                 }

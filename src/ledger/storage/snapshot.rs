@@ -1,4 +1,7 @@
-//! A ledger as bytes, in chunks, and back. The same ledger gives the same bytes; what can be derived is not in them.
+//! Writes a ledger as a sequence of chunks and restores it.
+//!
+//! A snapshot has a header, followed by campaigns, users, outcome segments and unpacked outcomes. Equal ledgers give
+//! identical bytes. Derived state is not written.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -20,17 +23,17 @@ use crate::ledger::outcomes::segment::Segment;
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
-/// The version of the format that commit 1f145af reads; one higher for each version of a ledger's rules since.
+/// The snapshot format of rule version 1. Each later rule version adds one to the format number.
 const RELEASED_FORMAT: u16 = 3;
-/// The newest that is known.
+/// The newest snapshot format that this build supports.
 pub const SNAPSHOT_VERSION: u16 = RELEASED_FORMAT + Version::NEWEST.0 - Version::RELEASED.0;
 
-/// About how large a chunk gets, in bytes.
+/// The target size of a chunk.
 const CHUNK_BYTES: usize = 256 * 1024;
-/// After so many users, those who can sleep are packed: they never are all awake.
+/// A restore packs idle users after every batch of this size, so that they are never all hot at the same time.
 const PACKED_AFTER: u64 = 256;
 
-/// What a snapshot is made from: shares all state with the ledger that it was taken of, and does not change.
+/// An immutable view of a ledger, from which a snapshot is written. It shares its memory with the ledger.
 #[derive(Clone, Debug)]
 pub struct View {
     now: LedgerTime,
@@ -65,21 +68,22 @@ impl View {
         }
     }
 
-    /// The same, with all outcomes numbered higher by so much: for a copy that goes on apart from its original, so that a cursor of the one means nothing to the other.
+    /// Adds `by` to all outcome sequence numbers. Use this for a copy that will diverge from the original, so that
+    /// their cursors cannot be confused.
     #[must_use]
     pub fn with_outcomes_moved(mut self, by: u64) -> View {
         self.outcomes.renumber(self.outcomes.before_oldest().saturating_add(by));
         self
     }
 
-    /// The same, with other texts of notes; none: a note stays as it is.
+    /// Replaces the text of each note for which `new_text` returns a value.
     #[must_use]
     pub fn with_notes(mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) -> View {
         self.notes.reword(new_text);
         self
     }
 
-    /// The snapshot, in chunks of bounded size (about 256 KiB, or one user). To be walked off the apply thread.
+    /// Encodes the snapshot in chunks of about 256 KiB, or one user if larger. Do not iterate on the apply thread.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
         let version = self.settings.version;
         let head = Head {
@@ -88,35 +92,35 @@ impl View {
             settings: self.settings.clone(),
             last_window: self.last_window,
             user_count: self.users.len() as u64,
-            outcomes: self.outcomes.books(version),
+            outcomes: self.outcomes.meta(version),
         };
-        let is_released = version == Version::RELEASED;
+        let is_released = version.uses_original_format();
         let mut head = encode(&head);
         if !is_released {
-            let piece_count = self.outcomes.pieces().count() as u64;
+            let segment_count = self.outcomes.segments().count() as u64;
             head.extend(encode(&Newer {
-                piece_count,
+                segment_count,
                 readers: self.outcomes.readers.clone(),
                 notes: self.notes.clone(),
                 outcome_totals: self.outcomes.newer_totals(),
-                campaigns: self.campaigns.books().clone(),
-                campaign_count: self.campaigns.standings().len() as u64,
+                campaigns: self.campaigns.meta().clone(),
+                campaign_count: self.campaigns.snapshots().len() as u64,
             }));
         }
         let head = std::iter::once(head);
-        let campaigns = Chunked { items: self.campaigns.standings().filter(move |_| !is_released), next: None };
+        let campaigns = Chunked { items: self.campaigns.snapshots().filter(move |_| !is_released), next: None };
         let users = Chunked { items: self.users.iter().map(move |user| OneUser(user, version)), next: None };
-        let pieces = Chunked { items: self.outcomes.pieces().filter(move |_| !is_released), next: None };
+        let segments = Chunked { items: self.outcomes.segments().filter(move |_| !is_released), next: None };
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
-        head.chain(campaigns).chain(users).chain(pieces).chain(Chunked { items: one_by_one, next: None })
+        head.chain(campaigns).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
     }
 }
 
-/// What stands behind the head since the released format.
+/// The header extension, present from rule version 2.
 #[derive(Debug, Serialize, Deserialize)]
 struct Newer {
-    piece_count: u64,
+    segment_count: u64,
     readers: Readers,
     notes: Notes,
     outcome_totals: Vec<u64>,
@@ -124,51 +128,51 @@ struct Newer {
     campaign_count: u64,
 }
 
-/// A user with the id.
+/// Serializes a user with its ID, in the format of the given rule version.
 struct OneUser<'a>(KnownUser<'a>, Version);
 
 impl Serialize for OneUser<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // When memories end is not written.
+        // Record expiry times are not written, so any carry will do.
         let user = self.0.user(Millis(0));
         (self.0.id(), &*user, NewerOfUser(&user, self.1)).serialize(serializer)
     }
 }
 
-/// What a user has since the released format; nothing of it in that one.
+/// Serializes the user fields added after rule version 1. Writes nothing for rule version 1.
 pub(crate) struct NewerOfUser<'a>(pub &'a User, pub Version);
 
 impl Serialize for NewerOfUser<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let User { reset_in, judged, person, tags_issued_at, next_turn_at, .. } = self.0;
+        let User { reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, .. } = self.0;
         match self.1 {
-            Version::RELEASED => serializer.serialize_unit(),
-            version if version < Version::FIFTH => (reset_in, judged, person).serialize(serializer),
-            _ => (reset_in, judged, person, tags_issued_at, next_turn_at).serialize(serializer),
+            version if version.uses_original_format() => serializer.serialize_unit(),
+            version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
+            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at).serialize(serializer),
         }
     }
 }
 
-/// The same, as it is read.
+/// The decoded form of [`NewerOfUser`].
 pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime);
 
-/// Reads it from the front of these bytes, as a snapshot of this format has it.
+/// Decodes a [`ReadOfUser`] in the given snapshot format and returns the remaining bytes.
 fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(ReadOfUser, &[u8])> {
-    if format >= format_of(Version::FIFTH) {
+    if format >= format_of(Version::EXTENDED_USER_SNAPSHOT) {
         return postcard::take_from_bytes(bytes);
     }
-    let ((reset_in, judged, person), rest) = postcard::take_from_bytes(bytes)?;
-    Ok(((reset_in, judged, person, 0, LedgerTime(0)), rest))
+    let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
+    Ok(((reset_in, evaluated_change, profile, 0, LedgerTime(0)), rest))
 }
 
 fn format_of(version: Version) -> u16 {
     RELEASED_FORMAT + version.0 - Version::RELEASED.0
 }
 
-/// Packs items one behind the other until a chunk is full.
+/// Concatenates encoded items into chunks of about [`CHUNK_BYTES`].
 struct Chunked<I: Iterator> {
     items: I,
-    /// An item that did not fit into the chunk before.
+    /// An item that did not fit into the previous chunk.
     next: Option<Vec<u8>>,
 }
 
@@ -193,15 +197,15 @@ where
 }
 
 fn encode(value: &impl Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("the ledger's own types encode")
+    postcard::to_allocvec(value).expect("ledger types always serialize")
 }
 
-/// Why a snapshot can't be read.
+/// Why a snapshot cannot be restored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SnapshotError {
-    /// It was written by another version of this program.
+    /// The snapshot's format is not supported by this build.
     Version { found: u16, known: u16 },
-    /// It ends early, goes on too long, or does not decode.
+    /// The snapshot is truncated, has trailing data, or cannot be decoded.
     Damaged(&'static str),
 }
 
@@ -209,53 +213,54 @@ impl fmt::Display for SnapshotError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SnapshotError::Version { found, known } => {
-                write!(f, "the snapshot has format {found}, this program reads {known}; hint: run the version that wrote it")
+                write!(f, "snapshot format {found} is not supported (the newest supported format is {known}); hint: run the Engage version that wrote the snapshot")
             }
-            SnapshotError::Damaged(what) => write!(f, "the snapshot is damaged: {what}"),
+            SnapshotError::Damaged(what) => write!(f, "snapshot is corrupt: {what}"),
         }
     }
 }
 
 impl std::error::Error for SnapshotError {}
 
-/// Puts a ledger together from chunks.
+/// Rebuilds a ledger from the chunks of a snapshot.
 #[derive(Debug)]
 pub struct Restore {
     ledger: Ledger,
     campaigns_left: u64,
     users_left: u64,
-    pieces_left: u64,
+    segments_left: u64,
     outcomes_left: u64,
     has_head: bool,
     format: u16,
-    /// So that what was published to many is kept once again.
-    lately: RecentContents,
+    /// Restores the sharing of content that was published to many users.
+    recent: RecentContents,
 }
 
-/// Most engagements that are looked out for while a ledger is restored.
-const LATELY_COUNT: usize = 4_096;
+/// The size of the content cache during a restore.
+const RECENT_CONTENTS_COUNT: usize = 4_096;
 
 impl Default for Restore {
     fn default() -> Self {
-        let lately = RecentContents::with_room(LATELY_COUNT);
+        let recent = RecentContents::with_capacity(RECENT_CONTENTS_COUNT);
         Restore {
             ledger: Ledger::default(),
             campaigns_left: 0,
             users_left: 0,
-            pieces_left: 0,
+            segments_left: 0,
             outcomes_left: 0,
             has_head: false,
             format: RELEASED_FORMAT,
-            lately,
+            recent,
         }
     }
 }
 
 impl Restore {
-    /// Takes the next chunk.
+    /// Decodes the next chunk.
     ///
     /// # Errors
-    /// [`SnapshotError`], when it does not decode, or comes after the end.
+    /// Returns [`SnapshotError`] if the format is unsupported, the chunk is corrupt, or the snapshot was already
+    /// complete.
     pub fn push(&mut self, chunk: &[u8]) -> Result<(), SnapshotError> {
         let mut rest = chunk;
         if !self.has_head {
@@ -263,13 +268,13 @@ impl Restore {
         }
         while !rest.is_empty() {
             if self.campaigns_left > 0 {
-                let (standing, left): (CampaignSnapshot, _) =
-                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("a campaign does not decode"))?;
-                self.ledger.campaigns.restore(standing);
+                let (snapshot, left): (CampaignSnapshot, _) =
+                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a campaign"))?;
+                self.ledger.campaigns.restore(snapshot);
                 self.campaigns_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
-                let damaged = |_| SnapshotError::Damaged("a user does not decode");
+                let damaged = |_| SnapshotError::Damaged("cannot decode a user");
                 let ((id, mut user), mut left): ((UserId, User), _) = postcard::take_from_bytes(rest).map_err(damaged)?;
                 if self.format > RELEASED_FORMAT {
                     let newer: ReadOfUser;
@@ -278,45 +283,45 @@ impl Restore {
                 }
                 self.take_user(&id, user);
                 rest = left;
-            } else if self.pieces_left > 0 {
-                let damaged = || SnapshotError::Damaged("outcomes do not decode");
-                let (piece, left): (Segment, _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
-                self.ledger.outcomes.restore_piece(piece).ok_or_else(damaged)?;
-                self.pieces_left -= 1;
+            } else if self.segments_left > 0 {
+                let damaged = || SnapshotError::Damaged("cannot decode an outcome segment");
+                let (segment, left): (Segment, _) = postcard::take_from_bytes(rest).map_err(|_| damaged())?;
+                self.ledger.outcomes.restore_segment(segment).ok_or_else(damaged)?;
+                self.segments_left -= 1;
                 rest = left;
             } else if self.outcomes_left > 0 {
                 let (outcome, left): (Outcome, _) =
-                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("an outcome does not decode"))?;
+                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode an outcome"))?;
                 self.ledger.outcomes.restore(outcome);
                 self.outcomes_left -= 1;
                 rest = left;
             } else {
-                return Err(SnapshotError::Damaged("there is more than it says"));
+                return Err(SnapshotError::Damaged("unexpected trailing data"));
             }
         }
         Ok(())
     }
 
     fn take_head<'a>(&mut self, chunk: &'a [u8]) -> Result<&'a [u8], SnapshotError> {
-        let (version, _): (u16, _) = postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("it has no version"))?;
+        let (version, _): (u16, _) = postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("missing format version"))?;
         if !(RELEASED_FORMAT..=SNAPSHOT_VERSION).contains(&version) {
             return Err(SnapshotError::Version { found: version, known: SNAPSHOT_VERSION });
         }
         let (head, mut rest): (Head, _) =
-            postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("its head does not decode"))?;
+            postcard::take_from_bytes(chunk).map_err(|_| SnapshotError::Damaged("cannot decode the header"))?;
         self.ledger.now = head.now;
         self.ledger.settings = head.settings;
         self.ledger.last_window = head.last_window;
         self.users_left = head.user_count;
         self.outcomes_left = head.outcomes.kept;
-        self.ledger.outcomes = OutcomeLog::with_books(&head.outcomes);
+        self.ledger.outcomes = OutcomeLog::with_meta(&head.outcomes);
         if version > RELEASED_FORMAT {
             let newer: Newer;
-            (newer, rest) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("its head does not decode"))?;
-            self.pieces_left = newer.piece_count;
+            (newer, rest) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode the header"))?;
+            self.segments_left = newer.segment_count;
             (self.ledger.outcomes.readers, self.ledger.notes) = (newer.readers, newer.notes);
             self.ledger.outcomes.set_newer_totals(&newer.outcome_totals);
-            (self.ledger.campaigns, self.campaigns_left) = (Campaigns::with_books(newer.campaigns), newer.campaign_count);
+            (self.ledger.campaigns, self.campaigns_left) = (Campaigns::with_meta(newer.campaigns), newer.campaign_count);
         }
         self.has_head = true;
         self.format = version;
@@ -324,47 +329,47 @@ impl Restore {
     }
 
     fn take_user(&mut self, id: &UserId, mut user: User) {
-        user.share_contents(&mut self.lately, &self.ledger.campaigns);
+        user.share_contents(&mut self.recent, &self.ledger.campaigns);
         user.replay.count_copies();
-        user.settled.reckon_due(self.ledger.settings.window_carry);
+        user.settled.recompute_due(self.ledger.settings.window_carry);
         if mutant!(SnapshotForgetsCarried) {
-            user.settled.reckon_due(Millis(0));
+            user.settled.recompute_due(Millis(0));
             user.settled.forget(self.ledger.now, Millis(0));
-            user.settled.reckon_due(self.ledger.settings.window_carry);
+            user.settled.recompute_due(self.ledger.settings.window_carry);
         }
         let share = UserTotals::of(&user);
         *self.ledger.users.get_or_insert(id) = user;
-        self.ledger.keep_books(id, UserTotals::default(), share);
-        self.ledger.users.let_sleep(id);
+        self.ledger.update_indexes(id, UserTotals::default(), share);
+        self.ledger.users.mark_packable(id);
         self.users_left -= 1;
         if self.users_left.is_multiple_of(PACKED_AFTER) {
             self.ledger.pack();
         }
     }
 
-    /// The ledger.
+    /// Returns the restored ledger.
     ///
     /// # Errors
-    /// [`SnapshotError::Damaged`], when chunks are missing.
+    /// Returns [`SnapshotError::Damaged`] if chunks are missing.
     pub fn finish(self) -> Result<Ledger, SnapshotError> {
-        if !self.has_head || self.campaigns_left > 0 || self.users_left > 0 || self.pieces_left > 0 || self.outcomes_left > 0 {
-            return Err(SnapshotError::Damaged("it ends early"));
+        if !self.has_head || self.campaigns_left > 0 || self.users_left > 0 || self.segments_left > 0 || self.outcomes_left > 0 {
+            return Err(SnapshotError::Damaged("unexpected end of data"));
         }
         Ok(self.ledger)
     }
 }
 
 impl User {
-    /// Takes what is written apart from all else.
+    /// Sets the fields that are serialized separately, by [`NewerOfUser`].
     pub(crate) fn take_newer(&mut self, newer: ReadOfUser) {
-        (self.reset_in, self.judged, self.person, self.tags_issued_at, self.next_turn_at) = newer;
+        (self.reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at) = newer;
     }
 
-    /// Makes equal contents one.
-    fn share_contents(&mut self, lately: &mut RecentContents, campaigns: &Campaigns) {
+    /// Makes equal contents share one allocation.
+    fn share_contents(&mut self, recent: &mut RecentContents, campaigns: &Campaigns) {
         let deliveries = self.replay.iter_mut().map(|delivery| &mut delivery.content);
         for content in deliveries.chain(self.spreads.iter_mut().map(|spread| &mut spread.content)) {
-            *content = campaigns.share(content).unwrap_or_else(|| lately.share(content.clone()));
+            *content = campaigns.share(content).unwrap_or_else(|| recent.share(content.clone()));
         }
     }
 }

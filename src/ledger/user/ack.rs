@@ -1,4 +1,4 @@
-//! Acks and dismissals: judged by their key alone, from whichever device of the user they come.
+//! Acks, dismissals and snoozes. They are matched by key, and the sending device need not be a holder.
 
 use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
@@ -10,11 +10,10 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::OutcomeKind;
 
 impl User {
-    /// Takes an ack.
+    /// Applies an ack. If a merge replaced the delivery that the key refers to, the ack applies to its replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         match self.now_known_as(context, &ack.id, ack.window, &by.device) {
             Some(window) => self.ack_own(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
@@ -46,9 +45,9 @@ impl User {
         let device = &by.device;
         let delivery = self.replay.get_mut(index);
         let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
-        let is_corrected = context.settings.version >= Version::FIFTH && step > 0 && data.is_some() && data != delivery.data();
+        let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && data.is_some() && data != delivery.data();
         let state = delivery.advance_to(step, data);
-        if context.settings.version >= Version::FIFTH && step > step_before {
+        if context.settings.version.tracks_advancing_device() && step > step_before {
             delivery.note_brought_on(device);
         }
         let (content, published_at) = (delivery.content.clone(), delivery.published_at);
@@ -67,13 +66,13 @@ impl User {
             );
         }
         let mut answer = confirm(context, delivery, state);
-        // Who has put it off has seen it then: others of its group wait from there on.
+        // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
             self.note_shown(context, &content, published_at);
         }
         if state.is_settled() {
             answer.yours = true;
-            self.settle(context, index, Ending::by_person(state, by));
+            self.settle(context, index, Ending::by_user(state, by));
         } else if step > step_before || data.is_some() {
             self.tell_progress(context, index, by);
         }
@@ -90,7 +89,7 @@ impl User {
         }
     }
 
-    /// A settled state never changes: the answer is what it is.
+    /// Replies to an ack for a delivery that is not open. A settled state never changes, so this only reports it.
     fn answer_settled(&self, context: &Context<'_>, device: &DeviceId, key: &Key, step: u32) -> AckReply {
         match self.settled.find(key, device) {
             None => AckReply::Unknown { id: key.id.clone(), window: key.window },
@@ -101,7 +100,7 @@ impl User {
         }
     }
 
-    /// Takes a dismissal: the end of it, or a snooze. It may bring data, which replaces what was answered before.
+    /// Applies a dismissal, which settles or snoozes the delivery. `data`, if given, replaces the earlier answers.
     pub fn dismiss(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
         match self.now_known_as(context, &key.id, key.window, &by.device) {
             Some(window) => self.dismiss_own(context, by, &Key { window, ..key.clone() }, data).about(key.window),
@@ -113,7 +112,7 @@ impl User {
         let device = &by.device;
         let signed_out = AckReply::SignedOut { id: key.id.clone(), window: key.window };
         let is_signed_out = by.issued_at > 0 && self.is_signed_out(by.issued_at);
-        if is_signed_out && context.settings.version >= Version::FIFTH {
+        if is_signed_out && context.settings.version.dismiss_checks_sign_out_first() {
             return signed_out;
         }
         let Some(index) = self.replay.find(key, device) else {
@@ -128,8 +127,8 @@ impl User {
         if !self.replay.get(index).is_seen() {
             let delivery = self.replay.get(index);
             let (content, published_at) = (delivery.content.clone(), delivery.published_at);
-            // Who dismisses it has seen it.
-            context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version >= Version::FIFTH));
+            // A dismissal implies that the user saw the delivery.
+            context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
             self.note_shown(context, &content, published_at);
         }
         let delivery = self.replay.get(index);
@@ -137,21 +136,21 @@ impl User {
             None => {
                 let mut answer = confirm(context, delivery, State::Dismissed);
                 answer.yours = true;
-                self.settle(context, index, Ending::by_person(State::Dismissed, by));
+                self.settle(context, index, Ending::by_user(State::Dismissed, by));
                 answer
             }
             Some(span) => {
-                let (answer, is_put_off) = (confirm(context, delivery, delivery.state), delivery.is_waiting(context.at));
-                if context.settings.version >= Version::FOURTH {
-                    // Who puts it off has seen it, also if the device never said so.
+                let (answer, is_snoozed) = (confirm(context, delivery, delivery.state), delivery.is_waiting(context.at));
+                if context.settings.version.snooze_cancels_unseen() {
+                    // A snooze implies that the user saw the delivery, even without an ack.
                     self.replay.get_mut(index).unseen_at = LedgerTime(0);
                 }
-                // Sent again, a dismissal does not put it off any longer.
-                if !is_put_off {
+                // A repeated dismissal does not extend the snooze.
+                if !is_snoozed {
                     let delivery = self.replay.get_mut(index);
                     delivery.waits_until = context.at.plus(span);
-                    delivery.was_put_off = context.settings.version >= Version::FIFTH;
-                    self.put_off(context, index, by);
+                    delivery.was_put_off = context.settings.version.dismiss_counts_as_seen();
+                    self.release_snoozed(context, index, by);
                 }
                 answer
             }
@@ -159,8 +158,8 @@ impl User {
         AckReply::Confirm(reply)
     }
 
-    /// Nobody holds a snoozed delivery; others than the one that snoozed it are told.
-    fn put_off(&mut self, context: &mut Context<'_>, index: usize, by: &By) {
+    /// Releases all holders of a snoozed delivery, and sends a withdraw to all but the sender of the snooze.
+    fn release_snoozed(&mut self, context: &mut Context<'_>, index: usize, by: &By) {
         let delivery = self.replay.get_mut(index);
         let (id, window) = (delivery.id(), delivery.window);
         for holder in delivery.holders().to_vec() {

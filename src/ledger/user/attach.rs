@@ -1,4 +1,6 @@
-//! How devices come: a hello on a new connection, or an edge's report of one that goes on. What is on the screen is brought into line in `screen`.
+//! Attaching a device, after a hello on a new connection or when an edge reattaches an existing one.
+//!
+//! `screen` reconciles what the device shows.
 
 use super::context::Context;
 use super::device::Device;
@@ -7,22 +9,21 @@ use crate::ledger::model::command::{Attach, By, Greeting, Visibility};
 use crate::ledger::model::effect::{Action, CloseReason};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, AttachReply};
-use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 
-/// Whose connection it is that attaches.
+/// How an attaching connection relates to what the ledger already knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
-    /// A connection that the ledger does not know says hello.
+    /// A hello from an unknown connection.
     New,
-    /// A connection that the ledger knows says hello once more: the answer to the first one was lost, with all that followed it.
+    /// A repeated hello from a known connection. The first reply and all later messages were lost.
     Repeated,
-    /// An edge reports a connection that goes on.
+    /// An edge reattaches an existing connection.
     Again,
 }
 
 impl User {
-    /// Acks first (G9), then the place, then what is on the screen, then the offers.
+    /// Attaches a device: applies its acks (G9), registers it, reconciles its screen and makes offers, in that order.
     pub fn attach(&mut self, context: &mut Context<'_>, attach: &Attach) -> AttachReply {
         if self.is_signed_out(attach.issued_at) {
             return AttachReply::SignedOut;
@@ -33,7 +34,7 @@ impl User {
             return AttachReply::Late;
         }
         let arrival = match attach.greeting {
-            // The ledger's connection came later than any that is reported again: it stays, also while it is on a lease.
+            // The stored connection is newer than the reattached one, so it stays, even if it is on a lease.
             Greeting::Again { .. } if known.is_some_and(|known| known != attach.connection) => return AttachReply::Replaced,
             Greeting::Again { .. } => Arrival::Again,
             Greeting::Hello if known == Some(attach.connection) => Arrival::Repeated,
@@ -42,7 +43,8 @@ impl User {
         if !self.has_place_for(context, &attach.device) {
             return AttachReply::TooManyDevices { acks };
         }
-        // What the passing of time has just told this connection is found missing below, and must not be told twice.
+        // Discard the effects that timed work just queued for this connection. The reconciliation below would send them
+        // a second time.
         context.effects.retain(|effect| effect.connection != attach.connection);
         let window = self.ensure_window(context);
         self.take_place(context, attach, arrival);
@@ -60,21 +62,22 @@ impl User {
         AttachReply::Attached { window, acks }
     }
 
-    /// The newest token's count for the person. One that doesn't say when it was made counts as new.
+    /// Takes the user's tags from the newest token. A token without an issue time counts as the newest.
     fn take_tags(&mut self, context: &Context<'_>, attach: &Attach) {
-        self.judged = 0;
+        self.evaluated_change = 0;
         let newest = self.devices.iter().map(|device| device.issued_at).max().unwrap_or_default().max(self.tags_issued_at);
         let is_older = attach.issued_at > 0 && newest > attach.issued_at;
-        if is_older && context.settings.version >= Version::THIRD && !mutant!(LastHelloTags) {
+        if is_older && context.settings.version.newest_token_sets_tags() && !mutant!(LastHelloTags) {
             return;
         }
-        self.tags_issued_at = if context.settings.version >= Version::FIFTH { attach.issued_at } else { 0 };
-        if !attach.tags.is_empty() || self.person.is_some() {
-            self.person.get_or_insert_default().tags = Some(attach.tags.clone()).filter(|tags| !tags.is_empty());
+        self.tags_issued_at = if context.settings.version.tags_outlive_their_device() { attach.issued_at } else { 0 };
+        if !attach.tags.is_empty() || self.profile.is_some() {
+            self.profile.get_or_insert_default().tags = Some(attach.tags.clone()).filter(|tags| !tags.is_empty());
         }
     }
 
-    /// Whether the device connected anew while this hello waited. Its client has most likely gone, and its edge has not noticed.
+    /// Returns whether the device reconnected while this hello was delayed. If so, the hello's connection is probably
+    /// dead and its edge has not noticed yet.
     fn has_come_since(&self, context: &Context<'_>, attach: &Attach) -> bool {
         let Some(known) = self.devices.get(&attach.device).filter(|known| known.connection != attach.connection) else { return false };
         attach.greeting == Greeting::Hello && context.at.since(known.connected_at) < attach.waited
@@ -85,7 +88,8 @@ impl User {
         attach.acks.iter().map(|ack| self.ack(context, &by, ack)).collect()
     }
 
-    /// Devices on a lease have places of their own, as many again, so that a flaky network does not lock a person out.
+    /// Checks the device limit. Devices on a lease have an equal allowance of their own, so that an unreliable network
+    /// does not lock a user out.
     fn has_place_for(&self, context: &Context<'_>, device: &DeviceId) -> bool {
         let devices_max = context.settings.devices_max as usize;
         match self.devices.get(device) {
@@ -117,14 +121,15 @@ impl User {
             issued_at: attach.issued_at,
         };
         match arrival {
-            // Its lease ran out meanwhile. That its edge can be reached again is not a person who turns to it.
+            // The device's lease has expired. A reattach is not user activity, so the device does not become the active
+            // one.
             Arrival::Again => self.devices.put_back(device),
             Arrival::New | Arrival::Repeated => self.devices.put(device),
         }
     }
 }
 
-/// A hello's answer says which window is open; a connection that goes on may know another.
+/// Sends the session window to a reattached connection that has a stale one. A hello gets it in the reply.
 fn tell_window(context: &mut Context<'_>, attach: &Attach, open: Window) {
     if let Greeting::Again { window, .. } = attach.greeting
         && window != Some(open.id)

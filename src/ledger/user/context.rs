@@ -1,4 +1,4 @@
-//! What a command brings to a user: its time and the settings, and where effects and outcomes go.
+//! The shard-level inputs and outputs that a command needs while it changes one user.
 
 use super::delivery::Delivery;
 use crate::ledger::campaign::registry::Campaigns;
@@ -7,45 +7,44 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::storage::content::RecentContents;
 
-/// One command's surroundings, for one user.
+/// The time, settings and shared state for one command on one user.
 pub(crate) struct Context<'a> {
     pub at: LedgerTime,
     pub user: &'a UserId,
     pub settings: &'a Settings,
-    /// The last window id that this shard gave out.
+    /// The last window ID that this shard issued.
     pub last_window: &'a mut WindowId,
     pub outcomes: &'a mut OutcomeLog,
     pub effects: &'a mut Vec<Effect>,
-    /// What is kept once, though it is published to many.
-    pub lately: &'a mut RecentContents,
+    /// Deduplicates content that is published to many users.
+    pub recent: &'a mut RecentContents,
     pub campaigns: &'a mut Campaigns,
-    /// What the shard's ledger may still grow by, in bytes.
+    /// Remaining capacity under the shard's memory limit.
     pub bytes_left: u64,
 }
 
-/// What an outcome is about.
+/// The fields of an outcome that identify and describe the delivery.
 pub(crate) struct OutcomeSubject {
     pub id: EngagementId,
     pub window: Option<WindowId>,
     pub device: Option<DeviceId>,
     pub step: u32,
     pub reason: Option<Reason>,
-    /// What the person answered so far.
+    /// The user's answers so far.
     pub data: Option<Payload>,
 }
 
 impl OutcomeSubject {
-    /// About an engagement of which there is no delivery.
+    /// Describes an engagement without referring to a particular delivery.
     pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
         OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None }
     }
 
-    /// About a delivery, as it stands, on its own device or on `device`.
+    /// Describes a delivery at its current step, on `device` or else on the delivery's own device.
     pub fn delivery(delivery: &Delivery, device: Option<&DeviceId>) -> OutcomeSubject {
         OutcomeSubject {
             id: delivery.id(),
@@ -59,31 +58,30 @@ impl OutcomeSubject {
 }
 
 impl Context<'_> {
-    /// An effect for a connection.
+    /// Queues an effect for a connection.
     pub fn tell(&mut self, connection: ConnectionId, action: Action) {
         self.effects.push(Effect { user: self.user.clone(), connection, action });
     }
 
-    /// An outcome for the publishers.
+    /// Appends an outcome to the log.
     pub fn report(&mut self, what: OutcomeKind, about: OutcomeSubject) {
         let OutcomeSubject { id, window, device, step, reason, data } = about;
-        // The version before has no place for it.
-        let data = data.filter(|_| self.settings.version > Version::RELEASED);
+        let data = data.filter(|_| self.settings.version.outcomes_carry_data());
         let outcome = Outcome { at: self.at, what, user: self.user.clone(), device, id, window, step, reason, data, is_anonymous: false };
         self.outcomes.push(outcome, self.settings, self.campaigns.exist_since());
     }
 
-    /// Now, where it is to be noted since when a device is hidden. The version before has no place for it.
+    /// Returns the time to record for a device that becomes hidden. `None` under rule version 1, which cannot store it.
     pub fn hidden_at(&self) -> Option<LedgerTime> {
-        (self.settings.version > Version::RELEASED).then_some(self.at)
+        (self.settings.version.shown_delivery_outlives_window()).then_some(self.at)
     }
 
-    /// Another shard gave this window out: none of this one may have its id later.
+    /// Registers a window ID issued by another shard, so that this shard never issues the same ID.
     pub fn know_window(&mut self, window: WindowId) {
         *self.last_window = window.max(*self.last_window);
     }
 
-    /// The next window id.
+    /// Issues a new window ID.
     pub fn next_window(&mut self) -> WindowId {
         *self.last_window = WindowId::next(*self.last_window, self.at);
         *self.last_window

@@ -1,4 +1,4 @@
-//! One delivery that is not settled: its state, its progress, its holders.
+//! An unsettled delivery with its state, progress and holders.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -15,42 +15,43 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// A delivery in one of the states up to `in_progress`. Small: many wait for users who are not there.
+/// An unsettled delivery. The struct is kept small because many deliveries wait for offline users.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub(crate) struct Delivery {
-    /// The place in the user's order of publishes.
+    /// The position in the user's publish order.
     pub sequence: u64,
     pub content: Content,
     pub window: WindowId,
     pub published_at: LedgerTime,
     /// When its window closes.
     pub closes_at: LedgerTime,
-    /// When it expires: then, or before by its ttl.
+    /// `closes_at`, or earlier if the engagement has a `ttl`.
     pub expires_at: LedgerTime,
-    /// Not offered before then (`not_before`, or a snooze).
+    /// The earliest time of the next offer, set by `not_before` or a snooze.
     pub waits_until: LedgerTime,
     /// Invariant: not settled.
     pub state: State,
-    /// The highest confirmed step. Invariant: never falls, never above the engagement's steps.
+    /// The highest confirmed step. Invariant: never decreases and never exceeds the engagement's steps.
     pub step: u8,
-    /// How often it was offered.
+    /// The number of offers so far.
     pub offers: u32,
-    /// None where there is nothing to say.
+    /// `None` while all of its fields are empty.
     pub touched: Option<Box<DeviceLinks>>,
-    /// It is reported then that nobody was shown it. 0: nobody wants to know, or it was reported.
+    /// When to report an `unseen` outcome. 0 if none was requested or it was already reported.
     #[serde(default)]
     pub unseen_at: LedgerTime,
-    /// The person has put it off, and so has seen it, though its device may never have said that it was shown.
+    /// Whether the user snoozed it. A snooze proves that it was seen, even if no device acked it as shown.
     #[serde(default)]
     pub was_put_off: bool,
-    /// Who confirmed its last step, as one byte of a hash, for which there is room; 0: nobody did. Of 255 other devices one is taken for it.
+    /// A one-byte hash of the device that acked the latest step, or 0 if none. One byte fits in the struct's padding,
+    /// at the cost of confusing two devices 1 time in 255.
     #[serde(default)]
     pub brought_on_by: u8,
 }
-grown!(
+impl_extensible!(
     Delivery,
     released: 11,
     first: u64,
@@ -58,32 +59,34 @@ grown!(
     until 12: |delivery| !delivery.was_put_off && delivery.brought_on_by == 0
 );
 
-/// What a delivery has to do with devices.
+/// The parts of a delivery that are needed only once a device is involved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DeviceLinks {
     /// Set for a delivery of [`Scope::Device`].
     device: Option<DeviceId>,
-    /// What was confirmed last.
+    /// The most recently confirmed data.
     data: Option<Payload>,
-    /// Who has it on the screen. Invariant: each is in the user's devices; at most one with [`Targets::Active`].
+    /// Invariant: each holder is among the user's devices, and there is at most one with [`Targets::Active`].
     holders: Vec<Holder>,
-    /// Who had it on the screen and was told to take it off, by a connection that has not reported in since: while that one is on a lease, the word may be lost,
-    /// and nobody else is offered it (G5). Invariant: each is in the user's devices and no holder; none but with [`Targets::Active`].
+    /// Former holders that were sent a withdraw and have not reattached since. While such a device is on a lease, the
+    /// withdraw may have been lost, so no other device is offered the delivery (G5).
+    ///
+    /// Invariant: each is among the user's devices and is not a holder. Empty except with [`Targets::Active`].
     former: Vec<DeviceId>,
 }
 
 impl DeviceLinks {
-    /// A delivery of this device alone.
+    /// Creates the links for a device-scoped delivery.
     pub fn of(device: &DeviceId) -> DeviceLinks {
         DeviceLinks { device: Some(device.clone()), ..DeviceLinks::default() }
     }
 }
 
-/// A device that has a delivery on the screen.
+/// A device that has a delivery on screen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Holder {
     pub device: DeviceId,
-    /// The number of the offer that it was made; 0 when it had it on the screen by itself.
+    /// The number of the offer that the device received, or 0 if it reported the delivery as open without one.
     pub offer: u32,
 }
 
@@ -96,38 +99,39 @@ impl Delivery {
         self.content.is_of(id)
     }
 
-    /// Whose it is, with [`Scope::Device`].
+    /// Returns the device of a device-scoped delivery.
     pub fn device(&self) -> Option<&DeviceId> {
         self.touched.as_ref()?.device.as_ref()
     }
 
-    /// What was confirmed last.
+    /// Returns the most recently confirmed data.
     pub fn data(&self) -> Option<&Payload> {
         self.touched.as_ref()?.data.as_ref()
     }
 
-    /// Who has it on the screen.
     pub fn holders(&self) -> &[Holder] {
         self.touched.as_ref().map_or(&[], |touched| &touched.holders)
     }
 
-    /// Who had it on the screen, and may still show it.
+    /// Returns the former holders, which may still show the delivery.
     pub fn former(&self) -> &[DeviceId] {
         self.touched.as_ref().map_or(&[], |touched| &touched.former)
     }
 
-    /// What it counts in the replay buffer, in bytes: nothing for one of many devices, whose payload the spread counts, nor for one of a campaign, which has it once for all. The
-    /// data of acks is bounded by itself and does not count.
+    /// Returns the size that counts toward the replay buffer's limit.
+    ///
+    /// This is 0 for device-scoped and campaign deliveries, whose payload is stored once by the spread or the campaign.
+    /// Ack data has its own limit and is not counted.
     pub fn bytes(&self) -> u64 {
         if self.device().is_some() || self.is_of_campaign() { 0 } else { buffered_bytes(&self.content) }
     }
 
-    /// Whether it can make room in the replay buffer.
+    /// Returns whether the delivery may be dropped to make room in the replay buffer.
     pub fn is_unheld_publish(&self) -> bool {
         self.holders().is_empty() && !self.is_of_campaign()
     }
 
-    /// Whether a campaign brought it. It takes nobody's place in the replay buffer.
+    /// Returns whether the delivery belongs to a campaign. Such deliveries do not count toward the buffer limits.
     pub fn is_of_campaign(&self) -> bool {
         self.content.campaign().is_some()
     }
@@ -136,35 +140,35 @@ impl Delivery {
         self.holders().iter().any(|holder| holder.device == *device)
     }
 
-    /// Whether this device means this delivery when it names the key.
+    /// Returns whether `key`, sent by `device`, refers to this delivery.
     pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
         self.window == key.window && self.is_of(&key.id) && self.device().is_none_or(|own| own == device || mutant!(AckForAnotherDevice))
     }
 
-    /// Whether one holder at a time may have it.
+    /// Returns whether the delivery is limited to one holder at a time.
     pub fn is_for_active(&self) -> bool {
         self.content.scope() == Scope::User && self.content.targets() == Targets::Active
     }
 
-    /// Whether there may be a device that is to be offered it.
+    /// Returns whether the delivery can take another holder.
     pub fn may_be_offered(&self) -> bool {
         self.holders().is_empty() || !self.is_for_active()
     }
 
-    /// Whether the time is over in which it may be offered. It may still be on a screen.
+    /// Returns whether the window has closed. The delivery is then no longer offered, but may still be on screen.
     pub fn is_past_its_time(&self, at: LedgerTime) -> bool {
         self.closes_at <= at
     }
 
-    /// When it ends at the latest, whoever has it in sight.
+    /// Returns the latest time until which the delivery may stay on screen.
     pub fn latest_end(&self, carry: Millis) -> LedgerTime {
         let lived = self.closes_at.since(self.published_at);
         self.closes_at.plus(lived.min(carry))
     }
 
-    /// When a ttl that was given ends it, by the rules that heed one which reaches to the end of its time or beyond.
+    /// Returns when the `ttl` expires, even if that is after the window closes. `None` before rule version 3.
     pub fn ttl_ends_at(&self, version: Version) -> Option<LedgerTime> {
-        let ttl = self.content.ttl().filter(|_| version >= Version::THIRD && !mutant!(TtlSparesTheScreen))?;
+        let ttl = self.content.ttl().filter(|_| version.ttl_ends_shown_delivery() && !mutant!(TtlSparesTheScreen))?;
         Some(self.published_at.plus(ttl))
     }
 
@@ -172,27 +176,28 @@ impl Delivery {
         self.waits_until > at
     }
 
-    /// Whether the person has seen it.
+    /// Returns whether the user has seen the delivery.
     pub fn is_seen(&self) -> bool {
         self.state >= State::Shown || self.was_put_off
     }
 
-    /// Notes who confirmed its last step.
+    /// Records the device that acked the latest step.
     pub fn note_brought_on(&mut self, device: &DeviceId) {
         self.brought_on_by = mark_of(device);
     }
 
-    /// Whether its last step was confirmed by another device than this.
+    /// Returns whether a device other than `device` acked the latest step.
     pub fn is_brought_on_by_another(&self, device: &DeviceId) -> bool {
         self.brought_on_by != 0 && self.brought_on_by != mark_of(device)
     }
 
-    /// How far the person is with it.
+    /// Returns a value that orders deliveries by progress.
     pub fn progress(&self) -> (u8, State) {
         (self.step, self.state)
     }
 
-    /// The person has put the same off under another id, or shows it there still: where nobody has this one on a screen, it waits as long.
+    /// Inherits the wait of the other copy in a merge, which is snoozed or may still be on screen. Has no effect if
+    /// this copy has a holder.
     pub fn wait_like(&mut self, other: &Delivery) {
         if self.holders().is_empty() && other.offers > 0 {
             self.waits_until = self.waits_until.max(other.waits_until);
@@ -200,16 +205,16 @@ impl Delivery {
         }
     }
 
-    /// The person is further on with the same under another id: it goes on from there.
-    pub fn go_on_from(&mut self, other: &Delivery) {
+    /// Takes over the progress of the other copy in a merge.
+    pub fn resume_from(&mut self, other: &Delivery) {
         (self.step, self.state, self.offers) = (other.step, other.state, self.offers.max(other.offers));
         self.was_put_off |= other.was_put_off;
         self.brought_on_by = other.brought_on_by;
         other.data().into_iter().for_each(|data| self.answer(data));
     }
 
-    /// An edit may have changed the time within which somebody should be shown it.
-    pub fn time_unseen_anew(&mut self, before: Option<Millis>, at: LedgerTime) {
+    /// Recomputes `unseen_at` after an edit. `before` is the previous `unseen_after`.
+    pub fn reschedule_unseen(&mut self, before: Option<Millis>, at: LedgerTime) {
         self.unseen_at = match (before, self.content.unseen_after()) {
             (before, now) if before == now => self.unseen_at,
             (_, None) => LedgerTime(0),
@@ -221,13 +226,13 @@ impl Delivery {
         };
     }
 
-    /// Whether one more offer would be too many.
+    /// Returns whether another offer would exceed `max_offers`.
     pub fn is_offered_out(&self) -> bool {
         let max = self.content.max_offers();
         max > 0 && self.offers >= max
     }
 
-    /// Records an offer to a device and makes its message.
+    /// Records an offer to a device and returns the message.
     pub fn offer_to(&mut self, device: &DeviceId, at: LedgerTime) -> Offer {
         self.offers = self.offers.saturating_add(1);
         self.state = self.state.max(State::Offered);
@@ -235,21 +240,21 @@ impl Delivery {
         self.offer_message(self.offers, at)
     }
 
-    /// A device has it on the screen from now on.
+    /// Makes the device a holder.
     pub fn hold(&mut self, device: &DeviceId, offer: u32) {
         let touched = self.touched.get_or_insert_default();
         touched.former.retain(|former| former != device);
-        // One device holds most deliveries: no room is made for more ahead of time.
+        // Most deliveries have one holder, so do not allocate spare capacity.
         touched.holders.reserve_exact(1);
         touched.holders.push(Holder { device: device.clone(), offer });
     }
 
-    /// A device does not have it on the screen any more.
+    /// Removes the device from the holders.
     pub fn release(&mut self, device: &DeviceId) {
         self.touch(|touched| touched.holders.retain(|holder| holder.device != *device));
     }
 
-    /// A device is told to take it off the screen, and does not hold it. The word may be lost before it is sent.
+    /// Makes the device a former holder. The withdraw that it is sent may be lost.
     pub fn part_from(&mut self, device: &DeviceId) {
         self.release(device);
         if self.is_for_active() && !self.former().contains(device) {
@@ -257,19 +262,19 @@ impl Delivery {
         }
     }
 
-    /// The same, on no screen from this time on.
+    /// Returns a copy without holders that is not offered before `at`.
     pub fn put_down(&self, at: LedgerTime) -> Delivery {
         let mut delivery = Delivery { waits_until: self.waits_until.max(at), ..self.clone() };
         delivery.touch(|touched| (touched.holders, touched.former) = (Vec::new(), Vec::new()));
         delivery
     }
 
-    /// What a device shows is known: it reports in, or it is gone.
+    /// Removes the device from the former holders, after it has reattached or left.
     pub fn clear(&mut self, device: &DeviceId) {
         self.touch(|touched| touched.former.retain(|former| former != device));
     }
 
-    /// Changes what there is; where nothing is left of it, it goes.
+    /// Changes the device links, if any, and frees them if they become empty.
     fn touch(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
         let Some(touched) = &mut self.touched else { return };
         change(touched);
@@ -278,15 +283,15 @@ impl Delivery {
         }
     }
 
-    /// An offer that never reached its connection does not count. Only with one holder at a time: then it was the last.
+    /// Undoes an offer that never reached its connection. Requires a single holder, whose offer must be the latest.
     pub fn take_back_offer(&mut self, device: &DeviceId) {
-        debug_assert!(self.is_for_active(), "the offers of several holders are not in order");
+        debug_assert!(self.is_for_active(), "an offer can be undone only with a single holder");
         let was_offered = self.holders().iter().any(|holder| holder.device == *device && holder.offer > 0);
         self.offers -= u32::from(was_offered);
         self.release(device);
     }
 
-    /// The message of an offer with this number.
+    /// Builds the message for the offer with this number.
     pub fn offer_message(&self, offer: u32, at: LedgerTime) -> Offer {
         Offer {
             id: self.id(),
@@ -305,9 +310,10 @@ impl Delivery {
         }
     }
 
-    /// Takes an ack of a step that is no lower than the confirmed one. The state that it leads to; settled, when it is the end of it.
+    /// Applies an ack and returns the resulting state. `step` must not be lower than the confirmed step. If the
+    /// returned state is settled, the caller must settle the delivery.
     pub fn advance_to(&mut self, step: u8, data: Option<&Payload>) -> State {
-        debug_assert!(mutant!(StepFalls) || step >= self.step && step <= self.content.steps(), "an ack's step is checked before");
+        debug_assert!(mutant!(StepFalls) || step >= self.step && step <= self.content.steps(), "the caller validates the step");
         self.step = step;
         if let Some(data) = data {
             self.answer(data);
@@ -325,23 +331,22 @@ impl Delivery {
         reached.max(self.state)
     }
 
-    /// What the person answered, from now on.
+    /// Replaces the user's answers.
     pub fn answer(&mut self, data: &Payload) {
         self.touched.get_or_insert_default().data = Some(data.clone());
     }
 
-    /// Why it expires when its time is up.
     pub fn expiry_reason(&self) -> Reason {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }
 
-    /// What stays of it once it is settled.
+    /// Converts the delivery into its settled record.
     pub fn into_settled(self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
-        let knows_turns = context.settings.version >= Version::FIFTH;
+        let knows_turns = context.settings.version.tracks_campaign_turns();
         let has_revisions = knows_turns && self.content.revision() > 0;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
-        let counts = if context.settings.version == Version::RELEASED { !is_missed } else { is_seen };
+        let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
         let may_be_carried = !self.content.has_own_window() && counts;
         let turn = self.content.campaign().filter(|_| knows_turns);
         let ends_with_campaign = ending.state == State::Expired
@@ -357,7 +362,8 @@ impl Delivery {
         });
         let closes_at = match turn.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
-            // A campaign comes once in each window, though its end may come before that of the window.
+            // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
+            // first.
             Some(window) => self.published_at.plus(window),
             None => self.closes_at,
         };
@@ -383,7 +389,7 @@ fn mark_of(device: &DeviceId) -> u8 {
     (xxh3_64(device.as_str().as_bytes()) % 255) as u8 + 1
 }
 
-/// What an engagement counts in the replay buffer, in bytes.
+/// Returns the size of an engagement as counted by the replay buffer.
 pub(crate) fn buffered_bytes(content: &Content) -> u64 {
     content.text_bytes() as u64
 }
@@ -393,14 +399,14 @@ pub(crate) fn buffered_bytes(content: &Content) -> u64 {
 pub(crate) struct Ending {
     /// A settled state.
     pub state: State,
-    /// None where the person did it.
+    /// `None` if the user completed or dismissed it.
     pub reason: Option<Reason>,
-    /// Whose ack or dismiss it was.
+    /// The sender of the ack or dismiss that settled it.
     pub by: Option<By>,
 }
 
 impl Ending {
-    pub fn by_person(state: State, by: &By) -> Ending {
+    pub fn by_user(state: State, by: &By) -> Ending {
         Ending { state, reason: None, by: Some(by.clone()) }
     }
 

@@ -1,4 +1,4 @@
-//! How devices go: they close, are lost and have a lease, or show and hide themselves.
+//! Closed and lost connections, leases, and visibility changes.
 
 use super::context::Context;
 use super::state::User;
@@ -7,20 +7,21 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::time::LedgerTime;
 
 impl User {
-    /// A connection ended. Of an earlier connection of the device it means nothing.
+    /// Handles the end of a connection. Ignored if the device has a newer connection.
     pub fn detach(&mut self, context: &Context<'_>, device: &DeviceId, connection: ConnectionId, departure: Departure) {
         let Some(known) = self.devices.get(device).filter(|known| known.connection == connection) else { return };
         match departure {
             Departure::Closed => self.drop_device(device),
             Departure::Lost if mutant!(LostCountsAsClosed) => self.drop_device(device),
             Departure::Lost if known.is_attached() => self.lose_device(context, device),
-            // Its lease runs already.
+            // The lease is already running.
             Departure::Lost => {}
         }
     }
 
-    /// It keeps what it holds, and its place among those that became visible: perhaps its connection goes on, and only the way to it is broken. Where places are
-    /// short, a device that can't have anything on its screen goes at once.
+    /// Starts the device's lease. It keeps its deliveries and its visibility order, because the connection may still be
+    /// open with only the link to the owner broken. If the user is over the device limit, a device that cannot be
+    /// showing anything is removed immediately.
     fn lose_device(&mut self, context: &Context<'_>, device: &DeviceId) {
         let is_crowded = self.devices.len() > context.settings.devices_max as usize;
         if is_crowded && !self.replay.is_shown_on(device) {
@@ -31,12 +32,12 @@ impl User {
         }
     }
 
-    /// A leader takes over. Connections may be gone: they have until then to report in, and so have those that were on a lease.
+    /// Puts every device on a lease after a takeover. Connections may be gone, so each must reattach by `until`.
     pub fn start_leases(&mut self, until: LedgerTime) {
         self.devices.iter_mut().for_each(|device| device.lease_until = Some(until));
     }
 
-    /// Those that are on a lease have until then to come back. Whether there are any.
+    /// Extends all running leases to `until`. Returns whether there were any.
     pub fn renew_leases(&mut self, until: LedgerTime) -> bool {
         let mut any = false;
         for device in self.devices.iter_mut().filter(|device| !device.is_attached()) {
@@ -46,13 +47,13 @@ impl User {
         any
     }
 
-    /// Takes a device out; what it held is free.
+    /// Removes a device and releases its deliveries.
     pub fn drop_device(&mut self, device: &DeviceId) {
         self.devices.remove(device);
         self.replay.release(device);
     }
 
-    /// A device shows or hides itself. Of an earlier connection it means nothing.
+    /// Updates a device's visibility. Ignored unless `connection` is its attached connection.
     pub fn set_visibility(&mut self, context: &Context<'_>, device: &DeviceId, connection: ConnectionId, visibility: Visibility) {
         if self.devices.connection_of(device) == Some(connection) {
             self.devices.set_visibility(device, visibility, context.hidden_at());

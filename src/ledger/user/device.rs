@@ -1,52 +1,52 @@
-//! The devices of one user that are attached, or gone for less than the lease. Holds no deliveries: a delivery knows its holders.
+//! A user's devices that are attached or on a lease. Holders are tracked by each delivery, not here.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ledger::model::command::{By, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::storage::extensible::grown;
+use crate::ledger::storage::extensible::impl_extensible;
 
-/// A device that is connected, or keeps what it holds on a lease.
+/// A device that is attached or on a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub(crate) struct Device {
     pub id: DeviceId,
-    /// Where effects go to; the last one, while the device is on a lease.
+    /// The connection that receives effects, or the last one while the device is on a lease.
     pub connection: ConnectionId,
     pub connected_at: LedgerTime,
     pub visibility: Visibility,
-    /// Counts the user's devices becoming visible: the highest became visible last. 0: it never was, as far as is known.
+    /// The device with the highest value became visible last. 0 if it is not known to have been visible.
     pub visible_order: u64,
     pub max_in_flight: u16,
-    /// Its connection was lost: it keeps what it holds until then, and gets nothing.
+    /// Set if the connection was lost. Until then the device keeps its deliveries but receives nothing.
     pub lease_until: Option<LedgerTime>,
-    /// Since when it is hidden; none while it is visible.
+    /// `None` while the device is visible.
     #[serde(default)]
     pub hidden_since: Option<LedgerTime>,
-    /// When its token was made, in seconds since the epoch, as tokens have it. 0: it does not say.
+    /// The issue time of its token in Unix seconds, or 0 if unknown.
     #[serde(default)]
     pub issued_at: u64,
 }
-grown!(Device, released: 7, first: &'de str, as_released: |device| device.hidden_since.is_none() && device.issued_at == 0);
+impl_extensible!(Device, released: 7, first: &'de str, as_released: |device| device.hidden_since.is_none() && device.issued_at == 0);
 
 impl Device {
-    /// Whether effects can reach it.
+    /// Returns whether effects can reach the device.
     pub fn is_attached(&self) -> bool {
         self.lease_until.is_none()
     }
 
-    /// Whether a person is in front of it, as far as is known.
+    /// Returns whether the device is attached and visible.
     pub fn is_in_sight(&self) -> bool {
         self.is_attached() && self.visibility == Visibility::Visible
     }
 }
 
-/// All devices of a user, in the order in which they came.
+/// A user's devices, in arrival order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Devices {
     list: Vec<Device>,
-    /// How often a device became visible.
+    /// The number of times that any device became visible.
     visible_count: u64,
 }
 
@@ -75,29 +75,29 @@ impl Devices {
         self.list.iter_mut().find(|device| device.id == *id)
     }
 
-    /// How many are attached.
     pub fn attached_count(&self) -> usize {
         self.list.iter().filter(|device| device.is_attached()).count()
     }
 
-    /// Where effects for this device go to; none when it is not attached.
+    /// Returns the device's connection, or `None` if it is not attached.
     pub fn connection_of(&self, id: &DeviceId) -> Option<ConnectionId> {
         self.get(id).filter(|device| device.is_attached()).map(|device| device.connection)
     }
 
-    /// The connection of a holder that must be told what was done; none where it was the one that did it, and is answered.
+    /// Returns the connection to notify of a change made by `by`. `None` if the holder is not attached, or made the
+    /// change itself and gets a confirm instead.
     pub fn connection_to_tell(&self, holder: &DeviceId, by: Option<&By>) -> Option<ConnectionId> {
         let connection = self.connection_of(holder)?;
         let is_answered = by.is_some_and(|by| by.device == *holder && by.connection.is_none_or(|own| own == connection));
         (!is_answered).then_some(connection)
     }
 
-    /// The attached, visible device that became visible last.
+    /// Returns the attached, visible device that became visible last.
     pub fn active(&self) -> Option<&Device> {
         self.list.iter().filter(|device| device.is_in_sight()).max_by_key(|device| device.visible_order)
     }
 
-    /// Puts a device in that comes now, in the place of an earlier one with its id.
+    /// Inserts or replaces a newly connected device. If visible, it becomes the active device.
     pub fn put(&mut self, mut device: Device) {
         if device.visibility == Visibility::Visible {
             self.visible_count += 1;
@@ -106,24 +106,23 @@ impl Devices {
         self.put_back(device);
     }
 
-    /// Puts a device in that came before; becoming visible is not counted.
+    /// Inserts or replaces a device without changing its visibility order.
     pub fn put_back(&mut self, device: Device) {
         match self.get_mut(&device.id) {
             Some(place) => *place = device,
             None => {
-                // Most users have one: no room is made for more ahead of time.
+                // Most users have one device, so do not allocate spare capacity.
                 self.list.reserve_exact(1);
                 self.list.push(device);
             }
         }
     }
 
-    /// Takes a device out.
     pub fn remove(&mut self, id: &DeviceId) {
         self.list.retain(|device| device.id != *id);
     }
 
-    /// A device says whether it can be seen, at a time that is noted where there is a place for it. Saying it again changes nothing.
+    /// Updates a device's visibility and records `at` as the time that it became hidden. Idempotent.
     pub fn set_visibility(&mut self, id: &DeviceId, visibility: Visibility, at: Option<LedgerTime>) {
         let order = self.visible_count + 1;
         let Some(device) = self.get_mut(id) else { return };

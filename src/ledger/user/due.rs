@@ -1,4 +1,4 @@
-//! What time does to a user: leases and deliveries run out, windows close and open, records are forgotten.
+//! Timed work for a user (expiring leases, deliveries, windows and records), and the index that schedules it.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,10 @@ use crate::ledger::model::ids::{DeviceId, UserId};
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
-use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
 impl User {
-    /// Does everything that is due at the context's time, but the offers: the caller fills up after it.
+    /// Runs all work that is due at the context's time. Makes no offers; the caller runs `fill` afterwards.
     pub fn pass_time(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_over = |lease: Option<LedgerTime>| lease.is_some_and(|until| until <= at);
@@ -43,17 +42,18 @@ impl User {
             let stays = self.still_counting(context);
             self.settled.forget(at, context.settings.window_carry);
             stays.iter().for_each(|record| self.remember(record, context));
-            // What a campaign brings in each window may come again.
-            self.judged = 0;
+            // A campaign that repeats in each window may be due again.
+            self.evaluated_change = 0;
         }
-        if let Some(person) = &mut self.person {
-            person.pass_time(at);
+        if let Some(profile) = &mut self.profile {
+            profile.pass_time(at);
         }
     }
 
-    /// What would be forgotten now, though its campaign has a longer window by now, and the person has had their turn in that.
+    /// Returns extended copies of the expiring records that must be kept because their campaign's window was
+    /// lengthened.
     fn still_counting(&self, context: &Context<'_>) -> Vec<Settled> {
-        if context.settings.version < Version::FIFTH {
+        if !context.settings.version.campaign_window_extends_records() {
             return Vec::new();
         }
         let counts = |record: &Settled| {
@@ -70,7 +70,7 @@ impl User {
 
     fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
         let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
-        let had_no_turn = context.settings.version >= Version::FIFTH && !delivery.is_seen() && self.is_group_on_screen(delivery);
+        let had_no_turn = context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
         if (is_spaced || had_no_turn) && delivery.holders().is_empty() {
             return Reason::Spacing;
         }
@@ -82,7 +82,7 @@ impl User {
         if is_of_ended { Reason::CampaignEnded } else { delivery.expiry_reason() }
     }
 
-    /// Tells once of each delivery that nobody was shown in time.
+    /// Reports one `unseen` outcome for each delivery that was not shown in time.
     fn report_unseen(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_due = |delivery: &Delivery| delivery.unseen_at > LedgerTime(0) && delivery.unseen_at <= at;
@@ -92,25 +92,25 @@ impl User {
                 self.replay.get_mut(index).unseen_at = later;
                 continue;
             }
-            let may_not = context.settings.version >= Version::THIRD && !context.campaigns.may_offer(&delivery.content, delivery.state);
+            let may_not = context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
             let may_yet = may_not && context.campaigns.is_paused(&delivery.content) || !self.is_still_meant(context, delivery);
             let is_unseen = !delivery.is_seen();
             if is_unseen && !may_not && !may_yet {
                 context.report(OutcomeKind::Unseen, OutcomeSubject::delivery(delivery, None));
             }
-            // Who is away is not attended to when the campaign goes on.
+            // Resuming a campaign does not visit offline users, so schedule another check.
             let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(PAUSE_LOOK));
             self.replay.get_mut(index).unseen_at = if is_unseen && may_yet { later } else { LedgerTime(0) };
         }
     }
 
-    /// The time in which somebody should be shown a delivery doesn't run while another one of its group keeps it back.
+    /// Suspends the `unseen` timer while a delivery's group holds it back, and restarts the timer afterwards.
     pub fn time_unseen(&mut self, context: &Context<'_>) {
         let is_timed = |delivery: &Delivery| {
-            // An edit may have taken it out of its group meanwhile.
+            // Check suspended timers even without a group, because an edit may have removed the group.
             delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()
         };
-        if context.settings.version < Version::THIRD || !self.replay.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
+        if !context.settings.version.unseen_waits_while_blocked() || !self.replay.iter().any(is_timed) || mutant!(UnseenWhileKeptBack) {
             return;
         }
         for index in 0..self.replay.len() {
@@ -146,10 +146,13 @@ impl User {
         }
     }
 
-    /// When a delivery ends by itself. What a person has in sight isn't taken away by the clock: past its time it goes on while the device that shows it is there and not hidden for longer than
-    /// a lease, and as long again as it lived, or the carry, at most. A ttl ends it whatever happens.
+    /// Returns when a delivery expires.
+    ///
+    /// A shown delivery outlives its window while a holder is visible, or has been lost or hidden for less than a
+    /// lease. The extension is at most the delivery's lifetime or the carry, whichever is shorter. A `ttl` is never
+    /// extended.
     fn ends_at(&self, delivery: &Delivery, settings: &Settings) -> LedgerTime {
-        let may_go_on = settings.version > Version::RELEASED && delivery.state >= State::Shown && delivery.expires_at == delivery.closes_at;
+        let may_go_on = settings.version.shown_delivery_outlives_window() && delivery.state >= State::Shown && delivery.expires_at == delivery.closes_at;
         if !may_go_on || mutant!(ClockTakesFromScreen) {
             return delivery.expires_at;
         }
@@ -164,7 +167,7 @@ impl User {
         delivery.expires_at.max(until.min(latest))
     }
 
-    /// When something is due next. `at` is the time up to which everything was done.
+    /// Returns the next due time, given that all work up to `at` is done.
     pub fn next_due(&self, at: LedgerTime, settings: &Settings) -> Option<LedgerTime> {
         let leases = self.devices.iter().filter_map(|device| device.lease_until);
         let expiries = self.replay.iter().map(|delivery| self.ends_at(delivery, settings));
@@ -175,35 +178,35 @@ impl User {
         let spaced =
             self.replay.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
         let turn = Some(self.next_turn_at).filter(|turn_at| *turn_at > at && self.may_get_campaigns());
-        let person = self.person.as_ref().and_then(|person| person.next_due());
-        let person = person.into_iter().chain(self.takes_in_until(settings).filter(|until| *until > at));
-        let waits = waits.chain(turn).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(person);
+        let profile = self.profile.as_ref().and_then(|profile| profile.next_due());
+        let profile = profile.into_iter().chain(self.takes_in_until(settings).filter(|until| *until > at));
+        let waits = waits.chain(turn).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
         leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }
 }
 
-/// When somebody should have been shown a campaign's delivery, reckoned from its start, which may have been put off.
+/// Returns the `unseen` deadline of a campaign delivery, measured from the campaign's possibly postponed start.
 fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<LedgerTime> {
-    let starts_at = context.campaigns.starts_at(&delivery.content).filter(|_| context.settings.version >= Version::FIFTH)?;
+    let starts_at = context.campaigns.starts_at(&delivery.content).filter(|_| context.settings.version.campaign_edit_moves_unseen())?;
     Some(starts_at.plus(delivery.content.unseen_after()?)).filter(|_| !delivery.is_seen())
 }
 
-/// So long after a paused campaign kept a delivery back, it is looked at again whether somebody should have been shown it.
+/// Minimum delay before the `unseen` check is repeated for a delivery that its campaign holds back.
 const PAUSE_LOOK: Millis = Millis(3_600_000);
-/// What is due later than this is never due.
+/// A due time that never arrives.
 pub(crate) const NEVER: LedgerTime = LedgerTime(u64::MAX);
 
-/// Users by their next due time: all who are awake, and of each piece of sleepers the first.
+/// An index of users by next due time. It contains hot users, and the earliest user of each cold chunk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Expiry {
     due: BTreeSet<(LedgerTime, UserId)>,
 }
 
-/// What changes in these books when users fall asleep or wake.
+/// Changes to the [`Expiry`] index caused by packing or loading cold users.
 #[derive(Debug, Default)]
 pub(crate) struct Dues {
     pub over: Vec<(LedgerTime, UserId)>,
-    /// Beside what may be there already.
+    /// Entries to add. They may already be present.
     pub new: Vec<(LedgerTime, UserId)>,
 }
 
@@ -216,7 +219,7 @@ impl Expiry {
         self.due.extend(new.into_iter().filter(|(at, _)| *at < NEVER));
     }
 
-    /// A user's due time changes from `before` to `after`.
+    /// Moves a user's entry from `before` to `after`.
     pub fn change(&mut self, user: &UserId, before: Option<LedgerTime>, after: Option<LedgerTime>) {
         if before == after {
             return;
@@ -233,7 +236,7 @@ impl Expiry {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// At most `limit` users for whom something is due at `at`, most overdue first.
+    /// Returns up to `limit` users that are due at `at`, most overdue first.
     pub fn due(&self, at: LedgerTime, limit: usize) -> Vec<UserId> {
         self.due.iter().take_while(|(due, _)| *due <= at).take(limit).map(|(_, user)| user.clone()).collect()
     }

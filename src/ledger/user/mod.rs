@@ -1,4 +1,16 @@
-//! User.
+//! The state of one user and the delivery rules that apply to it.
+//!
+//! Start with `User` in `state`. It owns a replay buffer (`replay`) of unsettled deliveries (`delivery`), records of
+//! settled ones (`settled`), device-scoped engagements (`spread`), devices (`device`) and an optional [`profile`]. Its
+//! methods are split across files by topic, and most take a `Context` with the command's time and outputs:
+//!
+//! - `state`: publish, withdraw, reset, sign-out, erase and settle.
+//! - `offer`, `groups`: which device is offered which delivery.
+//! - `ack`: acks, dismissals and snoozes.
+//! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
+//! - `due`: expiry and other timed work.
+//! - `revise`: publishing a new revision.
+//! - `view`: read-only copies for status queries.
 
 pub(super) mod state;
 pub(super) mod ack;

@@ -1,4 +1,4 @@
-//! Who is offered what: whatever can be offered is offered, highest priority first, and nobody gets more than they can hold.
+//! Decides which device is offered which delivery: highest priority first, up to each device's `max_in_flight`.
 
 use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
@@ -9,22 +9,24 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 
-/// An attached device, and how many more offers it can hold.
+/// An attached device and the number of additional offers that it can hold.
 pub(crate) struct Candidate {
     pub device: DeviceId,
     connection: ConnectionId,
     room: usize,
-    /// It is the visible device that became visible last.
+    /// Whether this is the visible device that became visible last.
     is_active: bool,
 }
 
 impl User {
-    /// Moves what a hidden device must give up, and offers what waits. Called at the end of every command.
+    /// Makes every offer that is possible now. Runs at the end of every command for the user.
+    ///
+    /// It first creates campaign and per-device deliveries, and takes deliveries away from hidden devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
         self.join_campaigns(context);
         self.spread_out(context);
         self.move_from_hidden(context);
-        // Mostly, all that waits is on a screen: then nothing needs to be known of places.
+        // Fast path: usually every open delivery already has its holder.
         if !self.replay.iter().any(Delivery::may_be_offered) {
             return;
         }
@@ -37,7 +39,7 @@ impl User {
             let delivery = self.replay.get(index);
             match places.iter_mut().find(|place| self.fits(place, delivery, context)) {
                 None => index += 1,
-                // Somebody has the last offer on the screen: the others wait for what comes of it.
+                // The last permitted offer is still on screen, so wait for its result.
                 Some(_) if delivery.is_offered_out() && !delivery.holders().is_empty() => index += 1,
                 Some(_) if delivery.is_offered_out() => self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers)),
                 Some(place) => {
@@ -58,7 +60,7 @@ impl User {
         context.tell(place.connection, Action::Offer(Box::new(offer)));
     }
 
-    /// The attached devices, with the room that each has.
+    /// Returns the attached devices with their remaining capacity.
     pub fn places(&self) -> Vec<Candidate> {
         let active = self.devices.active().map(|device| &device.id);
         let attached = self.devices.iter().filter(|device| device.is_attached());
@@ -72,7 +74,7 @@ impl User {
             .collect()
     }
 
-    /// Whether this delivery can be offered at this place now.
+    /// Returns whether the delivery can be offered to this candidate now.
     pub fn fits(&self, place: &Candidate, delivery: &Delivery, context: &Context<'_>) -> bool {
         place.fits(delivery, context)
             && self.is_off_other_screens(delivery)
@@ -81,19 +83,19 @@ impl User {
             && self.group_wait(delivery, context.at).is_none()
     }
 
-    /// Whether all who were told to take it off the screen are connected, so that the word reaches them. The word to one on a lease may be lost.
+    /// Returns whether every former holder is attached and will receive its withdraw. A device on a lease may miss it.
     pub fn is_off_other_screens(&self, delivery: &Delivery) -> bool {
         mutant!(WithdrawNotAwaited) || delivery.former().iter().all(|device| self.devices.get(device).is_none_or(Device::is_attached))
     }
 
-    /// A hidden holder keeps what it holds only until another device is visible.
+    /// Withdraws single-holder deliveries from hidden devices once another device is visible.
     fn move_from_hidden(&mut self, context: &mut Context<'_>) {
         if self.devices.active().is_none() {
             return;
         }
         let devices = &self.devices;
         let at = context.at;
-        // Past its time it stays where it is: nobody else could be offered it.
+        // A delivery whose window has closed stays, because it could not be offered to another device.
         for delivery in self.replay.iter_mut().filter(|delivery| delivery.is_for_active() && !delivery.is_past_its_time(at)) {
             let Some(holder) = delivery.holders().first().and_then(|holder| devices.get(&holder.device)) else { continue };
             if holder.is_attached() && !holder.is_in_sight() {
@@ -108,7 +110,7 @@ impl User {
 }
 
 impl Candidate {
-    /// Whether this delivery is for this device, and it has room for it.
+    /// Returns whether the delivery is due, targets this device and fits its capacity.
     fn fits(&self, delivery: &Delivery, context: &Context<'_>) -> bool {
         self.room > 0
             && !delivery.is_waiting(context.at)

@@ -1,4 +1,4 @@
-//! What is known of a person beside deliveries and devices: tags, lists of campaigns, what was shown of each group, a sign-out, other ids. Most people have nothing of it.
+//! Optional user state: tags, campaign listings, group history, sign-out and merges. Most users have none of it.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -9,36 +9,37 @@ use crate::ledger::merge::{LED_ON_FOR, Merge, Merged, Moved, Stage};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 
-/// The longest time that must pass between two of a group.
+/// The maximum `spacing` of an engagement.
 pub const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
-/// So long tokens of before a sign-out are refused. No token should live longer.
+/// How long a sign-out is retained. Tokens should not be valid for longer.
 pub const SIGN_OUT_KEPT: Millis = Millis(90 * 24 * 3_600_000);
 
-/// See the head of the file.
+/// A user's state other than deliveries and devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Profile {
-    /// What the newest token says, while a device is there.
+    /// The tags from the newest token. Kept only while the user has a device.
     pub tags: Option<Tags>,
     pub listed: Vec<Listing>,
     pub groups: Vec<GroupShown>,
     pub signed_out: Option<SignedOut>,
-    /// The person goes by another id now.
+    /// Set if this ID was merged into another.
     pub merged: Option<Merged>,
-    /// Other ids that the person had.
+    /// The IDs that were merged into this one.
     pub merges: Vec<Merge>,
     pub other_keys: Vec<OtherKey>,
 }
 
-/// The person was named for a campaign.
+/// The user's entry in a campaign's list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Listing {
     pub id: EngagementId,
     pub number: u64,
-    /// It has counted the person as waiting since then, and there was no delivery yet.
+    /// Whether the campaign counts the user as waiting although no delivery exists yet.
     pub is_waiting: bool,
 }
 
-/// The last two engagements of a group that the person was shown, the newest first: for one of them the other counts.
+/// The last two engagements of a group that the user saw. Two are needed because an engagement's spacing is measured
+/// from the latest engagement other than itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct GroupShown {
     group: GroupName,
@@ -46,10 +47,10 @@ pub(crate) struct GroupShown {
     before: Option<(EngagementId, LedgerTime)>,
 }
 
-/// Tokens of before are refused.
+/// A sign-out. Tokens issued before it are rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SignedOut {
-    /// In seconds, as tokens have it.
+    /// In Unix seconds, like a token's issue time.
     pub before: u64,
     pub at: LedgerTime,
 }
@@ -64,16 +65,16 @@ impl Profile {
         self.listed.iter().any(|listing| listing.number == number)
     }
 
-    /// About what it takes in memory, in bytes.
+    /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
-        const PERSON_BYTES: u64 = 128;
+        const PROFILE_BYTES: u64 = 128;
         let lists = self.listed.len() * size_of::<Listing>() + self.groups.len() * size_of::<GroupShown>();
         let merges = self.merges.len() * size_of::<Merge>() + self.other_keys.len() * size_of::<OtherKey>();
         let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(Moved::bytes).sum::<usize>();
-        PERSON_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes)
+        PROFILE_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes)
     }
 
-    /// An engagement of a group was shown for the first time.
+    /// Records that an engagement of a group was shown for the first time.
     pub fn shown(&mut self, group: GroupName, id: EngagementId, at: LedgerTime) {
         match self.groups.iter_mut().find(|known| known.group == group) {
             Some(known) if known.last.0 == id => known.last.1 = at,
@@ -82,13 +83,13 @@ impl Profile {
         }
     }
 
-    /// Whether it was one of the last two of its group that were shown, and that not before then.
+    /// Returns whether `id` is one of the group's last two engagements and was shown at or after `since`.
     pub fn was_shown_since(&self, group: &GroupName, id: &EngagementId, since: LedgerTime) -> bool {
         let of_group = self.groups.iter().filter(|known| known.group == *group);
         of_group.flat_map(|known| [Some(&known.last), known.before.as_ref()]).flatten().any(|(shown, at)| shown == id && *at >= since)
     }
 
-    /// The person was shown these under another id.
+    /// Adds the group history of a merged ID.
     pub fn add_shown(&mut self, shown: GroupShown) {
         let Some(own) = self.groups.iter_mut().find(|known| known.group == shown.group) else { return self.groups.push(shown) };
         let mut all: Vec<_> = [Some(own.last.clone()), own.before.clone(), Some(shown.last), shown.before].into_iter().flatten().collect();
@@ -98,13 +99,13 @@ impl Profile {
         own.last = last;
     }
 
-    /// When another engagement of the group than this one was shown last.
+    /// Returns when an engagement of the group other than `id` was last shown.
     pub fn other_shown_at(&self, group: &GroupName, id: &EngagementId) -> Option<LedgerTime> {
         let known = self.groups.iter().find(|known| known.group == *group)?;
         if known.last.0 == *id { known.before.as_ref().map(|(_, at)| *at) } else { Some(known.last.1) }
     }
 
-    /// Forgets what no longer matters.
+    /// Removes expired entries.
     pub fn pass_time(&mut self, at: LedgerTime) {
         self.groups.retain(|known| known.last.1.plus(SPACING_MAX) > at);
         self.signed_out = self.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT) > at);
@@ -113,12 +114,12 @@ impl Profile {
         self.other_keys.retain(|key| key.at.plus(LED_ON_FOR) > at);
     }
 
-    /// When something may be forgotten next.
+    /// Returns when the next entry expires.
     pub fn next_due(&self) -> Option<LedgerTime> {
         let groups = self.groups.iter().map(|known| known.last.1.plus(SPACING_MAX));
         let merged = self.merged.iter().filter(|merged| merged.moving.is_none()).map(|merged| merged.at);
         let merges = self.merges.iter().filter(|merge| merge.stage == Stage::Over).map(|merge| merge.at);
-        let led_on = merged.chain(merges).chain(self.other_keys.iter().map(|key| key.at)).map(|at| at.plus(LED_ON_FOR));
-        groups.chain(self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT))).chain(led_on).min()
+        let redirected = merged.chain(merges).chain(self.other_keys.iter().map(|key| key.at)).map(|at| at.plus(LED_ON_FOR));
+        groups.chain(self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT))).chain(redirected).min()
     }
 }

@@ -1,4 +1,4 @@
-//! The replay buffer of one user: the deliveries that are not settled, in the order in which they are offered. Knows its count and bytes; the user checks the bounds.
+//! A user's replay buffer: the unsettled deliveries in offer order. It tracks its size, and `User` enforces the limits.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ pub(crate) struct Replay {
     deliveries: Vec<Delivery>,
     /// Invariant: the sum of the deliveries' bytes.
     bytes: u64,
-    /// Invariant: how many are of campaigns. Derived.
+    /// Derived count of the campaign deliveries.
     #[serde(skip)]
     copies: usize,
 }
@@ -35,17 +35,17 @@ impl Replay {
         self.bytes
     }
 
-    /// How many campaigns have brought.
+    /// Returns the number of campaign deliveries.
     pub fn copies_count(&self) -> usize {
         self.copies
     }
 
-    /// Counts those after they were read.
+    /// Recomputes the number of campaign deliveries after deserialization.
     pub fn count_copies(&mut self) {
         self.copies = self.deliveries.iter().filter(|delivery| delivery.is_of_campaign()).count();
     }
 
-    /// What was acked with the deliveries, in bytes: beside the bound of the replay buffer, within that of the ledger.
+    /// Returns the size of all ack data. It counts toward the shard's memory limit but not toward the buffer's.
     pub fn data_bytes(&self) -> u64 {
         self.deliveries.iter().filter_map(Delivery::data).map(|data| data.0.len() as u64).sum()
     }
@@ -70,12 +70,12 @@ impl Replay {
         self.deliveries.iter().position(|delivery| delivery.is_key(key, device))
     }
 
-    /// The deliveries of one engagement id.
+    /// Returns the deliveries of one engagement ID.
     pub fn of<'a>(&'a self, id: &'a EngagementId) -> impl Iterator<Item = &'a Delivery> {
         self.deliveries.iter().filter(move |delivery| delivery.is_of(id))
     }
 
-    /// The first delivery, in the order of offers, that fits.
+    /// Returns the index of the first matching delivery, in offer order.
     pub fn position(&self, fits: impl Fn(&Delivery) -> bool) -> Option<usize> {
         self.deliveries.iter().position(fits)
     }
@@ -85,7 +85,7 @@ impl Replay {
         self.copies += usize::from(delivery.is_of_campaign());
         let place = self.deliveries.partition_point(|other| order(other) < order(&delivery));
         if self.deliveries.len() == self.deliveries.capacity() {
-            // Little more than there is: most of what waits waits for long.
+            // Grow slowly, because most buffers stay unchanged for a long time.
             self.deliveries.reserve_exact(1 + self.deliveries.len() / 8);
         }
         self.deliveries.insert(place, delivery);
@@ -95,14 +95,14 @@ impl Replay {
         let delivery = self.deliveries.remove(index);
         self.bytes -= delivery.bytes();
         self.copies -= usize::from(delivery.is_of_campaign());
-        // Most users have nothing waiting most of the time: the memory is given back.
+        // Most buffers are empty most of the time, so free unused capacity.
         if self.deliveries.capacity() > 4 + 2 * self.deliveries.len() || self.deliveries.is_empty() {
             self.deliveries.shrink_to_fit();
         }
         delivery
     }
 
-    /// The oldest publish that nobody holds.
+    /// Returns the index of the oldest direct publish without a holder.
     pub fn oldest_unheld(&self) -> Option<usize> {
         let unheld = self.deliveries.iter().enumerate().filter(|(_, delivery)| delivery.is_unheld_publish());
         unheld.min_by_key(|(_, delivery)| delivery.sequence).map(|(index, _)| index)
@@ -112,12 +112,12 @@ impl Replay {
         self.deliveries.iter().filter(|delivery| delivery.is_held_by(device)).count()
     }
 
-    /// Whether a device shows something, or may still show it.
+    /// Returns whether the device is a current or former holder of any delivery.
     pub fn is_shown_on(&self, device: &DeviceId) -> bool {
         self.deliveries.iter().any(|delivery| delivery.is_held_by(device) || delivery.former().contains(device))
     }
 
-    /// A device is gone, with all that it showed.
+    /// Removes the device from the current and former holders of all deliveries.
     pub fn release(&mut self, device: &DeviceId) {
         for delivery in &mut self.deliveries {
             delivery.release(device);

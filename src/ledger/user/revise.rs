@@ -1,20 +1,19 @@
-//! A publish is edited: the same id with a higher revision replaces the payload of what is open.
+//! Revisions: publishing an ID again with a higher revision replaces the content of its open deliveries.
 
 use super::context::Context;
 use super::delivery::{Delivery, buffered_bytes};
 use super::state::{MatchedDelivery, User};
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::reply::{Bound, PublishReply};
-use crate::ledger::model::version::Version;
 use crate::ledger::storage::content::Content;
 
 impl User {
-    /// Takes a publish of a known key by its revision. `None`: revisions say nothing here, and the contents are to be compared.
+    /// Decides a publish of an existing key by its revision. Returns `None` if the caller must compare the content.
     pub fn revise(&mut self, context: &mut Context<'_>, engagement: &Engagement, known: &MatchedDelivery) -> Option<PublishReply> {
         let MatchedDelivery { window, state, step, closes_at, .. } = *known;
         let duplicate = PublishReply::Duplicate { window, state, step, closes_at };
         let Some(before) = &known.open else {
-            // What is settled stays as it was.
+            // A settled delivery cannot be revised.
             return (engagement.revision > 0).then_some(duplicate);
         };
         if engagement.revision < before.revision() {
@@ -25,25 +24,26 @@ impl User {
         }
         let stays = (before.steps(), before.settle_on(), before.scope(), before.targets())
             == (engagement.steps, engagement.settle_on, engagement.scope, engagement.targets);
-        // A campaign is edited as a whole.
+        // A campaign's delivery changes only through an edit of the campaign.
         if !stays || before.campaign().is_some() {
             return Some(PublishReply::Different { window, state });
         }
-        // Times stay, and a ttl is one.
-        let ttl = if context.settings.version >= Version::THIRD { before.ttl() } else { engagement.ttl };
+        // A revision does not change the delivery's times, including its `ttl`.
+        let ttl = if context.settings.version.revision_keeps_ttl() { before.ttl() } else { engagement.ttl };
         let content = Content::of(&Engagement { ttl, ..engagement.clone() });
-        // Copies for single devices count with their engagement, and nothing where a merge has left that behind.
+        // Per-device deliveries are counted through their spread, which a merge may have dropped. The old content may
+        // therefore not be in the total.
         let bytes = self.buffered_bytes().saturating_sub(buffered_bytes(before)) + buffered_bytes(&content);
         if bytes > context.settings.buffer_bytes_max && buffered_bytes(&content) > buffered_bytes(before) {
             return Some(PublishReply::Full(Bound::BufferBytes));
         }
-        let content = context.lately.share(content);
+        let content = context.recent.share(content);
         for spread in self.spreads.iter_mut().filter(|spread| spread.is_of(&engagement.id)) {
             spread.content = content.clone();
         }
-        // What a device still shows of the one before stays as it is.
+        // A delivery from the previous window that is still on screen keeps its content.
         let (at, version) = (context.at, context.settings.version);
-        let is_earlier = |delivery: &Delivery| delivery.window != window && delivery.is_past_its_time(at) && version >= Version::FIFTH;
+        let is_earlier = |delivery: &Delivery| delivery.window != window && delivery.is_past_its_time(at) && version.publish_ignores_overdue_deliveries();
         let is_edited = |delivery: &Delivery| delivery.is_of(&engagement.id) && delivery.content != content && !is_earlier(delivery);
         while let Some(index) = self.replay.position(is_edited) {
             let mut delivery = self.replay.remove(index);

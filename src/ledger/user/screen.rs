@@ -1,5 +1,6 @@
-//! What a connection that attaches has on its screen, against what its device holds: what is too much is withdrawn, what is missing is told. Offers that are new are
-//! made in `offer`.
+//! Reconciles what an attaching connection shows with what its device holds in the ledger.
+//!
+//! Surplus deliveries are withdrawn and missed messages are sent again. New offers are made in `offer`.
 
 use super::attach::Arrival;
 use super::context::Context;
@@ -11,16 +12,16 @@ use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::ConnectionId;
 use crate::ledger::model::reply::State;
 
-/// The highest step of a key that a connection was told of.
+/// The highest step of a delivery that was sent to a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ShownStep {
     Step(u32),
-    /// A new connection: its client knows what it knew before.
+    /// The connection is new, so the ledger cannot tell which step the client knows.
     Unknown,
 }
 
 impl User {
-    /// Brings the screen of an attached connection into line with the ledger.
+    /// Sends the connection whatever it needs to match the ledger.
     pub fn match_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
         for delivery in self.replay.iter_mut() {
             delivery.clear(&attach.device);
@@ -30,7 +31,7 @@ impl User {
         }
         for (index, key) in attach.open.iter().enumerate() {
             let told = match &attach.greeting {
-                // A step that is missing was not told: once too often does no harm.
+                // Treat a missing step as not sent. A redundant progress message is harmless.
                 Greeting::Again { steps, .. } => ShownStep::Step(steps.get(index).copied().unwrap_or(0)),
                 Greeting::Hello if arrival == Arrival::Repeated => ShownStep::Step(0),
                 Greeting::Hello => ShownStep::Unknown,
@@ -43,16 +44,17 @@ impl User {
         }
     }
 
-    /// What the device held before and does not name is not on its screen any more.
+    /// Releases the deliveries that the device held but no longer reports as open.
     fn release_unless_open(&mut self, attach: &Attach) {
         for delivery in self.replay.iter_mut().filter(|delivery| !is_open(attach, delivery)) {
             delivery.release(&attach.device);
         }
     }
 
-    /// What the device holds and does not name was offered by a command whose effects were lost. It is the same offer, made again: neither counted nor reported.
+    /// Resends offers that were lost: the device holds the delivery but does not report it as open. A resent offer is
+    /// not counted or reported again.
     ///
-    /// Not more than it asked for: what it held beyond that, from a connection that asked for more, was good while it was on the screen.
+    /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more.
     fn offer_lost(&mut self, context: &mut Context<'_>, attach: &Attach) {
         let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
         for index in 0..self.replay.len() {
@@ -63,7 +65,7 @@ impl User {
             }
             let is_in_place = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
             if delivery.is_for_active() && !is_in_place {
-                // It was never on this screen, and is not to be now: whoever is next gets this offer.
+                // The device never showed it and may not now, so the offer passes to the next device.
                 self.replay.get_mut(index).take_back_offer(&attach.device);
             } else if holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
@@ -75,7 +77,7 @@ impl User {
         }
     }
 
-    /// The device has this key on its screen: it holds it from now on, or is told to take it off.
+    /// Handles a key that the device reports as open. The device either holds it from now on or is sent a withdraw.
     fn reopen(&mut self, context: &mut Context<'_>, attach: &Attach, key: &Key, told: ShownStep) {
         let device = &attach.device;
         let Some(index) = self.replay.find(key, device) else {
@@ -87,7 +89,7 @@ impl User {
             return tell_step(context, attach, delivery, told);
         }
         if !self.may_hold(context, attach, delivery) {
-            // The word may be lost again: until it reports in once more it may show it.
+            // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
             self.replay.get_mut(index).part_from(device);
             return withdraw(context, attach.connection, key, WithdrawReason::Moved);
         }
@@ -101,7 +103,7 @@ impl User {
         tell_step(context, attach, delivery, told);
     }
 
-    /// The payload may have changed since the client got it.
+    /// Sends an update if the payload has a newer revision than the client's.
     fn tell_revision(&self, context: &mut Context<'_>, attach: &Attach, key: &Key, told: u64) {
         let held = self.replay.find(key, &attach.device).map(|index| self.replay.get(index));
         if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > told) {
@@ -109,7 +111,7 @@ impl User {
         }
     }
 
-    /// Whether a device may hold what it shows and does not hold.
+    /// Returns whether the device may become the holder of a delivery that it shows but does not hold.
     fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery) -> bool {
         if delivery.is_waiting(context.at) || delivery.is_past_its_time(context.at) || self.is_group_on_screen(delivery) {
             return false;
@@ -119,13 +121,13 @@ impl User {
         }
         let is_active = self.devices.active().is_none_or(|active| active.id == attach.device);
         let holder = delivery.holders().first().and_then(|holder| self.devices.get(&holder.device));
-        // A hidden holder gives way to this device, if that is visible; any other holder keeps it.
+        // Only a hidden holder yields, and only to a visible device.
         let gives_way =
             holder.is_none_or(|holder| holder.is_attached() && !holder.is_in_sight() && attach.visibility == Visibility::Visible);
         is_active && gives_way
     }
 
-    /// A hidden holder is told that another device has it.
+    /// Withdraws the delivery from its hidden holder, so that the attaching device can take it.
     fn move_here(&mut self, context: &mut Context<'_>, index: usize, key: &Key) {
         for holder in self.replay.get(index).holders().to_vec() {
             if let Some(connection) = self.devices.connection_of(&holder.device) {
@@ -140,12 +142,12 @@ fn is_open(attach: &Attach, delivery: &Delivery) -> bool {
     attach.open.iter().any(|key| delivery.is_key(key, &attach.device))
 }
 
-/// Others may have gone on with what this connection shows.
+/// Sends a progress message if another device may have advanced the delivery.
 fn tell_step(context: &mut Context<'_>, Attach { connection, device, .. }: &Attach, delivery: &Delivery, told: ShownStep) {
     let step = u32::from(delivery.step);
     let is_behind = match told {
         ShownStep::Step(told) => step > told,
-        // One device at a time has it: while this one was away, another may have had it, or have acked late what it had before.
+        // While this device was offline, another may have held the delivery or sent a late ack for it.
         ShownStep::Unknown if delivery.is_for_active() => delivery.is_brought_on_by_another(device),
         ShownStep::Unknown => step > 0 && delivery.device().is_none(),
     };

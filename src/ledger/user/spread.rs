@@ -1,4 +1,5 @@
-//! Engagements of `scope: "device"`: what every device that connects while the window is open gets a delivery of its own of.
+//! Spreads: engagements with `scope: "device"`. Each device that connects while the window is open gets its own
+//! delivery.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
 
-/// One published engagement of scope device. It stays until its window closes, so that the key is known.
+/// A published device-scoped engagement. It is kept until its window closes, so that duplicates are detected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Spread {
     pub sequence: u64,
@@ -18,9 +19,9 @@ pub(crate) struct Spread {
     pub published_at: LedgerTime,
     pub closes_at: LedgerTime,
     pub expires_at: LedgerTime,
-    /// Whether some device got a delivery of it; then these end, each by itself.
+    /// Whether any device has a delivery of it. Those deliveries settle independently.
     pub has_deliveries: bool,
-    /// No further device gets it.
+    /// Once set, no more devices receive it.
     pub ended: Option<(State, Reason)>,
 }
 
@@ -33,24 +34,24 @@ impl Spread {
         self.content.is_of(id)
     }
 
-    /// Whether it waits for a first device, and so counts as a delivery itself.
+    /// Returns whether the spread waits for its first device. Until then it counts as one delivery.
     pub fn is_waiting(&self) -> bool {
         self.ended.is_none() && !self.has_deliveries
     }
 
-    /// What it counts in the replay buffer, in bytes: its payload, once for all devices, while further devices may get it.
+    /// Returns the size that counts toward the replay buffer's limit: one payload for all devices, until it ends.
     pub fn bytes(&self) -> u64 {
         if self.ended.is_some() { 0 } else { buffered_bytes(&self.content) }
     }
 
-    /// The delivery for a device. It keeps the place of its publish.
+    /// Creates the delivery for a device, with the spread's position in the publish order.
     pub fn delivery(&self, device: &DeviceId) -> Delivery {
         let touched = Some(Box::new(DeviceLinks::of(device)));
-        // That nobody was shown it is said of the person, not of each device.
+        // `unseen` is reported per user, not per device.
         Delivery { touched, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
     }
 
-    /// The one delivery for the person.
+    /// Converts the spread into a single user-scoped delivery.
     pub fn into_delivery(self) -> Delivery {
         let waits_until = self.content.not_before().unwrap_or_default();
         let unseen_at = self.content.unseen_after().map(|span| self.published_at.max(waits_until).plus(span));
@@ -72,7 +73,6 @@ impl Spread {
         }
     }
 
-    /// Why it ends when its time is up.
     pub fn expiry_reason(&self) -> Reason {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }

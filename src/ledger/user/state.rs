@@ -1,5 +1,4 @@
-//! All that the ledger knows of one person: the window, what waits, what is settled, the devices. Here: publish, withdraw, forget, settle. The rest of what a
-//! user does stands in `attach`, `screen`, `detach`, `ack`, `offer`, `due`, `copies`, `groups`, `merge`, `merge_spread`, `other_keys`, `revise` and `user_view`.
+//! The [`User`] type, and the rules for publish, withdraw, reset, sign-out, erase and settle.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,112 +22,115 @@ use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::settled_records::SettledRecords;
 
-/// One person.
+/// Everything that the ledger stores about one user.
+///
+/// The `serde(skip)` fields were added after rule version 1. Snapshots write them separately, see `NewerOfUser`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct User {
     /// The session window, while one is open.
     pub window: Option<Window>,
     pub replay: Replay,
     pub settled: SettledRecords,
-    /// In order of publish.
+    /// In publish order.
     pub spreads: Vec<Spread>,
     pub devices: Devices,
     pub last_sequence: u64,
-    /// The session window in which an engagement was reset, or became one with another person's: its id may have been used for that one. Written apart from all else.
+    /// The session window in which an engagement was reset or replaced by a merge. Its ID may already be part of that
+    /// engagement's key, so later publishes get a new window ID.
     #[serde(skip)]
     pub reset_in: Option<WindowId>,
-    /// Up to which change of campaigns the person got what there is; that number with all its bits turned, where the person was there and looked at then, and something could not
-    /// come yet. Written apart too, as is the next one.
+    /// The campaign change count up to which the user has received all campaigns. Setting it to 0 forces a new
+    /// evaluation. The count is stored bitwise inverted if a connected user was visited but a delivery had to wait.
     #[serde(skip)]
-    pub judged: u64,
+    pub evaluated_change: u64,
     #[serde(skip)]
-    pub person: Option<Box<Profile>>,
-    /// When the token was made that the person's tags are of, in seconds; 0: it does not say, or there are none.
+    pub profile: Option<Box<Profile>>,
+    /// The issue time, in Unix seconds, of the token that supplied the user's tags. 0 if unknown or if there is none.
     #[serde(skip)]
     pub tags_issued_at: u64,
-    /// When the window of a campaign's delivery ends that the person has had, so that the campaign may come again; 0: of none.
+    /// When the window of a settled campaign delivery next closes, so that the campaign may repeat. 0 if none.
     #[serde(skip)]
     pub next_turn_at: LedgerTime,
-    /// When something is due next, as the shard's books have it: reckoned when the user was last attended to, and kept so until then.
+    /// The next due time, as stored in the shard's expiry index. Recomputed only when the user is processed.
     pub due: Option<LedgerTime>,
 }
 
-/// About what a user, a settled delivery, a waiting delivery and a device take, in bytes, beside their ids and payloads.
+/// Approximate memory overhead of a user, a record, an open delivery and a device, excluding IDs and payloads.
 pub(crate) const USER_BYTES: u64 = 320;
 const SETTLED_BYTES: u64 = 128;
 pub(crate) const DELIVERY_BYTES: u64 = 320;
 const DEVICE_BYTES: u64 = 128;
 
-/// A delivery that a publish hits.
+/// An existing delivery with the same key as a publish.
 pub(crate) struct MatchedDelivery {
     pub window: WindowId,
     pub closes_at: LedgerTime,
     pub state: State,
     pub step: u32,
-    /// None where the content does not matter any more.
+    /// `None` if the content is no longer compared.
     fingerprint: Option<u64>,
-    /// None where it is settled.
+    /// `None` if the delivery is settled.
     pub open: Option<Content>,
 }
 
 impl User {
-    /// Whether nothing of the user needs to be kept.
+    /// Returns whether the user has no state and can be removed.
     pub fn is_empty(&self) -> bool {
         let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty();
-        has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.person.is_none()
+        has_nothing_open && self.window.is_none() && self.settled.is_empty() && self.profile.is_none()
     }
 
-    /// Whether all that is kept of the person is which tokens count no more, and which other ids are still to be forgotten.
+    /// Returns whether the user is erased: only a sign-out, or merged IDs that still have to be erased, remain.
     pub fn is_forgotten(&self) -> bool {
-        let has_memories = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
-        let is_left = |person: &Profile| Profile { signed_out: None, merges: Vec::new(), ..person.clone() }.is_empty();
-        let has_merged = |person: &Profile| person.merges.iter().any(|merge| !merge.is_forgotten());
-        !has_memories && self.window.is_none() && self.person.as_deref().is_some_and(|person| is_left(person) && !has_merged(person))
+        let has_data = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
+        let is_left = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
+        let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
+        !has_data && self.window.is_none() && self.profile.as_deref().is_some_and(|profile| is_left(profile) && !has_merged(profile))
     }
 
-    /// Whether only memories are kept, and not too many: then the user may be packed with others.
-    pub fn may_sleep(&self) -> bool {
-        const MEMORIES_MAX: usize = 64;
+    /// Returns whether the user can be packed as a cold user: nothing is open or pending, and there are few records.
+    pub fn is_packable(&self) -> bool {
+        const RECORDS_MAX: usize = 64;
         let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty() && self.window.is_none();
         let waits =
-            self.person.as_ref().is_some_and(|person| !person.listed.is_empty()) || self.is_moving() || self.open_merges().next().is_some();
-        has_nothing_open && !waits && self.settled.len() <= MEMORIES_MAX
+            self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) || self.is_moving() || self.open_merges().next().is_some();
+        has_nothing_open && !waits && self.settled.len() <= RECORDS_MAX
     }
 
-    /// About what the user takes in memory while awake, in bytes.
+    /// Returns the approximate memory use of the user when hot.
     pub fn bytes(&self) -> u64 {
         let deliveries = self.replay.len() as u64 * DELIVERY_BYTES + self.replay.bytes() + self.replay.data_bytes();
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
-        let person = self.person.as_ref().map_or(0, |person| person.bytes());
-        USER_BYTES + person + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + self.devices.len() as u64 * DEVICE_BYTES
+        let profile = self.profile.as_ref().map_or(0, |profile| profile.bytes());
+        USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + self.devices.len() as u64 * DEVICE_BYTES
     }
 
-    /// Unsettled deliveries of publishes: those of the replay buffer, and engagements that wait for a first device.
+    /// Counts unsettled direct publishes: deliveries in the replay buffer, and spreads that wait for a first device.
     pub fn buffered_count(&self) -> u64 {
         (self.replay.len() - self.replay.copies_count()) as u64 + self.spreads.iter().filter(|spread| spread.is_waiting()).count() as u64
     }
 
-    /// Their bytes, and those of engagements that further devices may get.
+    /// Returns the size of the unsettled direct publishes, including spreads that more devices may still receive.
     pub fn buffered_bytes(&self) -> u64 {
         self.replay.bytes() + self.spreads.iter().map(Spread::bytes).sum::<u64>()
     }
 
-    /// Deliveries that are remembered, as their bound counts them.
+    /// Counts the deliveries that are subject to the record limit.
     pub fn records_count(&self, version: Version) -> usize {
         self.replay.len() + self.settled.len() + self.spreads.len() - self.uncounted(version)
     }
 
     fn uncounted(&self, version: Version) -> usize {
-        if version < Version::THIRD { 0 } else { self.settled.forever_count().min(FOREVER_MAX) }
+        if !version.exempts_forever_records() { 0 } else { self.settled.forever_count().min(FOREVER_MAX) }
     }
 
-    /// What the replay buffer may hold by now: another id's may have come to the person's own.
+    /// Returns the limits of this user's replay buffer, which are higher after a merge.
     pub fn room(&self, settings: &Settings) -> BufferLimits {
-        let has_merged = self.person.as_ref().is_some_and(|person| !person.merges.is_empty());
+        let has_merged = self.profile.as_ref().is_some_and(|profile| !profile.merges.is_empty());
         if has_merged { settings.merged_buffer() } else { settings.buffer() }
     }
 
-    /// The session window, opened now if none is open.
+    /// Returns the session window, opening one if necessary.
     pub fn ensure_window(&mut self, context: &mut Context<'_>) -> Window {
         if let Some(window) = self.window {
             return window;
@@ -138,14 +140,15 @@ impl User {
         window
     }
 
-    /// Whether another id of the person, which is on its way, may have had this engagement.
+    /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
     pub fn may_be_taking_in(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
         let is_taking_in =
-            context.settings.version >= Version::FIFTH && self.takes_in_until(context.settings).is_some_and(|until| until > context.at);
+            context.settings.version.publish_waits_for_merge() && self.takes_in_until(context.settings).is_some_and(|until| until > context.at);
         is_taking_in && self.known(context, engagement).is_none()
     }
 
-    /// Takes a publisher's engagement.
+    /// Decides a publish: revises or reports an existing delivery, rejects the publish if a limit is reached, or queues
+    /// a new delivery and offers it if possible.
     pub fn publish(&mut self, context: &mut Context<'_>, engagement: &Engagement) -> PublishReply {
         if let Some(known) = self.known(context, engagement) {
             if let Some(reply) = self.revise(context, engagement, &known) {
@@ -170,18 +173,19 @@ impl User {
         let session = self.ensure_window(context);
         let window = match engagement.window {
             Some(length) => Window::open(context.next_window(), context.at, length),
-            None if context.settings.version == Version::RELEASED => session,
-            // It lives from now on as long as a session window would. Its key has the id of the one that is open.
+            None if context.settings.version.delivery_shares_session_window() => session,
+            // The delivery gets a full window length from now, but its key uses the current session window's ID.
             None => {
-                // One that was opened when windows were longer is open still when this delivery is forgotten: its id would be given twice.
+                // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
+                // ID would allow the same key to be issued twice.
                 let outlives =
-                    context.settings.version >= Version::FOURTH && session.closes_at > context.at.plus(context.settings.window_length);
+                    context.settings.version.avoids_window_id_reuse() && session.closes_at > context.at.plus(context.settings.window_length);
                 let id = if outlives || self.reset_in == Some(session.id) { context.next_window() } else { session.id };
                 Window::open(id, context.at, context.settings.window_length)
             }
         };
         self.insert(context, engagement, window, content);
-        // Before the answer, so that it says where the delivery stands.
+        // Offer first, so that the reply has the delivery's current state.
         self.fill(context);
         let state = self.replay.of(&engagement.id).find(|delivery| delivery.window == window.id).map_or(State::Queued, |d| d.state);
         PublishReply::Queued { window: window.id, state, closes_at: window.closes_at }
@@ -199,7 +203,7 @@ impl User {
             expires_at: ttl_ends_at.min(window.closes_at),
             has_deliveries: false,
             ended: None,
-            content: context.lately.share(content),
+            content: context.recent.share(content),
         };
         match engagement.scope {
             Scope::Device => self.spreads.push(spread),
@@ -207,7 +211,7 @@ impl User {
         }
     }
 
-    /// The delivery that a publish of this engagement hits, if there is one.
+    /// Finds the existing delivery that a publish of `engagement` would duplicate.
     fn known(&self, context: &Context<'_>, engagement: &Engagement) -> Option<MatchedDelivery> {
         let id = &engagement.id;
         if let Some(spread) = self.spreads.iter().find(|spread| spread.is_of(id)) {
@@ -216,10 +220,10 @@ impl User {
             let open = spread.ended.is_none().then(|| spread.content.clone());
             return Some(MatchedDelivery { window: spread.window, closes_at: spread.closes_at, state, step, fingerprint, open });
         }
-        // A device that still shows the last one keeps no other from the next.
+        // A device that still shows the previous window's delivery must not block the next one for other devices.
         let is_over = |delivery: &Delivery| {
             let is_each = engagement.scope == Scope::Device && delivery.device().is_some();
-            is_each && delivery.is_past_its_time(context.at) && context.settings.version >= Version::FIFTH
+            is_each && delivery.is_past_its_time(context.at) && context.settings.version.publish_ignores_overdue_deliveries()
         };
         if let Some(delivery) = self.replay.of(id).find(|delivery| !is_over(delivery)) {
             let Delivery { window, closes_at, state, step, .. } = *delivery;
@@ -234,7 +238,7 @@ impl User {
             });
         }
         let carry = context.settings.window_carry;
-        // What some devices have seen blocks the whole person, but not the other devices.
+        // A device-scoped record blocks a user-scoped publish, but not a device-scoped publish for the other devices.
         let is_hit = |record: &Settled| {
             record.times.is_blocking(context.at, carry) && (record.scope == Scope::User || engagement.scope == Scope::User)
         };
@@ -244,7 +248,8 @@ impl User {
         Some(MatchedDelivery { window, closes_at: times.closes_at, state, step: u32::from(step), fingerprint, open: None })
     }
 
-    /// State and step of the first device's delivery; the engagement's own where no device got one.
+    /// Returns the state and step of the first device to settle the spread, or else of the furthest open delivery, or
+    /// else of the spread itself.
     fn first_of_spread(&self, spread: &Spread) -> (State, u32) {
         let id = spread.id();
         let live = self.replay.of(&id).filter(|delivery| delivery.window == spread.window).map(|d| (d.state, u32::from(d.step)));
@@ -254,15 +259,15 @@ impl User {
         first.or_else(|| live.max()).unwrap_or_else(own)
     }
 
-    /// Sees to it that one more delivery fits, or says which bound it would pass.
+    /// Makes room for one more delivery, or returns the limit that it would exceed.
     pub fn make_room_for(&mut self, context: &mut Context<'_>, bytes: u64, room: BufferLimits) -> Result<(), Bound> {
         if context.bytes_left < bytes + DELIVERY_BYTES {
             return Err(Bound::Ledger);
         }
         self.make_record_room(context)?;
         let (mut count_max, mut bytes_max) = (room.deliveries_max + u64::from(mutant!(BufferOneTooMany)), room.bytes_max);
-        if room.overflow == Overflow::DropOldest && context.settings.version >= Version::THIRD {
-            // After a merge there may be more than that: one makes way for one, and not all that is too much at once.
+        if room.overflow == Overflow::DropOldest && context.settings.version.merge_doubles_buffer() {
+            // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
             (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
         }
         let fits =
@@ -275,10 +280,10 @@ impl User {
             return Err(full);
         }
         let droppable: Vec<u64> = self.replay.iter().filter(|delivery| delivery.is_unheld_publish()).map(Delivery::bytes).collect();
-        // What is on a screen stays; if even without all the rest this does not fit, nothing is dropped for it.
+        // Deliveries on screen are never dropped. Drop nothing if dropping all the others would not be enough.
         fits(self.buffered_count() - droppable.len() as u64, self.buffered_bytes() - droppable.iter().sum::<u64>())?;
         while fits(self.buffered_count(), self.buffered_bytes()).is_err() {
-            let oldest = self.replay.oldest_unheld().expect("without the unheld deliveries it fits");
+            let oldest = self.replay.oldest_unheld().expect("the delivery fits once all unheld deliveries are dropped");
             self.settle(context, oldest, Ending::because(State::Dropped, Reason::BufferFull));
         }
         Ok(())
@@ -295,7 +300,7 @@ impl User {
         if self.records_count(version) >= records_max { Err(Bound::Records) } else { Ok(()) }
     }
 
-    /// Gives every attached device its delivery of each engagement of scope device.
+    /// Creates each attached device's delivery of every open spread.
     pub fn spread_out(&mut self, context: &mut Context<'_>) {
         for index in 0..self.spreads.len() {
             if self.spreads[index].ended.is_some() {
@@ -312,7 +317,7 @@ impl User {
                     continue;
                 }
                 let delivery = spread.delivery(&device);
-                // Without room for a record nothing could say that this device had it: it is not shown at all.
+                // Without a record, the device could receive the delivery twice, so skip it.
                 if self.make_record_room(context).is_err() {
                     continue;
                 }
@@ -322,7 +327,7 @@ impl User {
         }
     }
 
-    /// Puts a delivery in that was accepted before; where there is no room for it, it ends at once.
+    /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.
     pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, room: BufferLimits) {
         let room =
             if delivery.is_of_campaign() { self.make_room_for_copy(context) } else { self.make_room_for(context, delivery.bytes(), room) };
@@ -330,19 +335,19 @@ impl User {
         self.replay.insert(delivery);
         if room.is_err() {
             let index = self.replay.position(|delivery| delivery.sequence == sequence && delivery.device() == device.as_ref());
-            let index = index.expect("it was just put in");
+            let index = index.expect("the delivery was just inserted");
             self.settle(context, index, Ending::because(State::Dropped, Reason::BufferFull));
         }
     }
 
-    /// Ends a delivery: tells who holds it, reports it, remembers it.
+    /// Settles a delivery: notifies its holders, reports the outcome and stores a record.
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.replay.remove(index);
         self.end(context, &delivery, &ending);
         self.remember(&delivery.into_settled(&ending, context), context);
     }
 
-    /// Keeps what is settled.
+    /// Stores the record of a settled delivery.
     pub fn remember(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
         self.note_turn(record, context.at);
@@ -355,18 +360,18 @@ impl User {
         }
     }
 
-    /// What campaigns bring in each window comes again when that is over.
+    /// Re-evaluates campaigns when the window of a repeating campaign has closed.
     pub fn pass_turns(&mut self, at: LedgerTime) {
         if self.next_turn_at == LedgerTime(0) || self.next_turn_at > at {
             return;
         }
-        self.judged = 0;
+        self.evaluated_change = 0;
         self.next_turn_at = LedgerTime(0);
         let turns: Vec<Settled> = self.settled.iter().filter(|record| record.turn.is_some()).collect();
         turns.iter().for_each(|record| self.note_turn(record, at));
     }
 
-    /// The same of one that is not in the replay buffer, and is not to be remembered.
+    /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
     pub fn end(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         for holder in delivery.holders() {
             if let Some(connection) = self.devices.connection_to_tell(&holder.device, ending.by.as_ref()) {
@@ -376,10 +381,10 @@ impl User {
             }
         }
         context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
-        // In its next window the person may get it again.
-        self.judged = if delivery.is_of_campaign() { 0 } else { self.judged };
+        // The user may receive the campaign again in its next window.
+        self.evaluated_change = if delivery.is_of_campaign() { 0 } else { self.evaluated_change };
         let device = ending.by.as_ref().map(|by| &by.device);
-        // A forgotten person's answers are gone everywhere.
+        // An erased user's answers must not reach the outcome log.
         let data = delivery.data().filter(|_| ending.reason != Some(Reason::UserForgotten)).cloned();
         let about = OutcomeSubject { reason: ending.reason, data, ..OutcomeSubject::delivery(delivery, device) };
         if mutant!(OutcomeTwice) {
@@ -393,7 +398,7 @@ impl User {
         }
     }
 
-    /// A publisher takes an engagement back. `None`: there is none of that id.
+    /// Withdraws an engagement and returns its final state, or `None` if the ID is unknown.
     pub fn withdraw(&mut self, context: &mut Context<'_>, id: &EngagementId) -> Option<EndState> {
         let mut is_withdrawn = false;
         if let Some(spread) = self.spreads.iter_mut().find(|spread| spread.is_of(id) && spread.ended.is_none()) {
@@ -420,7 +425,8 @@ impl User {
         Some(EndState { state: record.state, reason: record.reason, step: u32::from(record.step) })
     }
 
-    /// An engagement may be shown again: what is open ends, what is settled is forgotten, and the next publish is the first, under a window id that was never used for it.
+    /// Allows an engagement to be delivered again. Withdraws open deliveries and removes the records, so that the next
+    /// publish is new and gets an unused window ID.
     pub fn reset(&mut self, context: &mut Context<'_>, id: &EngagementId) {
         let (mut is_told, mut had_ended) = (false, false);
         for spread in self.spreads.extract_if(.., |spread| spread.is_of(id)) {
@@ -437,8 +443,8 @@ impl User {
             is_told = true;
         }
         had_ended |= self.settled.of(id).next().is_some();
-        if had_ended && !is_told && context.settings.version >= Version::FIFTH {
-            // So that the outcomes, too, say that what was before counts no more.
+        if had_ended && !is_told && context.settings.version.reset_always_reports_outcome() {
+            // Readers of the outcome feed also need to learn that the earlier delivery no longer counts.
             context.report(
                 OutcomeKind::Withdrawn,
                 OutcomeSubject { reason: Some(Reason::Reset), ..OutcomeSubject::engagement(id.clone(), None) },
@@ -446,15 +452,15 @@ impl User {
         }
         self.settled.forget_all_of(id, context.settings.window_carry);
         self.reset_in = self.window.map(|window| window.id);
-        // The campaign that it belongs to begins anew.
-        self.judged = 0;
+        // If the engagement belongs to a campaign, the user receives it again.
+        self.evaluated_change = 0;
     }
 
-    /// Tokens that were made before this second are refused from now on, and their connections end.
+    /// Rejects tokens issued before `before`, in Unix seconds, and closes the connections that use them.
     pub fn sign_out(&mut self, context: &mut Context<'_>, before: u64) {
-        let person = self.person.get_or_insert_default();
-        let before = person.signed_out.map_or(before, |earlier| earlier.before.max(before));
-        person.signed_out = Some(SignedOut { before, at: context.at });
+        let profile = self.profile.get_or_insert_default();
+        let before = profile.signed_out.map_or(before, |earlier| earlier.before.max(before));
+        profile.signed_out = Some(SignedOut { before, at: context.at });
         let gone: Vec<_> = self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
         for device in gone {
             if let Some(connection) = self.devices.connection_of(&device) {
@@ -464,24 +470,24 @@ impl User {
         }
     }
 
-    /// Whether a token that was made in this second counts no more.
+    /// Returns whether a token issued at this time is rejected.
     pub fn is_signed_out(&self, issued_at: u64) -> bool {
-        self.person.as_ref().and_then(|person| person.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
+        self.profile.as_ref().and_then(|profile| profile.signed_out).is_some_and(|signed_out| issued_at < signed_out.before)
     }
 
-    /// Keeps nothing of the person that matters only while a device is there.
+    /// Drops the state that is needed only while the user has a device, and the profile if it is empty.
     pub fn tidy(&mut self) {
         if self.devices.is_empty() {
             self.tags_issued_at = 0;
-            if let Some(person) = &mut self.person {
-                person.tags = None;
+            if let Some(profile) = &mut self.profile {
+                profile.tags = None;
             }
-            self.judged = if self.person.as_ref().is_some_and(|person| !person.listed.is_empty()) { self.judged } else { 0 };
+            self.evaluated_change = if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
         }
-        self.person.take_if(|person| person.is_empty());
+        self.profile.take_if(|profile| profile.is_empty());
     }
 
-    /// Ends everything; the shard then takes the user out.
+    /// Erases the user: closes all connections and drops all deliveries and records.
     pub fn forget(&mut self, context: &mut Context<'_>) {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
             context.tell(device.connection, Action::Close(CloseReason::Forgotten));
@@ -495,12 +501,12 @@ impl User {
             context.report(OutcomeKind::Dropped, OutcomeSubject { reason: Some(Reason::UserForgotten), ..about });
         }
         self.leave_lists(context);
-        let Profile { signed_out, mut merges, .. } = self.person.take().map(|person| *person).unwrap_or_default();
-        // The person's other ids are still to be forgotten, and somebody must know of them until they are.
+        let Profile { signed_out, mut merges, .. } = self.profile.take().map(|profile| *profile).unwrap_or_default();
+        // Keep the merged IDs until they have been erased too.
         merges.iter_mut().for_each(Merge::forget);
         *self = User::default();
-        // A token of before stays refused: who is forgotten signs in anew.
-        self.person = Some(Box::new(Profile { signed_out, merges, ..Profile::default() }));
+        // Keep the sign-out, so that erasing a user does not make old tokens valid again.
+        self.profile = Some(Box::new(Profile { signed_out, merges, ..Profile::default() }));
     }
 }
 
@@ -508,7 +514,7 @@ fn fits_bytes(bytes: u64, bytes_max: u64) -> Result<(), Bound> {
     if bytes > bytes_max { Err(Bound::BufferBytes) } else { Ok(()) }
 }
 
-/// What a holder is told when a delivery ends without it.
+/// Returns the reason sent to a holder when a delivery reaches `state` without that holder's ack.
 pub(crate) fn withdraw_reason(state: State) -> WithdrawReason {
     match state {
         State::Completed | State::Dismissed => WithdrawReason::DoneElsewhere,
@@ -525,6 +531,6 @@ fn settling_outcome(state: State) -> OutcomeKind {
         State::Expired => OutcomeKind::Expired,
         State::Withdrawn => OutcomeKind::Withdrawn,
         State::Dropped => OutcomeKind::Dropped,
-        State::Queued | State::Offered | State::Shown | State::InProgress => unreachable!("a delivery settles in a settled state"),
+        State::Queued | State::Offered | State::Shown | State::InProgress => unreachable!("an ending always has a settled state"),
     }
 }

@@ -1,4 +1,4 @@
-//! A user as readers see it: plain copies.
+//! Builds the read-only views of a user.
 
 use super::delivery::Delivery;
 use super::groups::GroupWait;
@@ -29,12 +29,12 @@ impl User {
         }
     }
 
-    /// The deliveries of the open windows, in order of publish.
+    /// Returns the deliveries in open windows, in publish order.
     pub fn delivery_views(&self, at: LedgerTime) -> Vec<DeliveryView> {
         self.views(at, |record| record.times.is_in_open_window(at), |_| true)
     }
 
-    /// All that is remembered of one engagement id, in order of publish.
+    /// Returns all stored deliveries of one engagement ID, in publish order.
     pub fn engagement_views(&self, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
         self.views(at, |record| record.id == *id, |content| content.is_of(id))
     }
@@ -43,7 +43,7 @@ impl User {
         let settled = self.settled.iter().filter(|record| of_settled(record)).map(settled_view);
         let open = self.replay.iter().filter(|delivery| of_open(&delivery.content));
         let open = open.map(|delivery| DeliveryView { waits: self.waits(delivery, at), ..open_view(delivery, at) });
-        // While no device has got a delivery of it, the engagement stands for itself.
+        // A spread is listed itself until a device gets a delivery of it.
         let spreads =
             self.spreads.iter().filter(|spread| !spread.has_deliveries && of_open(&spread.content)).map(|spread| spread_view(spread, at));
         let mut views: Vec<DeliveryView> = settled.chain(open).chain(spreads).collect();
@@ -53,7 +53,7 @@ impl User {
 }
 
 impl User {
-    /// Why a delivery that nobody holds is not offered now.
+    /// Returns why a delivery without a holder is not being offered.
     fn waits(&self, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
         if !delivery.holders().is_empty() {
             return None;

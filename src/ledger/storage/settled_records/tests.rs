@@ -1,4 +1,4 @@
-//! Records are found, forgotten and written as a plain list of them would be. Not what they mean: that is tried with the whole ledger.
+//! Compares `SettledRecords` with a plain list. The meaning of records is tested through the whole ledger.
 
 use super::*;
 use crate::ledger::model::engagement::Scope;
@@ -26,7 +26,7 @@ fn record(number: u64, settled_at: u64) -> Settled {
     }
 }
 
-/// As it would be done with a plain list.
+/// Sorts a plain list into the expected order.
 fn in_order(mut records: Vec<Settled>) -> Vec<Settled> {
     records.sort_by(|one, other| (&one.id, one.window, &one.device).cmp(&(&other.id, other.window, &other.device)));
     records
@@ -46,7 +46,7 @@ fn check(remembered: &SettledRecords, records: &[Settled]) {
     assert_eq!(remembered.iter().collect::<Vec<_>>(), records);
     assert_eq!((remembered.len(), remembered.is_empty()), (records.len(), records.is_empty()));
     assert_eq!(remembered.forget_due(), records.iter().map(|record| record.times.forget_at(CARRY)).min());
-    assert!(remembered.pieces.iter().all(|piece| (1..=PIECE_COUNT_MAX).contains(&piece.count)));
+    assert!(remembered.chunks.iter().all(|chunk| (1..=CHUNK_LEN_MAX).contains(&chunk.count)));
     for record in records {
         let same: Vec<Settled> = records.iter().filter(|other| other.id == record.id).cloned().collect();
         assert_eq!(remembered.of(&record.id).collect::<Vec<_>>(), same);
@@ -55,7 +55,7 @@ fn check(remembered: &SettledRecords, records: &[Settled]) {
 }
 
 #[test]
-fn many_records_are_found_and_stand_in_order() {
+fn records_are_sorted_and_found() {
     for count in [0, 1, 2, 64, 65, 1_000, 3_000] {
         let (remembered, records) = filled(count);
         check(&remembered, &records);
@@ -63,18 +63,18 @@ fn many_records_are_found_and_stand_in_order() {
 }
 
 #[test]
-fn what_is_due_is_forgotten_and_nothing_else() {
+fn forget_removes_only_expired_records() {
     let (mut remembered, mut records) = filled(1_000);
     for at in (1_000..2_300).step_by(50).map(LedgerTime) {
         remembered.forget(at, CARRY);
         records.retain(|record| record.times.forget_at(CARRY) > at);
         check(&remembered, &records);
     }
-    assert!(remembered.is_empty() && remembered.pieces.capacity() == 0);
+    assert!(remembered.is_empty() && remembered.chunks.capacity() == 0);
 }
 
 #[test]
-fn the_oldest_that_block_nothing_make_room() {
+fn make_room_evicts_oldest_non_blocking_records() {
     let (mut remembered, mut records) = filled(500);
     let at = LedgerTime(1_500);
     for count_max in [499, 400, 0] {
@@ -89,18 +89,18 @@ fn the_oldest_that_block_nothing_make_room() {
 }
 
 #[test]
-fn what_is_written_reads_as_the_same_however_it_was_cut() {
+fn serialization_is_independent_of_chunking() {
     let (remembered, records) = filled(700);
     let bytes = postcard::to_allocvec(&remembered).expect("it encodes");
     let mut back: SettledRecords = postcard::from_bytes(&bytes).expect("it decodes");
-    back.reckon_due(CARRY);
+    back.recompute_due(CARRY);
     check(&back, &records);
     assert_eq!(back, remembered);
     assert_eq!(postcard::to_allocvec(&back).expect("it encodes"), bytes);
 }
 
 #[test]
-fn what_is_not_settled_is_no_record() {
+fn deserialize_rejects_unsettled_state() {
     let bytes = postcard::to_allocvec(&[Settled { state: State::Offered, ..record(1, 1) }][..]).expect("it encodes");
     assert!(postcard::from_bytes::<SettledRecords>(&bytes).is_err());
 }
