@@ -1,43 +1,43 @@
-//! A file inside the binary that browsers ask for. They are sent what they don't have yet.
+//! Static files embedded in the binary, served with `ETag` validation.
 
 use actix_web::HttpResponse;
 use actix_web::http::header::{ETAG, HeaderMap, IF_NONE_MATCH};
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// A file in the binary.
+/// A file embedded in the binary.
 pub struct Asset {
     name: &'static str,
     text: &'static str,
 }
 
 impl Asset {
-    /// Of a file with this name, whose ending says what it is.
+    /// Creates an asset. The extension of `name` determines the content type.
     pub const fn new(name: &'static str, text: &'static str) -> Asset {
         Asset { name, text }
     }
 
-    /// Its name in the folder.
+    /// Returns the file name.
     pub fn name(&self) -> &'static str {
         self.name
     }
 
-    /// What names this content, and no other.
+    /// Returns the `ETag`, a hash of the content.
     pub fn tag(&self) -> String {
         format!("\"{:032x}\"", xxh3_128(self.text.as_bytes()))
     }
 
-    /// Whether a list of tags, as a browser sends it back, names it.
+    /// Returns whether an `If-None-Match` value matches this asset.
     pub fn is_in(&self, tags: &str) -> bool {
         tags.split(',').map(|tag| tag.trim().trim_start_matches("W/")).any(|tag| tag == "*" || tag == self.tag())
     }
 
-    /// Its content.
+    /// Returns the content.
     pub fn body(&self) -> Bytes {
         Bytes::from_static(self.text.as_bytes())
     }
 
-    /// Its type.
+    /// Returns the media type.
     pub fn content_type(&self) -> &'static str {
         match self.name.rsplit('.').next() {
             Some("html") => "text/html; charset=utf-8",
@@ -50,7 +50,7 @@ impl Asset {
     }
 }
 
-/// Answers a request with these headers for a file.
+/// Serves `asset` with the extra `headers`, or responds with 304 if the client's copy is current.
 pub fn answer(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'static str)]) -> HttpResponse {
     let is_known = request.get_all(IF_NONE_MATCH).any(|tags| tags.to_str().is_ok_and(|tags| asset.is_in(tags)));
     let mut answer = if is_known { HttpResponse::NotModified() } else { HttpResponse::Ok() };

@@ -1,7 +1,11 @@
-//! The edge over HTTP (CONTRACT §7, §8): takes a request or a client's connection, hands it to the user's actor or reads the ledger, and words the answer. It decides
-//! nothing about deliveries.
+//! The HTTP server, the HTTP API and the transports of the client protocol.
 //!
-//! [`routes`] is the table of who may call what; [`state`] holds what the publishers' routes share, [`client_edge`] what the clients' routes share. Every error is a [`problem`].
+//! Handlers validate a request, pass it to the user's actor or read the ledger, and build the response. The delivery
+//! rules are in [`crate::ledger`].
+//!
+//! Start with [`routes`], the table of API routes and their required roles. API handlers share [`state::Api`], and
+//! client handlers share [`clients::edge::ClientEdge`]. Every error is a [`problem::Problem`]. See
+//! `docs/reference/http-api.md` and `docs/reference/client-protocol.md` for the external behaviour.
 
 pub mod middleware;
 pub mod request;

@@ -1,4 +1,5 @@
-//! Errors as RFC 9457 problem documents. Whatever goes wrong in a request ends here, also what actix-web finds wrong by itself.
+//! Errors as RFC 9457 problem documents. Every request error uses this format, including those from actix-web's
+//! extractors.
 
 use std::fmt;
 use std::time::Duration;
@@ -14,15 +15,15 @@ use crate::protocol::code::Code;
 
 /// The media type of a problem document.
 pub const CONTENT_TYPE: &str = "application/problem+json";
-/// When to try again what may be tried again, where nothing better is known.
+/// Default `Retry-After` for retryable errors.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// One error, as a caller sees it. Holds no secret and no payload.
+/// An error returned to the caller. It must not contain secrets or payloads.
 #[derive(Clone, Debug)]
 pub struct Problem {
     code: Code,
     detail: String,
-    /// Members beyond those of the RFC, such as `field`.
+    /// Extension members, such as `field`.
     members: Map<String, Value>,
     retry_after: Option<Duration>,
     /// The `Allow` header of a 405.
@@ -30,62 +31,62 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// A problem with a sentence on what is wrong here.
+    /// Creates a problem. `detail` describes this occurrence of the error.
     pub fn new(code: Code, detail: impl Into<String>) -> Problem {
         let retry_after = code.meaning().retry.then_some(RETRY_AFTER);
         Problem { code, detail: detail.into(), members: Map::new(), retry_after, allow: None }
     }
 
-    /// Names the field that it is about.
+    /// Sets the offending field.
     #[must_use]
     pub fn field(self, field: impl Into<String>) -> Problem {
         let field: String = field.into();
         self.with("field", field)
     }
 
-    /// Adds a member.
+    /// Adds an extension member.
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Problem {
         self.members.insert(name.to_owned(), value.into());
         self
     }
 
-    /// Says when to try again.
+    /// Sets the time to wait before retrying.
     #[must_use]
     pub fn retry_after(mut self, wait: Duration) -> Problem {
         self.retry_after = Some(wait);
         self
     }
 
-    /// In how many seconds to try again, rounded up; none where that doesn't help.
+    /// Returns the retry delay in seconds, rounded up, or `None` if a retry cannot succeed.
     #[must_use]
     pub fn retry_after_seconds(&self) -> Option<u64> {
         let wait = self.retry_after?;
         Some((wait.as_secs() + u64::from(wait.subsec_nanos() > 0)).max(1))
     }
 
-    /// The stable word.
+    /// Returns the stable error code.
     #[must_use]
     pub fn code(&self) -> Code {
         self.code
     }
 
-    /// The sentence.
+    /// Returns the human-readable description.
     #[must_use]
     pub fn detail(&self) -> &str {
         &self.detail
     }
 
-    /// The field that it is about.
+    /// Returns the offending field, if any.
     #[must_use]
     pub fn named_field(&self) -> Option<&str> {
         self.members.get("field").and_then(Value::as_str)
     }
 
-    /// The document, as JSON text.
+    /// Serializes the problem as JSON.
     #[must_use]
     pub fn text(&self) -> String {
-        /// The members that every problem has, in their usual order.
+        /// The standard members, in their conventional order.
         #[derive(Serialize)]
         struct Document<'a> {
             r#type: String,
@@ -106,7 +107,7 @@ impl Problem {
             code: meaning.name,
             members: &self.members,
         };
-        serde_json::to_string(&document).expect("a problem is made of texts and numbers")
+        serde_json::to_string(&document).expect("strings and numbers always serialize")
     }
 }
 
@@ -118,7 +119,7 @@ impl fmt::Display for Problem {
 
 impl ResponseError for Problem {
     fn status_code(&self) -> StatusCode {
-        StatusCode::from_u16(self.code.meaning().status).expect("the table of codes holds statuses")
+        StatusCode::from_u16(self.code.meaning().status).expect("every code has a valid HTTP status")
     }
 
     fn error_response(&self) -> HttpResponse {
@@ -147,25 +148,25 @@ impl From<BodyError> for Problem {
     }
 }
 
-/// Answers a path that no route has.
+/// Responds with 404 to a path that matches no route.
 pub async fn no_route(request: HttpRequest) -> Result<HttpResponse, Problem> {
-    Err(Problem::new(Code::NotFound, format!("there is no route {}; hint: /openapi.json lists them", request.uri().path())))
+    Err(Problem::new(Code::NotFound, format!("unknown route {}; hint: /openapi.json lists all routes", request.uri().path())))
 }
 
-/// The default of a resource: answers methods that it does not take. Where there is a GET there is a HEAD (see `exchange`).
+/// Returns a fallback route that responds with 405. Allowing GET implies HEAD, which the `exchange` middleware handles.
 pub fn other_methods(allow: impl Into<String>) -> Route {
     let mut allow: String = allow.into();
     if allow.split(", ").any(|method| method == "GET") {
         allow.push_str(", HEAD");
     }
     web::to(move || {
-        let mut problem = Problem::new(Code::MethodNotAllowed, format!("this route takes {allow}"));
+        let mut problem = Problem::new(Code::MethodNotAllowed, format!("this route only supports {allow}"));
         problem.allow = Some(allow.clone());
         async move { Err::<HttpResponse, Problem>(problem) }
     })
 }
 
-/// Makes what actix-web's own extractors find wrong into problems too.
+/// Converts errors from actix-web's extractors to problems.
 pub fn extractor_errors(app: &mut web::ServiceConfig) {
     let bad = |detail: String| Problem::new(Code::BadRequest, detail);
     app.app_data(web::PathConfig::default().error_handler(move |error, _| bad(format!("the path is not valid: {error}")).into()))
@@ -179,5 +180,5 @@ fn json_problem(error: &JsonPayloadError) -> Problem {
         JsonPayloadError::ContentType => Code::UnsupportedMediaType,
         _ => Code::BadRequest,
     };
-    Problem::new(code, format!("the body can't be taken: {error}"))
+    Problem::new(code, format!("invalid request body: {error}"))
 }

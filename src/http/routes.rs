@@ -1,4 +1,4 @@
-//! The table of the API's routes: each path and method, and who may call it. Nothing reaches a handler that this table doesn't let through.
+//! The API route table: each path and method with its required role. Access is checked here, before any handler runs.
 
 use actix_web::body::{EitherBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -17,31 +17,31 @@ use super::spec::{asyncapi, openapi};
 use super::state::Api;
 use crate::config::Role;
 
-/// Who may call a route.
+/// Access rule of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Anyone: it shows nothing of any user.
+    /// No key is required. The route must not expose user data.
     Anyone,
-    /// A key with one of these roles; `admin` always may.
+    /// Requires a key with one of these roles. `admin` is always allowed.
     Roles(&'static [Role]),
 }
 
-/// One method of one path.
+/// A route: one method on one path.
 pub struct ApiRoute {
     pub path: &'static str,
     pub method: Method,
     pub access: Access,
-    /// Makes the route; a new one for each worker.
+    /// Builds the route. Called once per worker.
     handler: fn() -> Route,
 }
 
-/// Where a POST can be tried without being done.
-const TRIED: [&str; 2] = ["/v1/users/{user}/engagements", "/v1/engagements"];
+/// Paths on which POST supports `dry_run`.
+const DRY_RUN_PATHS: [&str; 2] = ["/v1/users/{user}/engagements", "/v1/engagements"];
 
 impl ApiRoute {
-    /// Whether it writes whenever it is called.
+    /// Returns whether the route writes and has no dry run.
     fn always_writes(&self) -> bool {
-        self.method != Method::GET && !(self.method == Method::POST && TRIED.contains(&self.path))
+        self.method != Method::GET && !(self.method == Method::POST && DRY_RUN_PATHS.contains(&self.path))
     }
 }
 
@@ -50,7 +50,7 @@ const READERS: Access = Access::Roles(&[Role::Read]);
 const PUBLISHERS_AND_READERS: Access = Access::Roles(&[Role::Publish, Role::Read]);
 const ADMINS: Access = Access::Roles(&[Role::Admin]);
 
-/// The routes. Entries of one path stand together.
+/// All API routes. Entries with the same path must be adjacent.
 pub static ROUTES: &[ApiRoute] = &[
     ApiRoute {
         path: "/v1/users/{user}/engagements",
@@ -126,7 +126,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/asyncapi.json", method: Method::GET, access: Access::Anyone, handler: || web::get().to(asyncapi::serve) },
 ];
 
-/// Adds the routes to an app whose data holds a [`web::Data<Api>`].
+/// Registers the routes. The app data must contain a [`web::Data<Api>`].
 pub fn routes(app: &mut web::ServiceConfig) {
     for entries in ROUTES.chunk_by(|one, next| one.path == next.path) {
         app.service(resource(entries));
@@ -142,22 +142,23 @@ fn resource(entries: &'static [ApiRoute]) -> Resource {
         .fold(start, |resource, entry| resource.route((entry.handler)().wrap(from_fn(move |request, next| admit(entry, request, next)))))
 }
 
-/// Lets a request in. One that may not come is answered here, and not by an error: an error would let go of its body before it is answered (see `deadline`).
+/// Middleware that checks a request before its handler runs. A rejection is returned as a response, because an `Err`
+/// would drop the request body before the response is sent (see `deadline`).
 async fn admit<B: MessageBody + 'static>(
     entry: &'static ApiRoute,
     request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<EitherBody<B>>, Error> {
-    match judge(entry, &request) {
-        Ok(_place) => next.call(request).await.map(ServiceResponse::map_into_left_body),
+    match check_request(entry, &request) {
+        Ok(_permit) => next.call(request).await.map(ServiceResponse::map_into_left_body),
         Err(problem) => Ok(request.into_response(problem.error_response()).map_into_right_body()),
     }
 }
 
-/// Counts the request in, finds out who calls, and asks whether that caller may. What is only to be tried is not done.
-fn judge(entry: &ApiRoute, request: &ServiceRequest) -> Result<Permit, Problem> {
-    let api = request.app_data::<web::Data<Api>>().ok_or_else(|| Problem::new(Code::Internal, "the node has no API"))?;
-    let place = api.limits.requests.enter()?;
+/// Acquires a request permit, authenticates and authorizes the caller, and rejects unsupported dry runs.
+fn check_request(entry: &ApiRoute, request: &ServiceRequest) -> Result<Permit, Problem> {
+    let api = request.app_data::<web::Data<Api>>().ok_or_else(|| Problem::new(Code::Internal, "the API state is not configured"))?;
+    let permit = api.limits.requests.enter()?;
     if let Access::Roles(roles) = entry.access {
         let caller = api.keys.caller(request.headers())?;
         caller.require(roles)?;
@@ -166,5 +167,5 @@ fn judge(entry: &ApiRoute, request: &ServiceRequest) -> Result<Permit, Problem> 
     if entry.always_writes() {
         Run::refuse_dry(request.request())?;
     }
-    Ok(place)
+    Ok(permit)
 }

@@ -1,5 +1,7 @@
-//! What the handlers of the API share, and the seams to the rest of the node: [`Users`] leads to the actors, [`Owners`] knows who is who.
-//! Whoever leads to the users makes a call again while the request has time left; nothing else waits for the ledger.
+//! State shared by the API handlers, and their interfaces to the rest of the node. [`Users`] sends commands to user
+//! actors, and [`Owners`] looks up shard owners and node names.
+//!
+//! The [`Users`] implementation retries a command until the request times out. Handlers do not retry.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,23 +21,23 @@ use super::middleware::auth::ApiKeys;
 use super::middleware::limits::{Bounds, Limits};
 use super::problem::Problem;
 
-/// Most ids that a person has gone by one after the other.
+/// Longest chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
 
-/// What an [`Api`] is built from.
+/// Constructor arguments of [`Api`].
 pub struct ApiParts {
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
     pub keys: ApiKeys,
     pub bounds: Bounds,
-    /// The time in which a write must be committed.
+    /// Deadline for committing a write.
     pub request_timeout: Duration,
-    /// `window.length`: how long the session window is open that a publish opens.
+    /// `window.length`: the length of a session window opened by a publish.
     pub window_length: Millis,
 }
 
-/// The state of the API, one for all workers; handlers get it as `web::Data<Api>`.
+/// State of the API, shared by all workers. Handlers receive it as `web::Data<Api>`.
 pub struct Api {
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
@@ -48,7 +50,7 @@ pub struct Api {
 }
 
 impl Api {
-    /// Puts the parts together.
+    /// Creates the API state.
     #[must_use]
     pub fn new(parts: ApiParts) -> Api {
         let limits = Limits::new(parts.bounds, parts.keys.count());
@@ -64,26 +66,26 @@ impl Api {
         }
     }
 
-    /// Ends all outcome feeds and long polls, now and from now on: part of a graceful stop.
+    /// Ends all current and future outcome streams and long polls. Part of graceful shutdown.
     pub fn close_feeds(&self) {
         self.feeds_open.send_replace(false);
     }
 
-    /// Turns false when feeds are to end.
+    /// Returns a flag that becomes `false` when feeds must close.
     #[must_use]
     pub fn feeds_open(&self) -> watch::Receiver<bool> {
         self.feeds_open.subscribe()
     }
 
-    /// Has a command applied.
+    /// Submits a command and waits until it is applied.
     ///
     /// # Errors
-    /// [`Code::Unavailable`], when the time is up.
+    /// [`Code::Unavailable`] on timeout.
     pub async fn call(&self, command: Command) -> Result<Applied, Problem> {
         self.users.call(command).await.map_err(|error| self.unavailable(error))
     }
 
-    /// The id that a person goes by now.
+    /// Follows merges to the user's current ID.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -98,18 +100,19 @@ impl Api {
         Ok(user)
     }
 
-    /// Sends a notice. It is not tried again: it may have been sent.
+    /// Sends a notice and returns the number of devices. A failure is not retried, because the notice may have been
+    /// sent.
     ///
     /// # Errors
-    /// [`Code::Unavailable`], when it isn't known to how many devices it was sent.
+    /// [`Code::Unavailable`] if the number of devices is unknown.
     pub async fn notice(&self, user: &UserId, notice: &Notice) -> Result<u32, Problem> {
         let device_count = self.notice_to(user, notice).await?;
         if device_count > 0 {
             return Ok(device_count);
         }
-        // Nobody is connected under an id that the person had before.
-        let person = self.now_known_as(user).await?;
-        if person == *user { Ok(0) } else { self.notice_to(&person, notice).await }
+        // No device stays connected under a merged ID, so try the user's current ID.
+        let current_id = self.now_known_as(user).await?;
+        if current_id == *user { Ok(0) } else { self.notice_to(&current_id, notice).await }
     }
 
     async fn notice_to(&self, user: &UserId, notice: &Notice) -> Result<u32, Problem> {
@@ -118,9 +121,10 @@ impl Api {
     }
 
     pub(super) fn unavailable(&self, error: CallError) -> Problem {
+        // The console matches on `hint: send it again` (`notDone` in `web/console/api.js`).
         let advice = match error {
-            CallError::Unknown => "it may or may not have been done; hint: send it again, which changes nothing while the first one lives",
-            CallError::Unavailable | CallError::Overloaded => "nothing was done; hint: send it again",
+            CallError::Unknown => "the request may or may not have been applied; hint: send it again, which is safe while the original is retained",
+            CallError::Unavailable | CallError::Overloaded => "the request was not applied; hint: send it again",
             CallError::TooNew => return Problem::new(Code::Unavailable, error.to_string()),
         };
         Problem::new(Code::Unavailable, format!("{error} within {:?}: {advice}", self.request_timeout))

@@ -1,4 +1,4 @@
-//! The cluster routes of CONTRACT §9: what nodes and shards there are, and how a node is drained or taken out. They show and ask; what is done is `cluster`'s.
+//! Routes that list nodes and shards, and that drain or remove a node. [`crate::cluster`] carries out the changes.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -21,29 +21,29 @@ use crate::http::problem::Problem;
 use crate::http::request::input;
 use crate::http::spec::openapi::{schemas, words};
 
-/// Shards that are copied at once: each copy keeps the ledger's state of its moment alive until it is read.
+/// Limit on concurrent shard backups. Each backup keeps a version of the ledger state in memory until it has been read.
 const BACKUPS_MAX: usize = 2;
-/// Callers who look at the figures at once: each makes all nodes measure.
-const LOOKERS_MAX: usize = 16;
+/// Limit on concurrent `/v1/cluster/figures` requests. Each request collects metrics from every node.
+const METRICS_REQUESTS_MAX: usize = 16;
 
-/// What the routes look at; handlers get it as `web::Data<Cluster>`.
+/// State of the cluster routes. Handlers receive it as `web::Data<Cluster>`.
 pub struct Cluster {
     pub members: Arc<dyn Members>,
     pub figures: Arc<dyn Figures>,
     pub backup: Arc<dyn Backup>,
     pub replicas: Arc<dyn Replicas>,
     pub(crate) backups: Arc<Semaphore>,
-    pub(crate) lookers: Arc<Semaphore>,
-    /// The time in which a change must be agreed to.
+    pub(crate) metrics_requests: Arc<Semaphore>,
+    /// Deadline for committing a membership change.
     request_timeout: Duration,
-    /// What is unwise in this node's configuration.
+    /// Warnings about this node's configuration.
     advice: Vec<String>,
-    /// What the addresses of the HTTP ports begin with. All nodes of a cluster speak TLS there, or none does.
+    /// URL scheme of the nodes' HTTP ports. Either all nodes of a cluster use TLS there, or none does.
     pub(crate) scheme: &'static str,
 }
 
 impl Cluster {
-    /// Puts the parts together.
+    /// Creates the state with the `http` scheme and no configuration warnings.
     #[must_use]
     pub fn new(
         members: Arc<dyn Members>,
@@ -57,20 +57,20 @@ impl Cluster {
             backup: shards.clone(),
             replicas: shards,
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
-            lookers: Arc::new(Semaphore::new(LOOKERS_MAX)),
+            metrics_requests: Arc::new(Semaphore::new(METRICS_REQUESTS_MAX)),
             request_timeout,
             advice: Vec::new(),
             scheme: "http",
         }
     }
 
-    /// The same, of nodes whose HTTP ports are spoken to by this scheme.
+    /// Sets the URL scheme used in redirects to other nodes.
     #[must_use]
     pub fn with_scheme(self, scheme: &'static str) -> Cluster {
         Cluster { scheme, ..self }
     }
 
-    /// The same, with something to say about this node's configuration.
+    /// Sets the warning about this node's configuration.
     #[must_use]
     pub fn with_advice(self, advice: Option<String>) -> Cluster {
         Cluster { advice: advice.into_iter().collect(), ..self }
@@ -88,7 +88,7 @@ pub struct ClusterAnswer {
     pub cluster_id: String,
     pub nodes: Vec<NodeAnswer>,
     pub shards: Vec<ShardAnswer>,
-    /// What is unwise in the configuration of the node that was asked, for people.
+    /// Human-readable warnings about the configuration of the responding node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub advice: Vec<String>,
@@ -99,19 +99,20 @@ pub struct ClusterAnswer {
 pub struct NodeAnswer {
     pub name: String,
     pub id: u64,
-    /// Where publishers and clients reach it.
+    /// Address for publishers and clients.
     pub http: String,
-    /// Where the other nodes reach it.
+    /// Address for other nodes.
     pub cluster: String,
     #[schema(schema_with = words::node_state)]
     pub state: NodeState,
-    /// Shards that it leads.
+    /// Number of shards that the node leads.
     pub leaders: u32,
-    /// Shards that it holds.
+    /// Number of shard replicas on the node.
     pub replicas: u32,
-    /// Client connections that it holds; `null` while it says nothing.
+    /// Number of client connections, or `null` if the node is not reporting.
     pub connections: Option<u64>,
-    /// By how many ms its wall clock is ahead of what all nodes' clocks agree on; `null` of a node that has not told. From 1,000 on, either way, the clock is off.
+    /// Offset of the node's wall clock from cluster time in milliseconds, positive if it is ahead. `null` if the node
+    /// has not reported it. An offset of 1,000 or more in either direction counts as clock skew.
     pub clock_offset_ms: Option<i64>,
 }
 
@@ -119,45 +120,46 @@ pub struct NodeAnswer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ShardAnswer {
     pub shard: u16,
-    /// The node that leads it; `null` while there is none.
+    /// Name of the leader, or `null` if there is none.
     pub leader: Option<String>,
     pub term: u64,
     pub voters: Vec<String>,
     pub learners: Vec<String>,
     pub applied_index: u64,
     pub users: u64,
-    /// Log entries that the slowest of its replicas is behind the leader; `null` while that isn't known.
+    /// Number of log entries by which the slowest replica trails the leader, or `null` if unknown.
     pub lag: Option<u64>,
 }
 
-/// A change of the members that was begun.
+/// A membership change that has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ChangeAnswer {
     pub name: String,
-    /// In which state the node is now. `GET /v1/cluster` shows how far it is.
+    /// The node's new state. Use `GET /v1/cluster` to follow the progress.
     #[schema(schema_with = words::node_state)]
     pub state: NodeState,
 }
 
-/// Shows the nodes and shards of the cluster.
+/// List nodes and shards
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "cluster", operation_id = "cluster",
-    responses((status = 200, description = "As this node sees it.", body = ClusterAnswer)),
+    responses((status = 200, description = "The cluster as seen by the responding node.", body = ClusterAnswer)),
 )]
 pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
     HttpResponse::Ok().json(ClusterAnswer { advice: cluster.advice.clone(), ..answer(cluster.members.view()) })
 }
 
-/// Drains a node: moves leaders and connections off it.
+/// Drain a node
 ///
-/// The cluster has agreed to it when this is answered; the moving goes on by itself. Sent again, it changes nothing.
+/// Moves shard leadership and client connections off the node. The response is sent once the change is committed, and
+/// the drain continues in the background. Idempotent.
 #[utoipa::path(
     post, path = "/v1/cluster/nodes/{name}/drain", tag = "cluster", operation_id = "drainNode",
     params(schemas::NodePath),
     responses(
-        (status = 202, description = "It is being drained.", body = ChangeAnswer),
+        (status = 202, description = "The drain has started.", body = ChangeAnswer),
         (status = 404, description = "`not_found`: the cluster has no such node."),
-        (status = 409, description = "`last_node` or `loses_majority`: the others can't do without it."),
+        (status = 409, description = "`last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
 )]
 pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -166,16 +168,17 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
     Ok(HttpResponse::Accepted().json(ChangeAnswer { name, state: NodeState::Draining }))
 }
 
-/// Takes a node, dead or drained, out for good.
+/// Remove a node
 ///
-/// The cluster has agreed to it when this is answered; the moving goes on by itself. Sent again, it changes nothing, until the node is gone and not known any more.
+/// Permanently removes a dead or drained node. The response is sent once the change is committed, and the removal
+/// continues in the background. Idempotent until the removal completes, after which the node is unknown.
 #[utoipa::path(
     delete, path = "/v1/cluster/nodes/{name}", tag = "cluster", operation_id = "removeNode",
     params(schemas::NodePath),
     responses(
-        (status = 202, description = "It is being taken out.", body = ChangeAnswer),
+        (status = 202, description = "The removal has started.", body = ChangeAnswer),
         (status = 404, description = "`not_found`: the cluster has no such node."),
-        (status = 409, description = "`not_drained`: it lives, and is to be drained first. `last_node` or `loses_majority`: the others can't do without it."),
+        (status = 409, description = "`not_drained`: the node is alive and must be drained first. `last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
 )]
 pub async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -197,7 +200,7 @@ fn refused(name: &str, error: MembershipError) -> Problem {
 
 fn answer(view: ClusterView) -> ClusterAnswer {
     let names: BTreeMap<NodeId, String> = view.nodes.iter().map(|node| (node.id, node.name.clone())).collect();
-    // A node that was just taken out may still stand in a shard's membership.
+    // A node that was just removed can still appear in a shard's membership.
     let name = |id: NodeId| names.get(&id).cloned().unwrap_or_else(|| format!("node-{id}"));
     let shards = view.shards.into_iter().map(|shard| shard_answer(shard, &name)).collect();
     ClusterAnswer { cluster_id: view.cluster_id, nodes: view.nodes.into_iter().map(NodeAnswer::from).collect(), shards, advice: Vec::new() }

@@ -1,4 +1,4 @@
-//! How the node is: `/healthz`, `/readyz` and `/metrics`. Open to everybody who reaches the port: nothing here names a user or a secret.
+//! `/healthz`, `/readyz` and `/metrics`. These routes are unauthenticated, so they must not expose user IDs or secrets.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::telemetry::{self, names};
 use crate::http::problem::{self, Problem};
 use crate::http::request::input::{self, Query};
 
-/// What the health routes look at.
+/// State of the health routes.
 pub struct Health {
     read: Arc<dyn Read>,
     members: Arc<dyn Members>,
@@ -26,30 +26,31 @@ pub struct Health {
 }
 
 impl Health {
-    /// The health of a node that is not draining. `data_dir`: where it writes, if it does.
+    /// Creates the state of a node that is not draining. `data_dir` is `None` if the node stores nothing on disk.
     #[must_use]
     pub fn new(read: Arc<dyn Read>, members: Arc<dyn Members>, data_dir: Option<PathBuf>) -> Health {
         Health { read, members, data_dir, is_draining: AtomicBool::new(false) }
     }
 
-    /// From now on the node is not ready: it is going away.
+    /// Marks the node as shutting down, which makes it report not ready.
     pub fn drain(&self) {
         self.is_draining.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it is going away.
+    /// Returns whether the node is shutting down.
     #[must_use]
     pub fn is_draining(&self) -> bool {
         self.is_draining.load(Ordering::Relaxed)
     }
 
-    /// Why the node is not ready; nothing when it is: it has joined, knows the owners of the shards, and is not going away.
+    /// Returns the reasons why the node is not ready. The list is empty if the node has joined the cluster, knows the
+    /// shard owners and is not shutting down.
     #[must_use]
     pub fn not_ready_reasons(&self, needed: NeededShards) -> Vec<String> {
         let stopping = self.is_draining().then(|| "the node is going away".to_owned());
         let failed = self.read.status().into_iter().filter(|status| status.is_fatal);
         let failed = failed.map(|status| format!("shard {} has failed", status.shard));
-        // The members say as well that the node is going away, once they know.
+        // `Members` reports the shutdown with the same text once it learns of it. Drop that duplicate.
         let others = self.members_reasons(needed).into_iter().filter(|reason| stopping.as_ref() != Some(reason));
         stopping.iter().cloned().chain(failed).chain(others).collect()
     }
@@ -66,12 +67,13 @@ impl Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NeededShards {
     All,
-    /// For a load balancer: one that lets go of all nodes for a shard that none can serve ends what the others still do.
+    /// For load balancers. If one leaderless shard took every node out of rotation, the healthy shards would become
+    /// unreachable too.
     Most,
 }
 
 impl NeededShards {
-    /// Reads the parameter `shards`.
+    /// Parses the `shards` query parameter.
     fn read(request: &HttpRequest) -> Result<NeededShards, Problem> {
         match Query::read_some(request, &[SHARDS])?.text(SHARDS) {
             None | Some("all") => Ok(NeededShards::All),
@@ -83,7 +85,7 @@ impl NeededShards {
 
 const SHARDS: &str = "shards";
 
-/// Adds the routes to an app whose data holds a [`web::Data<Health>`].
+/// Registers the routes. The app data must contain a [`web::Data<Health>`].
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).default_service(problem::other_methods("GET"));
     app.service(only_get("/healthz").route(web::get().to(healthz)))
@@ -91,7 +93,7 @@ pub fn routes(app: &mut web::ServiceConfig) {
         .service(only_get("/metrics").route(web::get().to(metrics)));
 }
 
-/// The process lives and answers; nothing more.
+/// Liveness check. It succeeds whenever the process can respond.
 async fn healthz() -> HttpResponse {
     HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(json!({ "status": "ok" }))
 }
@@ -114,7 +116,7 @@ async fn metrics(health: web::Data<Health>) -> HttpResponse {
 
 type Value = fn(&ShardStatus) -> u64;
 
-/// Of each shard that this node holds.
+/// Gauges for every shard that has a replica on this node.
 const OF_EACH: [(&str, Value); 5] = [
     (names::SHARD_TERM, |status| status.term),
     (names::SHARD_APPLIED_INDEX, |status| status.applied_index),
@@ -123,7 +125,7 @@ const OF_EACH: [(&str, Value); 5] = [
     (names::SHARD_SNAPSHOT_INDEX, |status| status.snapshot_index),
 ];
 
-/// Of each shard that this node owns; summed over the nodes of a cluster, each user is counted once.
+/// Gauges for the shards that this node owns, so that a sum over all nodes counts each user once.
 const OF_OWNED: [(&str, Value); 4] = [
     (names::USERS, |status| status.counts.users),
     (names::BUFFERED_DELIVERIES, |status| status.counts.buffered_deliveries),
@@ -131,7 +133,8 @@ const OF_OWNED: [(&str, Value); 4] = [
     (names::LEDGER_BYTES, |status| status.counts.ledger_bytes),
 ];
 
-/// Whether this node owns a shard by its own word and by its lease: without a majority it leads on in its own eyes, and the shard has no owner.
+/// Returns whether this node leads the shard and holds its lease. A leader that has lost its quorum still considers
+/// itself the leader, but the shard has no owner.
 fn owns(status: &ShardStatus, known: &[ShardView]) -> bool {
     let leader = known.iter().find(|known| known.shard == status.shard).and_then(|known| known.leader);
     status.is_owner && leader.is_some_and(|leader| Some(leader.0) == status.leader)
@@ -148,7 +151,7 @@ fn write_shards(text: &mut String, shards: &[ShardStatus], cluster: &ClusterView
     telemetry::write_gauge(text, names::SHARD_LEADER, led);
     let name = |id: NodeId| cluster.nodes.iter().find(|node| node.id == id).map_or_else(|| format!("node-{id}"), |node| node.name.clone());
     let lags = shards.iter().flat_map(|status| status.lag.iter().map(move |(node, lag)| (status.shard, node, *lag)));
-    // The label `node` is a node's name, in every metric.
+    // In every metric, the `node` label is the node's name.
     let lags = lags.map(|(shard, id, lag)| (format!("shard=\"{shard}\",node=\"{}\",node_id=\"{id}\"", name(*id)), lag));
     telemetry::write_gauge(text, names::SHARD_LAG, lags);
     let ages = shards.iter().filter_map(|status| Some((format!("shard=\"{}\"", status.shard), status.quorum_age_ms?)));

@@ -1,4 +1,5 @@
-//! `GET /v1/cluster/figures`: what every node measures, from any of them, for the console and for scripts that want no Prometheus. It words what it is given, and measures nothing.
+//! `GET /v1/cluster/figures`: the metrics of all nodes as JSON, for the console and for scripts that do not use
+//! Prometheus. Any node can serve the request. This module only formats the data.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,36 +20,39 @@ use super::cluster::Cluster;
 use crate::http::problem::Problem;
 use crate::http::state::Api;
 
-/// What all nodes measure.
+/// Metrics of all nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct FiguresAnswer {
-    /// The node that answers.
+    /// Name of the responding node.
     pub node: String,
     /// Upper bounds of the buckets of all histograms, in seconds.
     pub bounds_seconds: [f64; 17],
-    /// Where the outcome feed ends now: `after` for whoever wants only what comes. `null` while not every shard has an owner that answers.
+    /// Current end of the outcome feed. Pass it as `after` to read only new outcomes. `null` unless the owner of every
+    /// shard responded.
     pub outcomes_cursor: Option<String>,
-    /// All members, in the order of their ids.
+    /// All cluster members, ordered by ID.
     pub nodes: Vec<MemberAnswer>,
 }
 
-/// A member, and what it measures.
+/// A cluster member and its metrics.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct MemberAnswer {
     pub name: String,
     pub id: u64,
-    /// By how many ms its clock is ahead of that of the node that answers, about.
+    /// Estimated offset of the member's clock from the responding node's clock in milliseconds, positive if it is
+    /// ahead.
     pub clock_ahead_ms: Option<i64>,
-    /// `null`, when it gave no answer within 700 ms.
+    /// `null` if the member did not respond within 700 ms.
     pub figures: Option<NodeFiguresAnswer>,
 }
 
-/// What one node measures. Counts begin with its process.
+/// Metrics of one node. Counters start at zero when the process starts.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct NodeFiguresAnswer {
-    /// Its own wall clock, in ms since the epoch.
+    /// The node's wall clock, in milliseconds since the Unix epoch.
     pub at: u64,
-    /// Ms since its process began, by its monotonic clock: rates are differences of counts by differences of this. When it falls, the process is another one.
+    /// Process uptime in milliseconds, from the monotonic clock. Use it as the time base for rates. A decrease means
+    /// that the process restarted.
     pub up_ms: u64,
     pub version: String,
     pub counts: CountsAnswer,
@@ -56,49 +60,50 @@ pub struct NodeFiguresAnswer {
     /// Open client connections, by kind.
     pub connections: BTreeMap<String, u64>,
     pub links: Vec<LinkAnswer>,
-    /// Those that it owns.
+    /// Shards that the node owns.
     pub shards: Vec<OwnedAnswer>,
-    /// Shards whose group has failed for good on it; its process is about to end.
+    /// Shards whose Raft group has failed permanently on this node. If there are any, the process is about to exit.
     pub failed_shards: Vec<u16>,
     pub memory_bytes: Option<u64>,
     pub open_files: Option<u64>,
-    /// Where its data lies; `null` in memory mode.
+    /// Disk that holds the data directory. `null` with in-memory storage.
     pub disk: Option<DiskAnswer>,
     pub bounds: BoundsAnswer,
 }
 
-/// How often something happened.
+/// Event counters.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct CountsAnswer {
-    /// Publishes answered, by status.
+    /// Publishes, by response status.
     pub publishes: BTreeMap<String, u64>,
-    /// Acks and dismisses answered, by result: `confirm`, or an error's code.
+    /// Acks and dismisses, by result: `confirm` or an error code.
     pub acks: BTreeMap<String, u64>,
     pub offers: u64,
-    /// Refused by a rate or a cap, by its name.
+    /// Rejections by a rate or capacity limit, by limit name.
     pub limited: BTreeMap<String, u64>,
-    /// Refused credentials, by kind.
+    /// Rejected credentials, by kind.
     pub refused: BTreeMap<String, u64>,
-    /// Refused peers, by reason.
+    /// Rejected peers, by reason.
     pub refused_peers: BTreeMap<String, u64>,
-    /// Connections that ended, by code.
+    /// Closed connections, by code.
     pub closed: BTreeMap<String, u64>,
-    /// Connections from which all was withdrawn, because no owner spoke for them in time.
+    /// Connections whose deliveries were withdrawn because no owner renewed their lease in time.
     pub leases_run_out: u64,
-    /// Offers of what was confirmed before. Stays 0.
+    /// Offers of deliveries that were already confirmed. Should always be 0.
     pub redelivered: u64,
 }
 
-/// How often something took how long: a number for each of `bounds_seconds`, and one for what took longer. Empty where nothing was timed.
+/// Latency histograms. Each has one count per entry of `bounds_seconds` and a final overflow bucket. A histogram
+/// without samples is empty.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct TimesAnswer {
-    /// From taking a publish to its commit.
+    /// Time from receiving a publish to committing it.
     pub publish: Vec<u64>,
-    /// From taking an ack to its confirm.
+    /// Time from receiving an ack to confirming it.
     pub confirm: Vec<u64>,
-    /// From proposing an entry to its result.
+    /// Time from proposing a log entry to receiving its result.
     pub commit: Vec<u64>,
-    /// One sync of the log, for all shards together.
+    /// Duration of one log sync, which covers all shards.
     pub log_sync: Vec<u64>,
 }
 
@@ -107,45 +112,45 @@ pub struct TimesAnswer {
 pub struct LinkAnswer {
     pub node: String,
     pub up: bool,
-    /// Links that came up; all but the first are reconnects.
+    /// Number of times the link was established. All but the first are reconnects.
     pub opened: u64,
-    /// From a ping to its pong, in the buckets of `bounds_seconds`.
+    /// Histogram of ping round-trip times, with the buckets of `bounds_seconds`.
     pub round_trip: Vec<u64>,
     pub queued_bytes: u64,
     pub in_bytes: u64,
     pub out_bytes: u64,
-    /// Messages that found their lane full.
+    /// Messages that were not sent because their queue was full.
     pub not_sent: u64,
 }
 
-/// A shard, as its owner measures it.
+/// Metrics of a shard, reported by its owner.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct OwnedAnswer {
     pub shard: u16,
-    /// Ms since a majority stood behind it.
+    /// Milliseconds since a quorum last acknowledged the owner.
     pub quorum_age_ms: u64,
-    /// Commands that wait to be proposed.
+    /// Commands waiting to be proposed.
     pub queued: u64,
-    /// Entries that each other replica is behind, by the node's name.
+    /// Replication lag of each other replica in log entries, by node name.
     pub lags: BTreeMap<String, u64>,
     pub buffered_deliveries: u64,
     pub buffered_bytes: u64,
     pub ledger_bytes: u64,
 }
 
-/// Where the data lies.
+/// Space on the disk that holds the data directory.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct DiskAnswer {
     pub free_bytes: u64,
     pub all_bytes: u64,
 }
 
-/// What some of the figures are to be held against.
+/// Limits to compare the metrics against.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct BoundsAnswer {
     /// `cluster.replication`.
     pub replication: u16,
-    /// `limits.connections`, or as many as the limit of open files lets in.
+    /// `limits.connections`, or fewer if the open file limit is lower.
     pub connections: u64,
     pub open_files: Option<u64>,
     /// `limits.ledger_bytes_per_shard`.
@@ -154,16 +159,17 @@ pub struct BoundsAnswer {
     pub shard_queue_commands: u64,
 }
 
-/// Shows what all nodes measure.
+/// Get the metrics of all nodes
 ///
-/// Each node is asked and has 700 ms to answer. Good for a look every second; `/metrics` on each node is what Prometheus wants.
+/// Queries every node with a timeout of 700 ms. Suitable for polling once per second. For Prometheus, scrape `/metrics`
+/// on each node instead.
 #[utoipa::path(
     get, path = "/v1/cluster/figures", tag = "cluster", operation_id = "figures",
-    responses((status = 200, description = "All members; those that gave no answer without figures.", body = FiguresAnswer)),
+    responses((status = 200, description = "All members. `figures` is `null` for members that did not respond.", body = FiguresAnswer)),
 )]
 pub async fn figures(api: web::Data<Api>, cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
-    let busy = |_| Problem::new(Code::RateLimited, "figures are asked for too often at once; hint: try again in a second");
-    let _place = Arc::clone(&cluster.lookers).try_acquire_owned().map_err(busy)?;
+    let busy = |_| Problem::new(Code::RateLimited, "too many concurrent metrics requests; hint: try again in a second");
+    let _permit = Arc::clone(&cluster.metrics_requests).try_acquire_owned().map_err(busy)?;
     let answer = answer(cluster.figures.me(), cluster.figures.of_all().await, api.read.shard_count());
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(answer))
 }
@@ -181,7 +187,8 @@ fn answer(node: String, members: Vec<MemberFigures>, shard_count: u16) -> Figure
     FiguresAnswer { node, bounds_seconds: SECONDS_BUCKETS, outcomes_cursor, nodes }
 }
 
-/// Behind the newest outcome of every shard. Of two that both say that they own a shard, the one that knows less: nothing is left out.
+/// Returns the cursor after the newest outcome of every shard. If two nodes claim a shard, the lower position is used,
+/// so that no outcome is skipped.
 fn end_of_outcomes(members: &[MemberFigures], shard_count: u16) -> Option<Cursor> {
     let owned = members.iter().filter_map(|member| member.figures.as_ref()).flat_map(|figures| &figures.shards);
     let mut newest: BTreeMap<ShardId, u64> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! `GET /v1/cluster/replicas`: what this node's own replicas hold, as a hash each, for whoever compares nodes. It speaks of no other node.
+//! `GET /v1/cluster/replicas`: a state hash of each replica on this node, for comparing replicas across nodes.
 
 use std::sync::Arc;
 
@@ -16,32 +16,34 @@ use crate::http::problem::Problem;
 /// The replicas of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ReplicasAnswer {
-    /// The node that answers; it speaks of itself alone.
+    /// Name of the responding node. Only its own replicas are listed.
     pub node: String,
     pub replicas: Vec<ReplicaAnswer>,
 }
 
-/// One replica.
+/// A shard replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ReplicaAnswer {
     pub shard: u16,
-    /// The last log entry that it has applied.
+    /// Index of the last applied log entry.
     pub applied_index: u64,
-    /// Of all that the replica holds at that entry, in hexadecimal digits: replicas of one shard with the same `applied_index` have the same.
+    /// Hexadecimal hash of the replica's state. Replicas of a shard that have the same `applied_index` have the same
+    /// hash.
     pub state_hash: String,
 }
 
-/// Shows what this node's replicas hold.
+/// List this node's replicas
 ///
-/// Asked of each node in turn, it shows whether replicas have come apart. It reads all that the node holds: not a call for every second.
+/// Call this on each node and compare the hashes to detect diverged replicas. The request reads all of the node's
+/// state, so do not poll it frequently.
 #[utoipa::path(
     get, path = "/v1/cluster/replicas", tag = "cluster", operation_id = "replicas",
-    responses((status = 200, description = "The replicas of the node that was asked.", body = ReplicasAnswer)),
+    responses((status = 200, description = "The replicas of the responding node.", body = ReplicasAnswer)),
 )]
 pub async fn replicas(cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
-    let busy = |_| Problem::new(Code::RateLimited, "other shards are being read; hint: one after the other");
-    // Shared with the backups, whose price is the same.
-    let _place = Arc::clone(&cluster.backups).try_acquire_owned().map_err(busy)?;
+    let busy = |_| Problem::new(Code::RateLimited, "too many backups or replica checks are in progress; hint: send one request at a time");
+    // Hashing a replica costs as much as a backup, so both share one limit.
+    let _permit = Arc::clone(&cluster.backups).try_acquire_owned().map_err(busy)?;
     let states = cluster.replicas.states().await.map_err(|error| Problem::new(Code::Unavailable, error.to_string()))?;
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(answer(states)))
 }

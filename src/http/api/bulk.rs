@@ -1,4 +1,5 @@
-//! Publishing to many: one body, up to 10,000 items, each of which succeeds or fails alone. A bounded number is under way at once, started in their order.
+//! Bulk publish: up to 10,000 items in one request. Items start in order, run with limited concurrency, and succeed or
+//! fail independently.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::StreamExt;
@@ -16,20 +17,22 @@ use crate::http::request::input::Run;
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
-/// Most items of one body that are under way at once. Each is a place in a queue of its user and its shard, so this bounds what one caller can fill.
-const UNDER_WAY_MAX: usize = 512;
+/// Limit on in-flight items per request. Each item occupies a slot in the queues of its user and its shard, so this
+/// caps how much of those queues one caller can fill.
+const IN_FLIGHT_MAX: usize = 512;
 
-/// Publishes to many users.
+/// Publish to many users
 ///
-/// The results stand in the order of the items; each item succeeds or fails alone, with the answer or the error that it would have had by itself.
+/// Results are in the same order as the items. Each item succeeds or fails independently, with the result that a single
+/// publish would have had.
 #[utoipa::path(
     post, path = "/v1/engagements", tag = "publish", operation_id = "publishMany",
     params((
         "dry_run" = Option<bool>, Query,
-        description = "`true`: each result is the one that the item would have now, and nothing is written or sent. Items of one body don't know of each other then.",
+        description = "If `true`, returns the result that each item would have, without writing or sending anything. Each item is evaluated without regard to the others in the request.",
     )),
     request_body(content = schemas::PublishMany),
-    responses((status = 200, description = "A result for each item, in order.", body = Results)),
+    responses((status = 200, description = "One result per item, in order.", body = Results)),
 )]
 pub async fn publish_many(
     api: web::Data<Api>,
@@ -37,7 +40,7 @@ pub async fn publish_many(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let _place = api.limits.batches.enter()?;
+    let _permit = api.limits.batches.enter()?;
     let run = Run::read(&request)?;
     let bounds = &api.limits.bounds;
     let bound = body::Bound { max_bytes: bounds.batch_max_bytes, timeout: bounds.body_timeout };
@@ -45,13 +48,13 @@ pub async fn publish_many(
     let mut many = Many::read(&body, api.window_length)?;
     warnings::warn(&request, many.take_warnings().iter().map(ToString::to_string).collect());
     let publisher = &Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
-    let results = stream::iter(many.items()).map(|item| publish_item(publisher, item)).buffered(UNDER_WAY_MAX).collect().await;
+    let results = stream::iter(many.items()).map(|item| publish_item(publisher, item)).buffered(IN_FLIGHT_MAX).collect().await;
     Ok(HttpResponse::Ok().json(Results { results, dry_run: (run == Run::Dry).then_some(true) }))
 }
 
 async fn publish_item(publisher: &Publisher<'_>, item: Item) -> ItemResult {
     let outcome = match publisher.publish(item.publish).await {
-        // The result names the user and the id by itself, and the answer says whether it was a dry run.
+        // `ItemResult` already has the user and ID, and `Results` has `dry_run`.
         Ok(published) => ItemOutcome::Published(Published { user: None, id: None, dry_run: None, ..published }),
         Err(problem) => ItemOutcome::Refused {
             status: "error",

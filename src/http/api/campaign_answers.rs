@@ -1,4 +1,5 @@
-//! `GET /v1/campaigns/{id}/answers`: what people have answered, a line for each, as JSON or as a table. It comes as it is read, since there may be millions.
+//! `GET /v1/campaigns/{id}/answers`: one line per user, as NDJSON or CSV. The response is streamed because there can be
+//! millions of lines.
 
 use actix_web::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION};
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -24,27 +25,27 @@ use crate::http::spec::openapi::schemas;
 use crate::http::spec::openapi::words;
 use crate::http::state::Api;
 
-/// What one person has answered.
+/// One user's answers.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct AnswerLine<'a> {
     #[schema(value_type = String)]
     pub user: &'a UserId,
-    /// The highest step that is done.
+    /// The highest completed step.
     pub step: u32,
     #[schema(schema_with = words::state)]
     pub state: State,
-    /// All that was answered, as it stood last.
+    /// The user's latest answers.
     #[schema(schema_with = words::any_json)]
     pub data: Option<Box<RawValue>>,
     pub at: u64,
 }
 
-/// Answers as CSV, after a line with the names of the columns.
+/// Answers as CSV, with a header row.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
-pub struct AnswerTable(#[expect(dead_code, reason = "it describes, and is not made")] String);
+pub struct AnswerTable(#[expect(dead_code, reason = "only used to generate the schema")] String);
 
-/// In which form answers are read.
+/// Response format.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum AnswerForm {
     Lines,
@@ -55,19 +56,20 @@ const FORMS: [(&str, AnswerForm); 2] = [("application/x-ndjson", AnswerForm::Lin
 
 const COLUMNS: &str = "columns";
 
-/// Tells what people have answered.
+/// Export a campaign's answers
 ///
-/// One line for each person who has, with the newest data: who is asked again and gives none keeps the line of before. For as long as the campaign can be read.
+/// Returns one line with the latest data for each user who answered. If a user is asked again and sends no data, the
+/// earlier line is kept. Answers are available for as long as the campaign can be read.
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}/answers", tag = "campaigns", operation_id = "campaignAnswers",
     params(schemas::CampaignPath, schemas::AnswersQuery),
     responses(
-        (status = 200, description = "In the form that was asked for.", content((AnswerLine = "application/x-ndjson"), (AnswerTable = "text/csv"))),
-        (status = 404, description = "`not_found`: there is no campaign of that id."),
+        (status = 200, description = "The answers, in the format selected by `Accept`.", content((AnswerLine = "application/x-ndjson"), (AnswerTable = "text/csv"))),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let place = api.limits.feeds.enter()?;
+    let permit = api.limits.feeds.enter()?;
     let id = input::campaign(&request)?;
     let has_questions = match Query::read_some(&request, &[COLUMNS])?.text(COLUMNS) {
         None | Some("fields") => false,
@@ -76,16 +78,16 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     };
     let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
     let form = accept::choose(request.headers(), &FORMS);
-    let worded = match form {
+    let encoder = match form {
         AnswerForm::Lines => AnswerEncoder::Lines,
         AnswerForm::Table if has_questions => AnswerEncoder::Table(Columns::of(&view.campaign.wanted.engagement.payload)),
         AnswerForm::Table => AnswerEncoder::Table(Columns::Fields),
     };
     let answers = campaigns.answers(view.campaign);
-    let chunks = stream::try_unfold((answers, worded, Begin::Table, place), move |(mut answers, worded, begin, place)| async move {
-        // An error cuts the connection, so that nobody takes what came for the whole.
-        let next = next(&mut answers, &worded, begin).await?;
-        Ok::<_, crate::ports::ReadError>(next.map(|chunk| (chunk, (answers, worded, Begin::GoOn, place))))
+    let chunks = stream::try_unfold((answers, encoder, Begin::Table, permit), move |(mut answers, encoder, begin, permit)| async move {
+        // An error aborts the connection, so that a partial response cannot be mistaken for a complete one.
+        let next = next(&mut answers, &encoder, begin).await?;
+        Ok::<_, crate::ports::ReadError>(next.map(|chunk| (chunk, (answers, encoder, Begin::Rows, permit))))
     });
     let mut answer = HttpResponse::Ok();
     answer.insert_header((CACHE_CONTROL, "no-store"));
@@ -97,16 +99,15 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     Ok(answer.streaming(Box::pin(chunks)))
 }
 
-/// What answers are made into.
 enum AnswerEncoder {
     Lines,
     Table(Columns),
 }
 
-async fn next(answers: &mut Answers, worded: &AnswerEncoder, begin: Begin) -> Result<Option<Bytes>, crate::ports::ReadError> {
+async fn next(answers: &mut Answers, encoder: &AnswerEncoder, begin: Begin) -> Result<Option<Bytes>, crate::ports::ReadError> {
     let more = answers.next().await?;
-    Ok(match (worded, more) {
-        // Without an answer, a table still has its head.
+    Ok(match (encoder, more) {
+        // A table without answers still has a header row.
         (AnswerEncoder::Table(columns), None) if begin == Begin::Table => Some(columns.table(&[], begin)),
         (_, None) => None,
         (AnswerEncoder::Table(columns), Some(answers)) => Some(columns.table(&answers, begin)),
@@ -117,10 +118,10 @@ async fn next(answers: &mut Answers, worded: &AnswerEncoder, begin: Begin) -> Re
 fn line(answer: &Answer) -> String {
     let Answer { user, step, what, data, at } = answer;
     let line = AnswerLine { user, step: *step, state: state(*what), data: data.as_ref().and_then(raw_json), at: at.0 };
-    in_one_line(serde_json::to_string(&line).expect("a line is made of texts and numbers")) + "\n"
+    in_one_line(serde_json::to_string(&line).expect("strings and numbers always serialize")) + "\n"
 }
 
-/// The state of a delivery after this was the last that happened to it.
+/// Returns the state of a delivery whose latest outcome is `what`.
 pub(crate) fn state(what: OutcomeKind) -> State {
     match what {
         OutcomeKind::Completed => State::Completed,

@@ -1,4 +1,4 @@
-//! The routes of campaigns. What a campaign does is the ledger's; how all shards come to agree is `campaigns`'.
+//! Campaign routes. The ledger implements campaign behaviour, and [`crate::campaigns`] keeps the shards consistent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,33 +33,33 @@ use crate::http::request::{body, input};
 use crate::http::spec::openapi::{schemas, words};
 use crate::http::state::Api;
 
-/// Most people of one call who are named at once: each is a place in a queue of its user and its shard.
-const UNDER_WAY_MAX: usize = 512;
+/// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.
+const IN_FLIGHT_MAX: usize = 512;
 
-/// A campaign, and how far it is.
+/// A campaign and its progress.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CampaignAnswer {
     pub id: String,
     #[schema(schema_with = words::campaign_state)]
     pub state: CampaignState,
-    /// Counts the edits.
+    /// Increases with each edit.
     pub revision: u64,
     #[schema(schema_with = words::audience)]
     pub audience: AudienceAnswer,
-    /// What each of its people is delivered; left out in lists.
+    /// The engagement delivered to each user. Omitted in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub engagement: Option<CampaignEngagement>,
     pub starts_at: Option<u64>,
     pub ends_at: Option<u64>,
-    /// Nobody new is offered it once one of these was reached.
+    /// The campaign is not offered to new users once any of these counts is reached.
     pub stop_after: Option<BTreeMap<&'static str, u64>>,
-    /// `publisher`: it was taken back. `ends_at`, `stop_after`: it came to that. `null` while it has not ended.
+    /// Why the campaign ended: `publisher` (it was deleted), `ends_at` or `stop_after`. `null` if it has not ended.
     pub ended_by: Option<&'static str>,
     pub created_at: u64,
     pub totals: TotalsAnswer,
 }
 
-/// Whom a campaign is for.
+/// A campaign's audience.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
 pub enum AudienceAnswer {
@@ -67,7 +67,7 @@ pub enum AudienceAnswer {
     Tags { tags: BTreeMap<String, BTreeSet<String>> },
 }
 
-/// What a campaign delivers, so that it can be PUT again as it is.
+/// A campaign's engagement, in a form that can be sent back unchanged in a PUT.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CampaignEngagement {
     #[schema(schema_with = words::payload)]
@@ -77,10 +77,10 @@ pub struct CampaignEngagement {
     pub settle_on: SettleOn,
     #[schema(schema_with = words::targets)]
     pub targets: Targets,
-    /// `forever`, or how long each person's delivery lives.
+    /// Lifetime of each user's delivery: a duration or `forever`.
     pub window: String,
     pub ttl: Option<String>,
-    /// `null`: one that is PUT counts as the campaign's `starts_at`.
+    /// Always `null`, because a `not_before` in a PUT is stored as the campaign's `starts_at`.
     pub not_before: Option<u64>,
     pub priority: i8,
     pub max_offers: u32,
@@ -90,25 +90,26 @@ pub struct CampaignEngagement {
     pub unseen_after: Option<String>,
 }
 
-/// People, each counted once: where their delivery stands now, and beside that how many were ever offered it, ever shown it, and have done each step.
+/// User counts. `waiting`, `open` and the settled states count each user once, by current delivery state. `offered`,
+/// `shown` and `steps` are cumulative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct TotalsAnswer {
-    /// Named one by one.
+    /// Users added to a `listed` audience.
     pub listed: i64,
-    /// It is on its way to them, and was not offered yet.
+    /// Users whose delivery has not been offered yet.
     pub waiting: i64,
-    /// They were offered it, and it is not settled.
+    /// Users whose delivery was offered and is not settled.
     pub open: i64,
-    /// They were ever offered it.
+    /// Users who were offered the engagement at least once.
     pub offered: i64,
-    /// They were ever shown it.
+    /// Users who were shown the engagement at least once.
     pub shown: i64,
     pub completed: i64,
     pub dismissed: i64,
     pub expired: i64,
     pub withdrawn: i64,
     pub dropped: i64,
-    /// How many have done step 1, 2, and so on.
+    /// Number of users who completed each step, starting with step 1.
     pub steps: Vec<i64>,
 }
 
@@ -125,19 +126,19 @@ pub struct CampaignsAnswer {
     pub campaigns: Vec<CampaignAnswer>,
 }
 
-/// What became of naming people, in the order of the call.
+/// Results of adding users to a campaign, in request order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ListedAnswer {
     pub results: Vec<ListedResult>,
 }
 
-/// What became of one.
+/// Result of adding one user to a campaign.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ListedResult {
-    /// `null`, when it can't be read.
+    /// `null` if the user ID is invalid.
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
-    /// `listed`; `duplicate`: it was before; `error`: see `code`.
+    /// `listed` if the user was added, `duplicate` if the user was already listed, or `error` (see `code`).
     #[schema(schema_with = words::listed_status)]
     pub status: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -145,7 +146,7 @@ pub struct ListedResult {
     pub code: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
-    /// In how many seconds it may be sent again as it is; only where that helps.
+    /// Seconds to wait before retrying. Present only if a retry can succeed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry_after: Option<u64>,
 }
@@ -158,7 +159,7 @@ enum Detail {
 
 fn answer(view: CampaignView, detail: Detail) -> CampaignAnswer {
     let CampaignView { campaign, totals } = view;
-    let (wanted, now) = (&campaign.wanted, LedgerTime(clock::cluster_ms()));
+    let (spec, now) = (&campaign.wanted, LedgerTime(clock::cluster_ms()));
     let state = campaign.state(now);
     let ended_by = match campaign.ended {
         Some(CampaignEnd::TakenBack(_)) => Some("publisher"),
@@ -166,19 +167,19 @@ fn answer(view: CampaignView, detail: Detail) -> CampaignAnswer {
         None => (state == CampaignState::Ended).then_some("ends_at"),
     };
     let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
-    let goals: BTreeMap<&str, u64> = wanted.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
+    let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
     CampaignAnswer {
         id: campaign.id().to_string(),
         state,
         revision: campaign.revision,
-        audience: match &wanted.audience {
+        audience: match &spec.audience {
             Audience::Everyone => AudienceAnswer::Word("everyone"),
             Audience::Listed => AudienceAnswer::Word("listed"),
             Audience::Tags(tags) => AudienceAnswer::Tags { tags: tags.clone() },
         },
-        engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&wanted.engagement)),
-        starts_at: wanted.starts_at.map(|at| at.0),
-        ends_at: wanted.ends_at.map(|at| at.0),
+        engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
+        starts_at: spec.starts_at.map(|at| at.0),
+        ends_at: spec.ends_at.map(|at| at.0),
         stop_after: (!goals.is_empty()).then_some(goals),
         ended_by,
         created_at: campaign.created_at.0,
@@ -220,17 +221,18 @@ pub(crate) fn refused(api: &Api, error: CampaignError) -> Problem {
     Problem::new(code, error.to_string())
 }
 
-/// Begins a campaign, or edits one.
+/// Create or edit a campaign
 ///
-/// When it is answered, all shards go by it. A PUT that is equal to the last one changes nothing. On one that was taken back it makes a new campaign, which asks everybody.
+/// The response is sent once all shards have applied the change. Repeating the last PUT changes nothing. A PUT to a
+/// deleted campaign creates a new campaign, which is offered to all of its users again.
 #[utoipa::path(
     put, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "putCampaign",
     params(schemas::CampaignPath),
     request_body(content = schemas::Campaign, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
     responses(
-        (status = 201, description = "It has begun, or will at `starts_at`.", body = CampaignAnswer),
-        (status = 200, description = "It is as wanted; who has it on the screen gets the new payload.", body = CampaignAnswer),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` can't change; `field` names which would. `too_many`: as many run as may."),
+        (status = 201, description = "The campaign was created. It starts immediately or at `starts_at`.", body = CampaignAnswer),
+        (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignAnswer),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change, and `field` names the one that differs. `too_many`: the campaign limit is reached."),
     ),
 )]
 pub async fn put(
@@ -241,22 +243,23 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let id = input::campaign(&request)?;
     let body = read(&api, &request, payload, Size::One).await?;
-    let (wanted, mut warnings) = campaign::read(&body, &id)?;
-    warnings.extend(lost(&campaigns, &wanted).await.map_err(|error| refused(&api, error))?);
+    let (spec, mut warnings) = campaign::read(&body, &id)?;
+    warnings.extend(edit_warnings(&campaigns, &spec).await.map_err(|error| refused(&api, error))?);
     warnings::warn(&request, warnings.iter().map(ToString::to_string).collect());
-    let (was, view) = campaigns.change(&id, Change::Put(Box::new(wanted))).await.map_err(|error| refused(&api, error))?;
+    let (was, view) = campaigns.change(&id, Change::Put(Box::new(spec))).await.map_err(|error| refused(&api, error))?;
     let status = if was == PutOutcome::Made { StatusCode::CREATED } else { StatusCode::OK };
     Ok(HttpResponse::build(status).json(answer(view, Detail::Whole)))
 }
 
-/// What other questions, or another order of them, do to people who are in the midst of a survey, and to their answers.
-async fn lost(campaigns: &Campaigns, wanted: &CampaignSpec) -> Result<Vec<Fault>, CampaignError> {
+/// Returns warnings for an edit that reorders questions while users are taking the survey, or that replaces questions
+/// which users have answered.
+async fn edit_warnings(campaigns: &Campaigns, spec: &CampaignSpec) -> Result<Vec<Fault>, CampaignError> {
     let payload_of = |engagement: &Engagement| serde_json::from_slice::<Value>(&engagement.payload.0).unwrap_or_default();
-    let now = payload_of(&wanted.engagement);
+    let now = payload_of(&spec.engagement);
     if now.get("kind").is_none_or(|kind| *kind != "survey") {
         return Ok(Vec::new());
     }
-    let CampaignView { campaign, totals } = match campaigns.get(&wanted.engagement.id).await {
+    let CampaignView { campaign, totals } = match campaigns.get(&spec.engagement.id).await {
         Err(CampaignError::NotFound) => return Ok(Vec::new()),
         known => known?,
     };
@@ -282,15 +285,15 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     body::read_json(request, payload, body::Bound { max_bytes, timeout: bounds.body_timeout }).await
 }
 
-/// Pauses a campaign, or lets it go on.
+/// Pause or resume a campaign
 #[utoipa::path(
     patch, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "pauseCampaign",
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignPause),
     responses(
-        (status = 200, description = "It is so on all shards: while it is paused, nobody is offered it.", body = CampaignAnswer),
-        (status = 404, description = "`not_found`: there is no campaign of that id."),
-        (status = 409, description = "`campaign_ended`: it has ended."),
+        (status = 200, description = "All shards have applied the change. A paused campaign is not offered to any user.", body = CampaignAnswer),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
+        (status = 409, description = "`campaign_ended`: the campaign has ended."),
     ),
 )]
 pub async fn patch(
@@ -303,21 +306,21 @@ pub async fn patch(
     let body = read(&api, &request, payload, Size::One).await?;
     let fields = Fields::read(&body, &["paused"])?;
     if fields.given().next().is_none() {
-        return Err(BodyError::bad("paused", "is needed").into());
+        return Err(BodyError::bad("paused", "is required").into());
     }
     let (_, view) = campaigns.change(&id, Change::Pause(fields.flag("paused")?)).await.map_err(|error| refused(&api, error))?;
     Ok(HttpResponse::Ok().json(answer(view, Detail::Whole)))
 }
 
-/// Takes a campaign back.
+/// End a campaign
 ///
-/// When it is answered, nobody is offered it any more, and it goes from all screens. Safe to repeat.
+/// Once the response is sent, the campaign is no longer offered, and it is withdrawn from all devices. Idempotent.
 #[utoipa::path(
     delete, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "deleteCampaign",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "How far it came.", body = CampaignAnswer),
-        (status = 404, description = "`not_found`: there is no campaign of that id."),
+        (status = 200, description = "The ended campaign and its totals.", body = CampaignAnswer),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -325,13 +328,13 @@ pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reques
     Ok(HttpResponse::Ok().json(answer(view, Detail::Whole)))
 }
 
-/// Shows a campaign.
+/// Get a campaign
 #[utoipa::path(
     get, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "getCampaign",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "What it is, and how far.", body = CampaignAnswer),
-        (status = 404, description = "`not_found`: there is no campaign of that id."),
+        (status = 200, description = "The campaign and its totals.", body = CampaignAnswer),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -339,27 +342,27 @@ pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: 
     Ok(HttpResponse::Ok().json(answer(view, Detail::Whole)))
 }
 
-/// Lists the campaigns.
+/// List campaigns
 #[utoipa::path(
     get, path = "/v1/campaigns", tag = "campaigns", operation_id = "listCampaigns",
-    responses((status = 200, description = "The newest first, without their engagements.", body = CampaignsAnswer)),
+    responses((status = 200, description = "All campaigns, newest first, without their engagements.", body = CampaignsAnswer)),
 )]
 pub async fn list(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Problem> {
     let all = campaigns.all().await?;
     Ok(HttpResponse::Ok().json(CampaignsAnswer { campaigns: all.into_iter().map(|view| answer(view, Detail::Brief)).collect() }))
 }
 
-/// Names people for a campaign whose audience is `listed`.
+/// Add users to a campaign
 ///
-/// Again and again, as many as there are; safe to repeat.
+/// The campaign's audience must be `listed`. Send as many requests as needed. Idempotent.
 #[utoipa::path(
     post, path = "/v1/campaigns/{id}/users", tag = "campaigns", operation_id = "listPeople",
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignUsers),
     responses(
-        (status = 200, description = "A result for each, in order.", body = ListedAnswer),
-        (status = 404, description = "`not_found`: there is no campaign of that id."),
-        (status = 409, description = "`campaign_ended`: it has ended."),
+        (status = 200, description = "One result per user, in order.", body = ListedAnswer),
+        (status = 404, description = "`not_found`: the campaign does not exist."),
+        (status = 409, description = "`campaign_ended`: the campaign has ended."),
     ),
 )]
 pub async fn users(
@@ -368,20 +371,20 @@ pub async fn users(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
-    let _place = api.limits.batches.enter()?;
+    let _permit = api.limits.batches.enter()?;
     let id = input::campaign(&request)?;
     let body = read(&api, &request, payload, Size::Many).await?;
-    let people = campaign::users(&body)?;
+    let parsed_users = campaign::users(&body)?;
     let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
     if view.campaign.state(LedgerTime(clock::cluster_ms())) == CampaignState::Ended {
         return Err(refused(&api, CampaignError::Ended));
     }
     if view.campaign.wanted.audience != Audience::Listed {
-        return Err(BodyError::bad("users", "can't be named: the campaign's `audience` is not \"listed\"; hint: PUT it with that").into());
+        return Err(BodyError::bad("users", "cannot be added because the campaign's `audience` is not \"listed\"; hint: PUT the campaign with that audience").into());
     }
     let (api, campaigns, id) = (&api, &campaigns, &id);
-    let name = |person: Result<UserId, BodyError>| async move {
-        let user = match person {
+    let name = |parsed: Result<UserId, BodyError>| async move {
+        let user = match parsed {
             Ok(user) => user,
             Err(error) => return ListedResult::refused(None, &error.into()),
         };
@@ -390,12 +393,12 @@ pub async fn users(
             Ok(ListReply::Duplicate) => return ListedResult::done(user, "duplicate"),
             Ok(ListReply::Unknown) => refused(api, CampaignError::NotFound),
             Ok(ListReply::Ended | ListReply::NotByName) => refused(api, CampaignError::Ended),
-            Ok(ListReply::Full) => Problem::new(Code::BufferFull, "the person, or the shard, has as much as may be"),
+            Ok(ListReply::Full) => Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit"),
             Err(error) => api.unavailable(error),
         };
         ListedResult::refused(Some(user), &problem)
     };
-    let results = stream::iter(people).map(name).buffered(UNDER_WAY_MAX).collect().await;
+    let results = stream::iter(parsed_users).map(name).buffered(IN_FLIGHT_MAX).collect().await;
     Ok(HttpResponse::Ok().json(ListedAnswer { results }))
 }
 

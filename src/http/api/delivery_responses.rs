@@ -1,4 +1,4 @@
-//! The bodies of the API's answers on deliveries and what became of them, made of what the ledger shows. `openapi` describes them from here.
+//! Response bodies for deliveries and outcomes, built from ledger views. The OpenAPI schemas derive from these types.
 
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -12,13 +12,14 @@ use crate::ledger::outcomes::outcome::{Outcome, Reason};
 
 use crate::http::spec::openapi::words;
 
-/// A delivery. What is not known, or no longer, is left out.
+/// A delivery. Fields that are unknown or no longer retained are omitted.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct DeliveryAnswer {
     #[schema(value_type = String)]
     pub id: EngagementId,
     pub window: String,
-    /// With scope `device`, once a device has connected. Of what is long over, the one on which it ended.
+    /// Present with scope `device` once a device has connected. For a delivery that the ledger no longer retains, this
+    /// is the device on which it ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub device: Option<String>,
     #[schema(schema_with = words::scope)]
@@ -33,16 +34,16 @@ pub struct DeliveryAnswer {
     pub reason: Option<Reason>,
     /// The highest confirmed step.
     pub step: u32,
-    /// Of what is long over, as many as are known of.
+    /// Number of steps. For a delivery that the ledger no longer retains, this is the highest step in its outcomes.
     pub steps: u8,
-    /// What was confirmed last.
+    /// The most recently confirmed data.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(schema_with = words::any_json)]
     pub data: Option<Box<RawValue>>,
-    /// How often it was offered.
+    /// Number of times the delivery was offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offers: Option<u32>,
-    /// The devices that have it on their screens.
+    /// Devices that currently hold the delivery.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holders: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -51,23 +52,24 @@ pub struct DeliveryAnswer {
     pub published_at: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<u64>,
-    /// It is not offered before then.
+    /// The delivery is not offered before this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<u64>,
-    /// Why it is not offered now, though somebody may be there.
+    /// Why the delivery is not being offered, even if a device is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits: Option<WaitsAnswer>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settled_at: Option<u64>,
 }
 
-/// What a delivery waits for.
+/// Why a delivery is held back.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct WaitsAnswer {
-    /// `not_before` or `snooze`: its time. `spacing`: another of its group was shown too short a time ago. `group`: another of its group is on a screen.
+    /// `not_before` or `snooze`: the delivery is not due yet. `spacing`: another engagement of its group was shown too
+    /// recently. `group`: another engagement of its group is on screen.
     #[schema(schema_with = words::waits_for)]
     pub r#for: &'static str,
-    /// Until then; `null` where nobody knows.
+    /// End of the wait, or `null` if unknown.
     pub until: Option<u64>,
 }
 
@@ -109,7 +111,7 @@ impl From<&DeliveryView> for DeliveryAnswer {
     }
 }
 
-/// The text as it is. It was JSON when it came in; should it not be, it is left out and not sent on.
+/// Returns the payload as raw JSON. Payloads are validated on input. If one is invalid anyway, it is omitted.
 pub(crate) fn raw_json(payload: &Payload) -> Option<Box<RawValue>> {
     let Payload(bytes) = payload;
     serde_json::from_slice::<&RawValue>(bytes).ok().map(ToOwned::to_owned)
@@ -119,23 +121,23 @@ pub(crate) fn raw_json(payload: &Payload) -> Option<Box<RawValue>> {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Deliveries {
     pub deliveries: Vec<DeliveryAnswer>,
-    /// `after` of the next page; `null` when this is the last one.
+    /// Pass this as `after` to get the next page. `null` on the last page.
     pub cursor: Option<String>,
 }
 
-/// One engagement of a user: its newest delivery, and what happened.
+/// A user's engagement: its newest delivery and its timeline.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct EngagementAnswer {
     #[serde(flatten)]
     pub newest: DeliveryAnswer,
-    /// All its deliveries, where there may be several: one for each device, or one for each of its windows.
+    /// All deliveries of the engagement, one per device or window. Present only if there can be several.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deliveries: Option<Vec<DeliveryAnswer>>,
-    /// Oldest first, as far as it is kept.
+    /// Retained events, oldest first.
     pub timeline: Vec<Event>,
 }
 
-/// A line of a timeline.
+/// A timeline event.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Event {
     pub at: u64,
@@ -159,15 +161,15 @@ impl From<&Outcome> for Event {
     }
 }
 
-/// A line of the outcome feed.
+/// An entry in the outcome feed.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct OutcomeLine<'a> {
-    /// Where to go on from; the part before the dot names this outcome.
+    /// Cursor to resume from. The part before the dot uniquely identifies this outcome.
     pub cursor: String,
     pub at: u64,
     #[schema(schema_with = words::outcome)]
     pub outcome: &'static str,
-    /// `null` once the user was forgotten.
+    /// `null` if the user was erased.
     #[schema(value_type = Option<String>)]
     pub user: Option<&'a UserId>,
     pub device: Option<&'a str>,
@@ -178,13 +180,13 @@ pub struct OutcomeLine<'a> {
     pub step: u32,
     #[schema(schema_with = words::reason)]
     pub reason: Option<Reason>,
-    /// What the person answered so far; `null` where there is nothing.
+    /// The user's answers so far, or `null` if there are none.
     #[schema(schema_with = words::any_json)]
     pub data: Option<Box<RawValue>>,
 }
 
 impl<'a> OutcomeLine<'a> {
-    /// The line of an outcome.
+    /// Creates the feed entry for an outcome.
     #[must_use]
     pub fn new(cursor: String, outcome: &'a Outcome) -> OutcomeLine<'a> {
         OutcomeLine {

@@ -1,4 +1,4 @@
-//! Two ids that are one person: an anonymous visitor has signed in.
+//! Merges two user IDs, typically when an anonymous visitor signs in.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 
@@ -12,17 +12,18 @@ use crate::merges::{MergeError, Merges};
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
 
-/// Makes another id part of this user.
+/// Merge another ID into a user
 ///
-/// For an anonymous visitor who has signed in. What that id has settled counts as settled, what is open moves with the furthest step and its data, and what both have becomes one. Its clients are
-/// told `bye`, code `merged`; acks that are still on their way count. Safe to repeat.
+/// Use this when an anonymous visitor signs in. Deliveries settled under the other ID count as settled for this user.
+/// Open deliveries move with their furthest step and its data, and deliveries that exist under both IDs are combined.
+/// Clients of the other ID receive `bye` with code `merged`, and their in-flight acks still count. Idempotent.
 #[utoipa::path(
     post, path = "/v1/users/{user}/merge", tag = "users", operation_id = "merge",
     params(schemas::UserPath),
     request_body(content = schemas::Merge),
     responses(
-        (status = 200, description = "They are one person.", body = WasMerged),
-        (status = 409, description = "`merged`: the other id is another user's, or this user was merged into it. `too_many`: the user has had as many ids as one may."),
+        (status = 200, description = "The IDs are merged.", body = WasMerged),
+        (status = 409, description = "`merged`: the other ID belongs to a different user, or this user was merged into it. `too_many`: the user has reached the limit on merged IDs."),
     ),
 )]
 pub async fn merge(
@@ -37,17 +38,17 @@ pub async fn merge(
     let from = Fields::read(&body, &["from"])?.id("from", UserId::parse)?;
     new_id(from.as_str(), UserId::parse).map_err(|must| BodyError::bad("from", must))?;
     if from == user {
-        return Err(BodyError::bad("from", "is the user itself; hint: it names the id that the person had before").into());
+        return Err(BodyError::bad("from", "must differ from the user in the path; hint: set it to the user's previous ID").into());
     }
     let user = merges.merge(user, from.clone()).await.map_err(|error| refused(&api, error))?;
     Ok(HttpResponse::Ok().json(WasMerged { user, from, status: "merged" }))
 }
 
-/// What to say where a merge, or the forgetting of a person who had several ids, did not come to its end.
+/// Converts the error from a merge, or from erasing a user with several IDs, to a problem.
 pub(crate) fn refused(api: &Api, error: MergeError) -> Problem {
     match error {
-        MergeError::Same => Problem::new(Code::Merged, "this user was merged into the other one; hint: use that id"),
-        MergeError::Elsewhere(into) => Problem::new(Code::Merged, format!("the other id was merged into {into:?} before")),
+        MergeError::Same => Problem::new(Code::Merged, "this user was merged into the other user; hint: use that user's ID"),
+        MergeError::Elsewhere(into) => Problem::new(Code::Merged, format!("the other ID was already merged into {into:?}")),
         MergeError::Full => Problem::new(Code::TooMany, error.to_string()),
         MergeError::Call(error) => api.unavailable(error),
         MergeError::Read(error) => error.into(),

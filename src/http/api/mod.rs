@@ -1,4 +1,7 @@
-//! Api.
+//! Handlers and response types for publishers and readers: engagements, users, campaigns, outcomes and webhooks.
+//!
+//! A handler parses the request, sends a ledger command or reads a view through [`Api`](super::state::Api), and builds
+//! the response. Start with [`publish`]. The doc comments of handlers and response types appear in `/openapi.json`.
 
 pub mod publish;
 pub mod bulk;

@@ -1,4 +1,4 @@
-//! The forms of the feed that take as long as there is something: server-sent events, and a table of all that is kept.
+//! Streaming formats of the outcome feed: server-sent events, and a CSV export of all retained outcomes.
 
 use std::convert::Infallible;
 use std::fmt::Write;
@@ -20,63 +20,63 @@ use crate::protocol::api::cursor::Cursor;
 use super::outcomes::{CURSOR_HEADER, ServedReader, WakeReason, json_line};
 use crate::http::problem::Problem;
 
-/// For streams of events: a proxy that compressed them would keep them back.
+/// `Cache-Control` for event streams. `no-transform` stops proxies from compressing, and thus buffering, the events.
 pub const EVENTS_CACHE: &str = "no-store, no-transform";
-/// Nothing is sent for so long at most: proxies cut what is silent, and a reader that is gone is noticed by what it is sent.
+/// Longest idle time on an event stream. Proxies close idle connections, and only a write detects a dead reader.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
-/// The pause after a read failed.
+/// Delay before retrying a failed read.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Reads of a table that fail one after the other before it is given up.
+/// Consecutive failed reads after which a CSV export is aborted.
 const FAILED_READS_MAX: u32 = 10;
-/// Outcomes that a table is made of at a time.
+/// Outcomes per chunk of a CSV export.
 const ROWS: usize = 5_000;
 
-/// A feed of events, on its way.
+/// State of an open event stream.
 struct Live {
     reading: ServedReader,
     stage: Stage,
     sent_at: Instant,
-    /// The place from which the reader goes on when it comes back.
-    told: Cursor,
+    /// The last cursor sent. The reader resumes from it after a reconnect.
+    last_sent: Cursor,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// Nothing was sent.
+    /// Nothing has been sent yet.
     Start,
-    /// There may be more to read at once.
+    /// More outcomes may be available immediately.
     Behind,
-    /// All there was has been read.
+    /// All available outcomes have been read.
     CaughtUp,
-    /// The last word was said.
+    /// The final event has been sent.
     Ended,
 }
 
-/// Answers with events, for as long as the reader stays.
+/// Streams outcomes as server-sent events until the reader disconnects.
 pub(crate) fn events(reading: ServedReader) -> HttpResponse {
-    let told = reading.feed.cursor();
-    let cursor = told.to_string();
-    let live = Live { reading, stage: Stage::Start, sent_at: clock::monotonic(), told };
+    let last_sent = reading.feed.cursor();
+    let cursor = last_sent.to_string();
+    let live = Live { reading, stage: Stage::Start, sent_at: clock::monotonic(), last_sent };
     let chunks = stream::unfold(live, |mut live| async move { live.next().await.map(|chunk| (Ok::<Bytes, Infallible>(chunk), live)) });
     let mut answer = HttpResponse::Ok();
     answer.content_type("text/event-stream").insert_header((CACHE_CONTROL, EVENTS_CACHE)).insert_header(("X-Accel-Buffering", "no"));
-    // Compressed, an event would wait for the next ones.
+    // Compression would buffer each event until more arrive.
     answer.insert_header((CONTENT_ENCODING, ContentEncoding::Identity));
     answer.insert_header((CURSOR_HEADER, cursor)).streaming(Box::pin(chunks))
 }
 
 impl Live {
-    /// The next piece of the stream; none when it has ended.
+    /// Returns the next chunk, or `None` at the end of the stream.
     async fn next(&mut self) -> Option<Bytes> {
-        let piece = if self.stage == Stage::Start {
-            // A first word, so that the reader sees at once that it is connected.
+        let chunk = if self.stage == Stage::Start {
+            // Send something immediately, so that the reader knows it is connected.
             self.stage = Stage::Behind;
             Some(Bytes::from_static(b"retry: 1000\n\n"))
         } else {
             self.read_on().await
         };
         self.sent_at = clock::monotonic();
-        piece
+        chunk
     }
 
     async fn read_on(&mut self) -> Option<Bytes> {
@@ -85,7 +85,7 @@ impl Live {
             let silent = clock::monotonic().saturating_duration_since(self.sent_at);
             let left = KEEP_ALIVE.saturating_sub(silent);
             if left.is_zero() {
-                return Some(sign_of_life(&mut self.told, feed.cursor()));
+                return Some(keep_alive(&mut self.last_sent, feed.cursor()));
             }
             if self.stage == Stage::CaughtUp {
                 match news.wait(left).await {
@@ -99,14 +99,14 @@ impl Live {
                 Ok(page) => {
                     self.stage = if page.has_more { Stage::Behind } else { Stage::CaughtUp };
                     if let Some((last, _)) = page.outcomes.last() {
-                        self.told = last.clone();
-                        return Some(worded(&page.outcomes));
+                        self.last_sent = last.clone();
+                        return Some(encode_events(&page.outcomes));
                     }
                 }
                 Err(FeedError::Read(_)) => {
                     self.stage = Stage::Behind;
                     tokio::time::sleep(RETRY_PAUSE).await;
-                    return Some(Bytes::from_static(b": the ledger can't be read now\n\n"));
+                    return Some(Bytes::from_static(b": the ledger is temporarily unavailable\n\n"));
                 }
                 Err(error @ FeedError::Expired(_)) => {
                     self.stage = Stage::Ended;
@@ -118,48 +118,48 @@ impl Live {
     }
 }
 
-/// What is sent when there was nothing to tell: an event without data, which only says where the reader is by now; a comment, where that is known.
-fn sign_of_life(told: &mut Cursor, place: Cursor) -> Bytes {
-    if *told == place {
+/// Returns a keep-alive: an event with only an `id` if the cursor has advanced, otherwise a comment.
+fn keep_alive(last_sent: &mut Cursor, current: Cursor) -> Bytes {
+    if *last_sent == current {
         return Bytes::from_static(b":\n\n");
     }
-    let event = format!("id: {place}\n\n");
-    *told = place;
+    let event = format!("id: {current}\n\n");
+    *last_sent = current;
     Bytes::from(event)
 }
 
-fn worded(page: &[(Cursor, Outcome)]) -> Bytes {
+fn encode_events(page: &[(Cursor, Outcome)]) -> Bytes {
     let mut text = String::with_capacity(page.len() * 320);
     for (cursor, outcome) in page {
-        write!(text, "id: {cursor}\ndata: {}\n\n", json_line(cursor, outcome)).expect("a string takes everything");
+        write!(text, "id: {cursor}\ndata: {}\n\n", json_line(cursor, outcome)).expect("writing to a string cannot fail");
     }
     Bytes::from(text)
 }
 
-/// The type of a table.
+/// Content type of CSV responses.
 pub(crate) const TABLE_TYPE: &str = "text/csv; charset=utf-8; header=present";
 const COLUMNS: [&str; 10] = ["cursor", "at", "outcome", "user", "device", "id", "window", "step", "reason", "data"];
 
-/// Answers with a table of all that there is now, up to the `newest`.
+/// Streams all outcomes up to `newest` as CSV.
 pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse {
-    // Where nothing came since the reader's cursor, this is the same one.
+    // Equals the reader's cursor if there are no new outcomes.
     let end = Cursor::new(reading.feed.cursor().shard(), newest.positions().to_vec());
     let cursor = end.to_string();
     reading.feed.end_at(end);
     let chunks = stream::try_unfold((reading, Begin::Table, true), |(mut reading, begin, has_more)| async move {
-        if !has_more || (begin == Begin::GoOn && reading.news.is_closing()) {
-            // Its reader goes on from the end: a part must not look like the whole.
+        if !has_more || (begin == Begin::Rows && reading.news.is_closing()) {
+            // The reader will resume from the end cursor, so an incomplete export must fail.
             return if reading.feed.has_ended() { Ok(None) } else { Err(FeedError::Read(ReadError)) };
         }
         let mut failed_count = 0;
         loop {
             match reading.feed.page(ROWS, &reading.filter).await {
-                Ok(page) => return Ok(Some((rows(&page.outcomes, begin), (reading, Begin::GoOn, page.has_more)))),
+                Ok(page) => return Ok(Some((rows(&page.outcomes, begin), (reading, Begin::Rows, page.has_more)))),
                 Err(FeedError::Read(_)) if failed_count < FAILED_READS_MAX => {
                     failed_count += 1;
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
-                // The connection is cut, so that nobody takes what came for the whole.
+                // Abort the connection, so that a partial export cannot be mistaken for a complete one.
                 Err(error) => return Err(error),
             }
         }
@@ -169,22 +169,22 @@ pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse 
     answer.insert_header((CONTENT_DISPOSITION, "attachment; filename=\"outcomes.csv\"")).streaming(Box::pin(chunks))
 }
 
-/// Whether lines of a table are its first.
+/// Whether a chunk of CSV rows is the first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Begin {
-    /// The names of the columns stand before them.
+    /// The first chunk, which starts with the header row.
     Table,
-    GoOn,
+    Rows,
 }
 
-/// Outcomes as lines of a table.
+/// Encodes outcomes as CSV rows.
 pub(crate) fn rows(page: &[(Cursor, Outcome)], begin: Begin) -> Bytes {
     let mut table = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::with_capacity(page.len() * 160));
     let head = (begin == Begin::Table).then(|| COLUMNS.map(str::to_owned));
     for row in head.into_iter().chain(page.iter().map(|(cursor, outcome)| row(cursor, outcome))) {
-        table.write_record(row).expect("memory takes everything, and all rows are of one length");
+        table.write_record(row).expect("writing to memory cannot fail, and all rows have the same length");
     }
-    table.into_inner().expect("memory takes everything").into()
+    table.into_inner().expect("writing to memory cannot fail").into()
 }
 
 fn row(cursor: &Cursor, outcome: &Outcome) -> [String; COLUMNS.len()] {
@@ -208,12 +208,13 @@ fn word_of(reason: Reason) -> String {
     serde_json::to_value(reason).ok().and_then(|word| word.as_str().map(ToOwned::to_owned)).unwrap_or_default()
 }
 
-/// People's data stands in a JSON text as it was sent. A break in it is between its parts, since within a text it is escaped, and would end the line.
+/// Replaces line breaks with spaces. User data is embedded verbatim and can contain breaks, which would end the line.
+/// JSON escapes breaks inside strings, so only whitespace between tokens is affected.
 pub(crate) fn in_one_line(line: String) -> String {
     if line.contains(['\n', '\r']) { line.replace(['\n', '\r'], " ") } else { line }
 }
 
-/// What people wrote, for a cell. A spreadsheet would take some of it for a formula.
+/// Escapes user-supplied text that a spreadsheet would interpret as a formula.
 pub(crate) fn cell(words: &str) -> String {
     if words.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{words}") } else { words.to_owned() }
 }
@@ -223,7 +224,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_people_wrote_is_no_formula() {
+    fn cell_escapes_formulas() {
         for words in ["=1+1", "+49 30", "-1", "@sum", "\tx", "\rx"] {
             assert_eq!(cell(words), format!("'{words}"));
         }

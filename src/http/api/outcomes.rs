@@ -1,5 +1,5 @@
-//! `GET /v1/outcomes`: the feed as a page of lines, of JSON or as a table, with a long poll; or as server-sent events, for as long as the reader stays. A reader that is
-//! slow is held back by its own socket: nothing is read ahead for it.
+//! `GET /v1/outcomes`: the outcome feed, as a page (NDJSON, JSON or CSV) with optional long polling, or as server-sent
+//! events. Nothing is read ahead, so a slow reader's socket provides backpressure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,59 +28,67 @@ use crate::http::request::input::Query;
 use crate::http::spec::openapi::schemas::{OutcomeEvent, OutcomeTable};
 use crate::http::state::Api;
 
-/// Where to go on from, also when there was nothing.
+/// The cursor to resume from. Sent even if the page is empty.
 pub(crate) const CURSOR_HEADER: &str = "Engage-Cursor";
-/// `true`: there is more to read at once.
+/// Set to `true` if more outcomes are available immediately.
 const MORE_HEADER: &str = "Engage-More";
 const LIMIT: usize = 1_000;
 const LIMIT_MAX: u64 = 10_000;
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// Most words of one filter.
+/// Limit on values per filter.
 const FILTER_MAX: usize = 100;
-/// How long an answer looks for outcomes that are wanted among others.
+/// How long a request scans for outcomes that match its filters.
 const SEARCH_MAX: Duration = Duration::from_secs(5);
 
-/// What became of deliveries.
+/// Read the outcome feed
 ///
-/// In order per user, at least once; the part of a cursor before its dot serves to deduplicate. `Accept` says in which form: newline-delimited JSON, one page of JSON,
-/// CSV (all there is when it begins, unless `limit` is given), or server-sent events (the feed stays open, and `Last-Event-ID` is honoured; an `id` without data says how far it has looked). The header `Engage-Cursor` says where to go on from, also when there
-/// was nothing, and `Engage-More` whether there is more to read at once. Of several filters, an outcome fits all.
+/// Outcomes are delivered at least once and in order per user. Deduplicate them by the part of the cursor before the
+/// dot. An outcome must match all given filters. `Accept` selects the format:
+///
+/// - `application/x-ndjson`: one page, with one outcome per line.
+/// - `application/json`: one page as an object.
+/// - `text/csv`: all outcomes that exist when the request starts, unless `limit` is given.
+/// - `text/event-stream`: an open stream that supports `Last-Event-ID`. An event with an `id` and no data only advances
+///   the cursor.
+///
+/// The `Engage-Cursor` header has the cursor to resume from, even if the page is empty. `Engage-More` indicates that
+/// more outcomes are available immediately.
 #[utoipa::path(
     get, path = "/v1/outcomes", tag = "outcomes", operation_id = "outcomes",
     params(
-        ("after" = Option<String>, Query, description = "A cursor; from the oldest outcomes kept when left out.", pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$"),
-        ("reader" = Option<String>, Query, description = "A named reader, instead of `after`: from where it said last that it was."),
-        ("limit" = Option<u64>, Query, description = "Most outcomes of the answer; 1000 when left out.", minimum = 1, maximum = 10000),
-        ("wait" = Option<String>, Query, description = "How long to wait for an outcome when there is none, up to 60s.", example = "30s"),
-        ("id" = Option<String>, Query, description = "Only of these engagements, comma-separated."),
-        ("campaign" = Option<String>, Query, description = "Only of these campaigns, comma-separated; their deliveries bear their ids."),
-        ("user" = Option<String>, Query, description = "Only of these users, comma-separated."),
-        ("outcome" = Option<String>, Query, description = "Only these outcomes, comma-separated.", example = "completed,dismissed"),
-        ("Last-Event-ID" = Option<String>, Header, description = "A cursor, for server-sent events; wins over `after`."),
+        ("after" = Option<String>, Query, description = "Cursor to read after. Defaults to the oldest retained outcome.", pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$"),
+        ("reader" = Option<String>, Query, description = "Start at the saved cursor of this named reader. Cannot be combined with `after`."),
+        ("limit" = Option<u64>, Query, description = "Maximum number of outcomes in the response. Defaults to 1000.", minimum = 1, maximum = 10000),
+        ("wait" = Option<String>, Query, description = "How long to wait if no outcome is available, up to 60s.", example = "30s"),
+        ("id" = Option<String>, Query, description = "Filter by engagement IDs, comma-separated."),
+        ("campaign" = Option<String>, Query, description = "Filter by campaign IDs, comma-separated. A campaign's deliveries use the campaign's ID."),
+        ("user" = Option<String>, Query, description = "Filter by user IDs, comma-separated."),
+        ("outcome" = Option<String>, Query, description = "Filter by outcome types, comma-separated.", example = "completed,dismissed"),
+        ("Last-Event-ID" = Option<String>, Header, description = "Cursor to resume server-sent events from. Takes precedence over `after`."),
     ),
     responses(
-        (status = 200, description = "Outcomes, in the form that was asked for.",
-            headers(("Engage-Cursor" = String, description = "Where to go on from."), ("Engage-More" = String, description = "`true`: there is more to read at once.")),
+        (status = 200, description = "Outcomes, in the format selected by `Accept`.",
+            headers(("Engage-Cursor" = String, description = "The cursor to resume from."), ("Engage-More" = String, description = "`true` if more outcomes are available immediately.")),
             content((OutcomeLine = "application/x-ndjson"), (OutcomePage = "application/json"), (OutcomeTable = "text/csv"), (OutcomeEvent = "text/event-stream"))),
-        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer kept. `oldest` is the cursor to go on from, `gone` how many are lost."),
+        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained. `oldest` is the cursor to resume from, and `gone` is the number of lost outcomes."),
     ),
 )]
 pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let place = api.limits.feeds.enter()?;
+    let permit = api.limits.feeds.enter()?;
     let query = Query::read(&request, &["after", "reader", "limit", "wait", "id", "campaign", "user", "outcome"])?;
     let limit = query.number("limit", 1..=LIMIT_MAX)?.map(|limit| usize::try_from(limit).expect("LIMIT_MAX fits"));
     let wait = query.duration("wait", WAIT_MAX)?.unwrap_or_default();
     let filter = filter(&query)?;
     let form = form(&request);
     let last_event = request.headers().get("Last-Event-ID").filter(|_| form == FeedForm::Events).and_then(|value| value.to_str().ok());
-    // Subscribed before the first read, so that no outcome falls between the two.
+    // Subscribe before the first read, so that no outcome is missed in between.
     let news = FeedWatcher { outcomes: api.read.outcomes_changed(), open: api.feeds_open() };
-    // A browser comes back with the address that it began with, and with the last event that it had.
+    // A browser reconnects to the original URL, so `Last-Event-ID` must override the query.
     let feed = match last_event {
         Some(last) => open(&api, Some(last), None).await?,
         None => open(&api, query.text("after"), query.text("reader")).await?,
     };
-    let mut reading = ServedReader { feed, filter, news, limit: limit.unwrap_or(LIMIT), _place: place };
+    let mut reading = ServedReader { feed, filter, news, limit: limit.unwrap_or(LIMIT), _permit: permit };
     match form {
         FeedForm::Events => return Ok(events(reading)),
         FeedForm::Table if limit.is_none() => {
@@ -112,9 +120,9 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 #[derive(Clone, Debug, serde::Serialize, utoipa::ToSchema)]
 pub struct OutcomePage<'a> {
     pub outcomes: Vec<OutcomeLine<'a>>,
-    /// Where to go on from, also when there was nothing.
+    /// The cursor to resume from. Present even if the page is empty.
     pub cursor: String,
-    /// There is more to read at once.
+    /// Whether more outcomes are available immediately.
     pub more: bool,
 }
 
@@ -128,12 +136,12 @@ async fn open(api: &Api, after: Option<&str>, reader: Option<&str>) -> Result<Fe
             Ok(Feed::of_reader(read, &reader_name(reader).map_err(bad)?).await?)
         }
         (Some(_), Some(_)) => {
-            Err(Problem::new(Code::BadRequest, "`after` and `reader` both say where to begin; hint: leave one out").field("reader"))
+            Err(Problem::new(Code::BadRequest, "`after` and `reader` cannot be combined; hint: remove one of them").field("reader"))
         }
     }
 }
 
-/// Reads a cursor. Whether it is of this cluster, [`Feed::after`] says: whoever brings another one is told where to go on from.
+/// Parses a cursor from any cluster. [`Feed::after`] rejects a foreign cursor and reports where to resume.
 pub(crate) fn cursor(text: &str) -> Result<Cursor, Problem> {
     Cursor::of_any_cluster(text).map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
 }
@@ -150,7 +158,7 @@ impl From<FeedError> for Problem {
 }
 
 fn filter(query: &Query) -> Result<Filter, Problem> {
-    let outcome = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
+    let outcome = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| unknown_outcome(text));
     let ids = |name: &str| words(query, name, |text| EngagementId::parse(text).map_err(|error| format!("is not an id: {error}")));
     Ok(Filter {
         ids: ids("id")?,
@@ -160,27 +168,27 @@ fn filter(query: &Query) -> Result<Filter, Problem> {
     })
 }
 
-/// What to say to a word that is no outcome.
-pub(crate) fn what_there_is(text: &str) -> String {
+/// Returns the error text for an unknown outcome type.
+pub(crate) fn unknown_outcome(text: &str) -> String {
     let known: Vec<&str> = OutcomeKind::ALL.iter().map(|what| what.as_str()).collect();
-    format!("holds {text:?}, which is no outcome; hint: {}", known.join(", "))
+    format!("contains the unknown outcome {text:?}; hint: use one of {}", known.join(", "))
 }
 
 fn words<T>(query: &Query, name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, Problem> {
     let bad = |must: String| Problem::new(Code::BadRequest, format!("the parameter `{name}` {must}")).field(name);
     let Some(text) = query.text(name) else { return Ok(Vec::new()) };
     if text.split(',').count() > FILTER_MAX {
-        return Err(bad(format!("may name up to {FILTER_MAX}")));
+        return Err(bad(format!("must have at most {FILTER_MAX} values")));
     }
     text.split(',').map(|word| parse(word.trim()).map_err(bad)).collect()
 }
 
-/// In which form the feed is read.
+/// Response format.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum FeedForm {
-    /// A page of lines.
+    /// One page of NDJSON.
     Lines,
-    /// Events, for as long as the reader stays.
+    /// An open stream of server-sent events.
     Events,
     /// A page as one JSON object.
     Page,
@@ -196,7 +204,8 @@ const FORMS: [(&str, FeedForm); 4] = [
     ("text/csv", FeedForm::Table),
 ];
 
-/// Lines where they are wanted as much as anything: many libraries ask for JSON before all else, whatever they can read.
+/// Selects the format. NDJSON wins a tie with JSON or CSV, because many HTTP libraries list JSON in `Accept` by
+/// default.
 fn form(request: &HttpRequest) -> FeedForm {
     let form = accept::choose(request.headers(), &FORMS);
     let of_form = |(name, its): &(&str, FeedForm)| (*its == form).then(|| accept::weight(request.headers(), name));
@@ -205,7 +214,7 @@ fn form(request: &HttpRequest) -> FeedForm {
     if is_chosen { form } else { FeedForm::Lines }
 }
 
-/// Tells when it is worth reading again.
+/// Signals when the feed should be read again.
 pub(crate) struct FeedWatcher {
     pub outcomes: watch::Receiver<u64>,
     open: watch::Receiver<bool>,
@@ -214,11 +223,11 @@ pub(crate) struct FeedWatcher {
 /// Why a wait ended.
 #[derive(PartialEq, Eq)]
 pub(crate) enum WakeReason {
-    /// There may be outcomes.
+    /// New outcomes may be available.
     News,
-    /// Nothing came in that time.
+    /// The wait timed out.
     TimeUp,
-    /// Feeds are to end: the node stops.
+    /// The node is shutting down.
     Closing,
 }
 
@@ -227,7 +236,7 @@ impl FeedWatcher {
         !*self.open.borrow()
     }
 
-    /// Waits until it is worth reading: where something happened, a moment longer, for what comes with it.
+    /// Waits for new outcomes for up to `longest`. After a change it waits briefly, to batch closely spaced outcomes.
     pub async fn wait(&mut self, longest: Duration) -> WakeReason {
         let woken = tokio::select! {
             biased;
@@ -242,17 +251,17 @@ impl FeedWatcher {
     }
 }
 
-/// A reader that is being served.
+/// State of one feed request.
 pub(crate) struct ServedReader {
     pub feed: Feed,
     pub filter: Filter,
     pub news: FeedWatcher,
     pub limit: usize,
-    _place: crate::http::middleware::limits::Permit,
+    _permit: crate::http::middleware::limits::Permit,
 }
 
 impl ServedReader {
-    /// The next page; waits for one that is not empty.
+    /// Returns the next page, waiting up to `wait` for a non-empty one.
     async fn page(&mut self, wait: Duration) -> Result<Page, Problem> {
         let started = clock::monotonic();
         loop {
@@ -260,13 +269,13 @@ impl ServedReader {
             let page = self.feed.page(self.limit, &self.filter).await?;
             let passed = clock::monotonic().saturating_duration_since(started);
             let left = wait.saturating_sub(passed);
-            let goes_on = page.outcomes.is_empty()
+            let should_continue = page.outcomes.is_empty()
                 && if page.has_more {
                     passed < SEARCH_MAX.max(wait)
                 } else {
                     !left.is_zero() && self.news.wait(left).await == WakeReason::News
                 };
-            if !goes_on {
+            if !should_continue {
                 return Ok(page);
             }
         }
@@ -282,7 +291,7 @@ fn lines(page: &[(Cursor, Outcome)]) -> String {
     body
 }
 
-/// Takes away the header by which the streams say that they are not to be compressed: it is for the layer below alone.
+/// Removes `Content-Encoding: identity`, which event streams set only to bypass the compression middleware.
 pub async fn without_identity<B>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, actix_web::Error>
 where
     B: MessageBody + 'static,
@@ -294,9 +303,9 @@ where
     Ok(response)
 }
 
-/// An outcome as JSON.
+/// Encodes an outcome as a single line of JSON.
 #[must_use]
 pub fn json_line(cursor: &Cursor, outcome: &Outcome) -> String {
-    let line = serde_json::to_string(&OutcomeLine::new(cursor.to_string(), outcome)).expect("a line is made of texts and numbers");
+    let line = serde_json::to_string(&OutcomeLine::new(cursor.to_string(), outcome)).expect("strings and numbers always serialize");
     in_one_line(line)
 }

@@ -1,5 +1,5 @@
-//! An engagement of which the ledger does not know all: one that it remembers no more, or that the person had under another id. The outcomes tell what is missing, for as long as
-//! they are kept.
+//! Reconstructs an engagement from retained outcomes. This is needed when the ledger has dropped the engagement, or
+//! when the user received it under an ID that was later merged.
 
 use futures_util::future::join_all;
 
@@ -13,23 +13,23 @@ use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 use crate::ledger::outcomes::past::PastView;
 use crate::ports::ReadError;
 
-/// Adds what only outcomes know to what the ledger remembers of a person's engagement. Most are whole, and need no further look.
+/// Fills the gaps in the ledger's view of an engagement from outcomes. Most views are complete and need no extra read.
 ///
 /// # Errors
 /// [`ReadError`].
 pub(crate) async fn completed(
     api: &Api,
-    (person, id): (&UserId, &EngagementId),
+    (user, id): (&UserId, &EngagementId),
     remembered: Option<EngagementView>,
 ) -> Result<Option<EngagementView>, ReadError> {
     if remembered.as_ref().is_some_and(is_whole) {
         return Ok(remembered);
     }
-    let past = api.read.past(person, id).await?;
-    // Most people have had one, or none. The ledger bounds them.
+    let past = api.read.past(user, id).await?;
+    // Most users have at most one other ID, and the ledger limits the number.
     let others = join_all(past.other_ids.iter().map(|other| api.read.past(other, id))).await;
     let others: Vec<PastView> = match &remembered {
-        // What is known stays true, whoever can't be asked now.
+        // The ledger's view is still valid if some shards cannot be read.
         Some(_) => others.into_iter().flatten().collect(),
         None => others.into_iter().collect::<Result<_, _>>()?,
     };
@@ -40,11 +40,11 @@ pub(crate) async fn completed(
             let timeline = in_order(earlier.filter(is_shown).chain(timeline));
             Some(EngagementView { deliveries, timeline })
         }
-        None => forgotten(in_order(earlier.chain(past.timeline)), past.remembered_since),
+        None => rebuild(in_order(earlier.chain(past.timeline)), past.remembered_since),
     })
 }
 
-/// Whether all that happened to its deliveries stands in its timeline, from the publish on.
+/// Returns whether the timeline covers every delivery from its publish onwards.
 fn is_whole(view: &EngagementView) -> bool {
     let is_publish_of =
         |outcome: &Outcome, delivery: &DeliveryView| outcome.what == OutcomeKind::Published && outcome.window == Some(delivery.window);
@@ -57,25 +57,27 @@ fn in_order(outcomes: impl Iterator<Item = Outcome>) -> Vec<Outcome> {
     outcomes
 }
 
-/// What is left of an engagement that nobody remembers: how it ended in the last window in which it was delivered.
-fn forgotten(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<EngagementView> {
-    // What was before a reset is to be forgotten.
+/// Rebuilds an engagement that the ledger has dropped, from the outcomes of the last window in which it ended.
+fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<EngagementView> {
+    // Ignore everything before the last reset.
     let reset = timeline.iter().rposition(|outcome| outcome.reason == Some(Reason::Reset));
-    timeline.drain(..reset.map_or(0, |place| place + 1));
+    timeline.drain(..reset.map_or(0, |index| index + 1));
     let last = timeline.iter().rfind(|outcome| end_of(outcome).is_some())?;
-    // Where nothing was open, a reset leaves no outcome. But what has settled since then would be remembered without one.
+    // A reset leaves no outcome if nothing was open. The ledger would still have a delivery that settled this recently,
+    // so it must have been reset.
     if last.at > remembered_since {
         return None;
     }
     let window = last.window?;
     timeline.retain(|outcome| outcome.window == Some(window));
     let ends: Vec<(&Outcome, State)> = timeline.iter().filter_map(|outcome| Some((outcome, end_of(outcome)?))).collect();
-    // Each device has an end of its own, also one that nobody brought about there.
+    // With device scope each device has its own final outcome, and that outcome names the device even if the user did
+    // not cause it.
     let is_each = ends.len() > 1 || ends.iter().any(|(end, _)| end.device.is_some() && end.reason.is_some());
-    // As many as are known of.
+    // The real step count is unknown, so use the highest step seen.
     let steps = timeline.iter().map(|outcome| outcome.step).max().unwrap_or_default().max(1);
     let delivery = |(end, state): (&Outcome, State)| DeliveryView {
-        // Its place among others is not known, and not shown.
+        // The sequence number is unknown, and the response does not include it.
         sequence: 1,
         id: end.id.clone(),
         window,
@@ -93,7 +95,8 @@ fn forgotten(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option
     Some(EngagementView { deliveries, timeline })
 }
 
-/// The state in which a delivery ended by this; none, if it didn't. Of two copies one gave way when two ids became one person: the other one counts.
+/// Returns the final state if this outcome ended a delivery. The copy that a merge discarded is ignored in favour of
+/// the surviving copy.
 fn end_of(outcome: &Outcome) -> Option<State> {
     match outcome.what {
         _ if outcome.reason == Some(Reason::Merged) => None,
@@ -126,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_window_is_shown_with_its_own_timeline() {
+    fn rebuild_uses_last_window() {
         let timeline = vec![
             outcome(1, OutcomeKind::Published, "w1"),
             because(Reason::WindowClosed, outcome(2, OutcomeKind::Expired, "w1")),
@@ -134,26 +137,26 @@ mod tests {
             Outcome { step: 2, ..on("phone", outcome(4, OutcomeKind::Completed, "w2")) },
             because(Reason::Merged, outcome(5, OutcomeKind::Withdrawn, "w3")),
         ];
-        let view = forgotten(timeline, LedgerTime(9)).expect("it has ended");
+        let view = rebuild(timeline, LedgerTime(9)).expect("the delivery has ended");
         let [delivery] = &view.deliveries[..] else { panic!("{view:?}") };
         assert_eq!((delivery.window.to_string().as_str(), delivery.state, delivery.scope), ("w2", State::Completed, Scope::User));
         assert_eq!((delivery.step, delivery.steps, delivery.settled_at, view.timeline.len()), (2, 2, Some(LedgerTime(4)), 2));
     }
 
     #[test]
-    fn each_device_has_its_own_end() {
+    fn rebuild_keeps_one_delivery_per_device() {
         let both = vec![on("d1", outcome(1, OutcomeKind::Completed, "w1")), on("d2", outcome(2, OutcomeKind::Dismissed, "w1"))];
-        let view = forgotten(both, LedgerTime(9)).expect("both have ended");
+        let view = rebuild(both, LedgerTime(9)).expect("both have ended");
         let ends: Vec<_> = view.deliveries.iter().map(|delivery| (delivery.scope, delivery.state)).collect();
         assert_eq!(ends, [(Scope::Device, State::Completed), (Scope::Device, State::Dismissed)]);
     }
 
     #[test]
-    fn what_was_reset_stays_forgotten() {
+    fn rebuild_ignores_outcomes_before_reset() {
         let mut timeline = vec![outcome(1, OutcomeKind::Completed, "w1"), because(Reason::Reset, outcome(2, OutcomeKind::Withdrawn, "w2"))];
-        assert_eq!(forgotten(timeline.clone(), LedgerTime(9)), None);
+        assert_eq!(rebuild(timeline.clone(), LedgerTime(9)), None);
         timeline.pop();
-        assert_eq!(forgotten(timeline.clone(), LedgerTime(0)), None, "it would still be remembered");
-        assert!(forgotten(timeline, LedgerTime(1)).is_some());
+        assert_eq!(rebuild(timeline.clone(), LedgerTime(0)), None, "the ledger would still have it unless it was reset");
+        assert!(rebuild(timeline, LedgerTime(1)).is_some());
     }
 }

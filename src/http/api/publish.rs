@@ -1,4 +1,5 @@
-//! Publishing to one user: the request becomes a command, the ledger's reply an answer. A publish that isn't known to be committed is never answered as if it were.
+//! Publishes to one user: converts the request to a ledger command and the reply to a response. Success is reported
+//! only if the publish is known to be committed.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
@@ -27,22 +28,23 @@ use crate::protocol::duration::{self, DAY};
 use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
 use crate::traces::RequestSpan;
 
-/// Publishes an engagement to a user.
+/// Publish an engagement to a user
 ///
-/// The key is (user, engagement id, window): a second publish of a key changes nothing and reports the first one's state, so that it is always safe to publish again.
+/// Idempotent on (user, engagement ID, window). Publishing the same key again changes nothing and returns the state of
+/// the existing delivery, so retries are always safe.
 #[utoipa::path(
     post, path = "/v1/users/{user}/engagements", tag = "publish", operation_id = "publish",
     params(
         schemas::UserPath,
-        ("dry_run" = Option<bool>, Query, description = "`true`: the answer is the one that the publish would have now, and nothing is written or sent."),
+        ("dry_run" = Option<bool>, Query, description = "If `true`, returns the response that the publish would get, without writing or sending anything."),
     ),
     request_body(content = schemas::Publish),
     responses(
-        (status = 201, description = "It is committed, and will be offered until it settles.", body = Published),
-        (status = 200, description = "The key is known: nothing changed, or, with a higher `revision`, the payload of what is open.", body = Published),
-        (status = 202, description = "Fire-and-forget: it was sent to so many devices.", body = Published),
-        (status = 409, description = "`different_engagement`: the key is known with other content; the first stays."),
-        (status = 507, description = "`buffer_full`: a bound is reached; the detail names its configuration key."),
+        (status = 201, description = "The delivery is committed and will be offered until it settles.", body = Published),
+        (status = 200, description = "The key already exists. Nothing changed, unless a higher `revision` replaced the payload of the open delivery.", body = Published),
+        (status = 202, description = "A fire-and-forget publish was sent. `devices` is the number of recipients.", body = Published),
+        (status = 409, description = "`different_engagement`: the key already exists with different content. The existing delivery is unchanged."),
+        (status = 507, description = "`buffer_full`: a limit is reached. `detail` names its configuration key."),
     ),
 )]
 pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
@@ -61,22 +63,22 @@ pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, 
     Ok(HttpResponse::build(status).json(published))
 }
 
-/// Who publishes, and whether it is meant.
+/// Context shared by all publishes of one request.
 pub(crate) struct Publisher<'a> {
     pub api: &'a Api,
     pub caller: &'a Caller,
     pub run: Run,
-    /// Of the request, where there is one.
+    /// The request's trace span, if any.
     pub span: Option<Arc<RequestSpan>>,
 }
 
-/// The span of a request, as [`super::measure`] left it there.
+/// Returns the trace span that the `measure` middleware attached to the request.
 pub(crate) fn span_of(request: &HttpRequest) -> Option<Arc<RequestSpan>> {
     request.extensions().get().cloned()
 }
 
 impl Publisher<'_> {
-    /// Publishes to one user what was read for that user, and counts what came of it.
+    /// Publishes one parsed item and records its metrics.
     pub async fn publish(&self, read: Result<(UserId, Publish), BodyError>) -> Result<Published, Problem> {
         let started = clock::monotonic();
         let published = match read {
@@ -84,10 +86,10 @@ impl Publisher<'_> {
                 let warnings = publish.take_warnings().iter().map(ToString::to_string).collect();
                 match self.api.limits.publish(self.caller) {
                     Ok(()) if self.run == Run::Dry => {
-                        let tried = self.try_out(user, publish).await.map_err(|problem| problem.with("dry_run", true))?;
+                        let tried = self.dry_run(user, publish).await.map_err(|problem| problem.with("dry_run", true))?;
                         return Ok(Published { warnings, ..tried });
                     }
-                    Ok(()) => self.carry_out(user, publish).await.map(|published| Published { warnings, ..published }),
+                    Ok(()) => self.execute(user, publish).await.map(|published| Published { warnings, ..published }),
                     Err(problem) => Err(problem),
                 }
             }
@@ -99,35 +101,35 @@ impl Publisher<'_> {
         published
     }
 
-    async fn carry_out(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
+    async fn execute(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
         match publish {
             Publish::Standard(engagement, _) => {
                 check_offerable(self.api, &engagement)?;
                 let id = engagement.id.clone();
                 let command = Command::Publish { user: user.clone(), engagement: Arc::clone(&engagement) };
                 let Applied { reply: Reply::Publish(reply), .. } = self.api.call(command).await? else {
-                    return Err(Problem::new(Code::Internal, "the ledger answered a publish with something else"));
+                    return Err(Problem::new(Code::Internal, "unexpected ledger reply to a publish"));
                 };
-                let reply = self.by_its_meaning(&user, &engagement, reply).await;
+                let reply = self.resolve_equivalent(&user, &engagement, reply).await;
                 if let Some(span) = &self.span {
                     span.published(&user, &id, &reply);
                 }
-                worded(user, id, reply)
+                to_response(user, id, reply)
             }
             Publish::FireAndForget(notice) => Ok(sent(self.api.notice(&user, &notice).await?)),
         }
     }
 
-    /// Asks the ledger what it would answer. Nothing changes.
-    async fn try_out(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
+    /// Performs a dry run: gets the ledger's reply without changing any state.
+    async fn dry_run(&self, user: UserId, publish: Publish) -> Result<Published, Problem> {
         let published = match publish {
             Publish::Standard(engagement, _) => {
                 check_offerable(self.api, &engagement)?;
                 let reply = self.api.read.try_publish(&self.api.now_known_as(&user).await?, &engagement).await?;
-                let reply = self.by_its_meaning(&user, &engagement, reply).await;
+                let reply = self.resolve_equivalent(&user, &engagement, reply).await;
                 let is_queued = matches!(reply, PublishReply::Queued { .. });
-                let published = worded(user, engagement.id.clone(), reply)?;
-                // A window that would open has no id yet.
+                let published = to_response(user, engagement.id.clone(), reply)?;
+                // A window that has not opened yet has no ID.
                 Published { window: published.window.filter(|_| !is_queued), ..published }
             }
             Publish::FireAndForget(Notice { targets, .. }) => {
@@ -141,12 +143,13 @@ impl Publisher<'_> {
         Ok(Published { dry_run: Some(true), ..published })
     }
 
-    /// What differs from the first publish in the words for "at once" alone is a duplicate. Where the ledger can't be asked about the other ones, its reply stays.
-    async fn by_its_meaning(&self, user: &UserId, engagement: &Engagement, reply: PublishReply) -> PublishReply {
+    /// Turns a conflict into a duplicate if the only difference is `not_before: 0` versus no `not_before`. Both mean
+    /// "immediately" but have different fingerprints. If the ledger cannot be read, the original reply is kept.
+    async fn resolve_equivalent(&self, user: &UserId, engagement: &Engagement, reply: PublishReply) -> PublishReply {
         let PublishReply::Different { .. } = reply else { return reply };
         let Some(other) = in_other_words(engagement).map(Arc::new) else { return reply };
-        let Ok(person) = self.api.now_known_as(user).await else { return reply };
-        match self.api.read.try_publish(&person, &other).await {
+        let Ok(current_id) = self.api.now_known_as(user).await else { return reply };
+        match self.api.read.try_publish(&current_id, &other).await {
             Ok(duplicate @ PublishReply::Duplicate { .. }) => duplicate,
             _ => reply,
         }
@@ -163,7 +166,7 @@ fn sent(devices: u32) -> Published {
     Published { status: "sent", devices: Some(devices), ..Published::default() }
 }
 
-/// Counts what came of a publish.
+/// Records the metrics of a publish.
 fn count(published: &Result<Published, Problem>, took: Duration) {
     let status = match published {
         Ok(published) => published.status,
@@ -175,7 +178,7 @@ fn count(published: &Result<Published, Problem>, took: Duration) {
     }
 }
 
-fn worded(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Published, Problem> {
+fn to_response(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Published, Problem> {
     match reply {
         PublishReply::Queued { window, state, closes_at } => Ok(Published {
             user: Some(user),
@@ -211,16 +214,16 @@ fn worded(user: UserId, id: EngagementId, reply: PublishReply) -> Result<Publish
     }
 }
 
-/// When a window closes, where it ever does.
+/// Returns the closing time of a window, or `None` if it never closes.
 fn time(closes_at: LedgerTime) -> Option<u64> {
     (closes_at.0 < u64::MAX).then_some(closes_at.0)
 }
 
 fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Problem {
-    let hint = "a higher `revision` gives new content to what is open, but not other `steps`, `settle_on`, `scope` or `targets`; for these, or once it has ended, \
-                POST …/reset first";
-    let detail = format!("engagement {id:?} of user {user:?} was published with other content; the first stays; hint: {hint}");
-    let state = serde_json::to_value(state).expect("a state is a word");
+    let hint = "a higher `revision` updates an open delivery, but cannot change `steps`, `settle_on`, `scope` or `targets`; \
+                to change those, or if the delivery has ended, POST …/reset first";
+    let detail = format!("engagement {id:?} was already published to user {user:?} with different content; hint: {hint}");
+    let state = serde_json::to_value(state).expect("a state serializes as a string");
     Problem::new(Code::DifferentEngagement, detail)
         .with("user", user.as_str())
         .with("id", id.as_str())
@@ -230,37 +233,37 @@ fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Pr
 
 fn full(user: &UserId, bound: Bound) -> Problem {
     let (what, key) = match bound {
-        Bound::BufferDeliveries => (format!("user {user:?} has as many unsettled deliveries as may be"), "buffer.max_deliveries"),
-        Bound::BufferBytes => (format!("the unsettled deliveries of user {user:?} take as many bytes as may be"), "buffer.max_bytes"),
-        Bound::Records => (format!("user {user:?} has as many deliveries in open windows as are remembered"), "limits.records_per_user"),
+        Bound::BufferDeliveries => (format!("user {user:?} has too many unsettled deliveries"), "buffer.max_deliveries"),
+        Bound::BufferBytes => (format!("the unsettled deliveries of user {user:?} have reached the size limit"), "buffer.max_bytes"),
+        Bound::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
         Bound::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };
-    Problem::new(Code::BufferFull, format!("{what}; hint: the bound is {key}")).with("bound", key)
+    Problem::new(Code::BufferFull, format!("{what}; hint: the limit is {key}")).with("bound", key)
 }
 
-/// Looks whether there is a moment at which it may be offered.
+/// Rejects an engagement that would expire before its `not_before` time.
 fn check_offerable(api: &Api, engagement: &Engagement) -> Result<(), Problem> {
     let now = LedgerTime(clock::cluster_ms());
-    // What is due is offered at once.
+    // An engagement that is already due can be offered immediately.
     let Some(not_before) = engagement.not_before.filter(|not_before| *not_before > now) else { return Ok(()) };
     let most = *WINDOW.end();
     if now.plus(most) <= not_before {
         let most = duration::format(most);
         return Err(late(&format!(
-            "lies too far ahead: no `window` is longer than {most}, and it begins with the publish; hint: publish it later"
+            "is too far in the future: a `window` starts at the publish and cannot be longer than {most}; hint: publish it later"
         )));
     }
     if engagement.ttl.is_some_and(|ttl| now.plus(ttl) <= not_before) {
-        return Err(late("lies behind the end of its `ttl`; hint: a ttl begins with the publish: make it longer, or leave it out"));
+        return Err(late("is after the end of the `ttl`; hint: the `ttl` starts at the publish, so increase or remove it"));
     }
     let ends_at = now.plus(engagement.window.unwrap_or(api.window_length));
     if ends_at > not_before {
         return Ok(());
     }
-    // It begins with the publish, and there is to be a day or more to show it in.
+    // Suggest a window that leaves at least one day after `not_before`.
     let window = Millis((not_before.since(now).0 / DAY + 2) * DAY).min(most);
     Err(late(&format!(
-        "lies behind the end of its time, {}; hint: give it a longer `window`, like \"{}\": it begins with the publish",
+        "is after the end of the window ({}); hint: the window starts at the publish, so set a longer `window`, like \"{}\"",
         ends_at.0,
         duration::format(window)
     )))

@@ -1,4 +1,4 @@
-//! The routes of named readers: how far each has read, by its own word.
+//! Routes for named readers, which store their position in the outcome feed on the server.
 
 use std::sync::Arc;
 
@@ -18,13 +18,13 @@ use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
-/// Stands in the names under which webhooks read, and in no other.
+/// Appears only in the reader names that webhooks use internally.
 const OF_WEBHOOKS: char = '/';
 
-/// The name that somebody gives a reader. The error is worded to follow the name of its field.
+/// Parses a caller-supplied reader name. The error text is meant to follow the field name.
 pub(crate) fn reader_name(text: &str) -> Result<ReaderName, String> {
     if text.contains(OF_WEBHOOKS) {
-        return Err("may have no `/`: webhooks read under such names".to_owned());
+        return Err("must not contain `/`, which is reserved for webhooks".to_owned());
     }
     new_id(text, ReaderName::parse)
 }
@@ -33,28 +33,29 @@ pub(crate) fn reader_name(text: &str) -> Result<ReaderName, String> {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ReaderAnswer {
     pub name: String,
-    /// Behind what it has read. In the list only the part behind the dot counts: the one before it may name another outcome than the cursor that was posted.
+    /// The reader's position. In a list, only the part after the dot is significant. The part before it can differ from
+    /// the cursor that was saved.
     pub cursor: String,
-    /// Outcomes that it has not read.
+    /// Number of unread outcomes.
     pub behind: u64,
-    /// When it spoke last.
+    /// When the reader last saved its cursor.
     pub said_at: u64,
-    /// What is kept from its place on takes so much of what outcomes may take.
+    /// Percentage of the outcome storage limit used by the outcomes after this cursor.
     pub held_percent: u64,
-    /// It will lose something before long, unless it reads on.
+    /// Whether unread outcomes will soon be dropped unless the reader catches up.
     pub at_risk: bool,
 }
 
 impl ReaderAnswer {
-    fn new(name: String, standing: &ReaderStatus) -> ReaderAnswer {
-        let ReaderStatus { cursor, behind, said_at, held_percent } = standing;
+    fn new(name: String, status: &ReaderStatus) -> ReaderAnswer {
+        let ReaderStatus { cursor, behind, said_at, held_percent } = status;
         ReaderAnswer {
             name,
             cursor: cursor.to_string(),
             behind: *behind,
             said_at: *said_at,
             held_percent: *held_percent,
-            at_risk: standing.is_at_risk(),
+            at_risk: status.is_at_risk(),
         }
     }
 }
@@ -65,29 +66,29 @@ pub struct ReadersAnswer {
     pub readers: Vec<ReaderAnswer>,
 }
 
-/// Lists the named readers.
+/// List named readers
 #[utoipa::path(
     get, path = "/v1/outcomes/readers", tag = "outcomes", operation_id = "listReaders",
-    responses((status = 200, description = "By name.", body = ReadersAnswer)),
+    responses((status = 200, description = "All named readers, ordered by name.", body = ReadersAnswer)),
 )]
 pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
     let readers = readers::all(api.read.as_ref()).await?;
     let own = readers.iter().filter(|(name, _)| !name.as_str().contains(OF_WEBHOOKS));
-    let readers = own.map(|(name, standing)| ReaderAnswer::new(name.to_string(), standing)).collect();
+    let readers = own.map(|(name, status)| ReaderAnswer::new(name.to_string(), status)).collect();
     Ok(HttpResponse::Ok().json(ReadersAnswer { readers }))
 }
 
-/// Notes how far a reader has read.
+/// Save a reader's cursor
 ///
-/// The first call makes the reader. What it has not read is kept for it beyond `outcomes.keep`. Safe to repeat.
+/// The first request creates the reader. Its unread outcomes are retained beyond `outcomes.keep`. Idempotent.
 #[utoipa::path(
     post, path = "/v1/outcomes/readers/{name}", tag = "outcomes", operation_id = "noteReader",
     params(schemas::ReaderPath),
     request_body(content = schemas::ReadTo),
     responses(
-        (status = 200, description = "It is committed.", body = ReaderAnswer),
-        (status = 409, description = "`too_many`: there are as many readers and webhooks as may be."),
-        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer kept."),
+        (status = 200, description = "The cursor is committed.", body = ReaderAnswer),
+        (status = 409, description = "`too_many`: the combined limit on readers and webhooks is reached."),
+        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
 )]
 pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
@@ -96,21 +97,21 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     let body = body::read_json(&request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
     let fields = Fields::read(&body, &["cursor"])?;
     let bad = |problem: Problem| problem.field("cursor");
-    let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is needed")))?;
+    let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is required")))?;
     let cursor = cursor(&text).map_err(bad)?;
     let cursor = Feed::after(Arc::clone(&api.read), &cursor).await?.cursor();
     readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| refused(&api, error))?;
     let all = readers::all(api.read.as_ref()).await?;
-    let standing = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was ended meanwhile"))?;
-    // In the words in which it was said: one place has several.
-    Ok(HttpResponse::Ok().json(ReaderAnswer { cursor: text.to_string(), ..ReaderAnswer::new(name.to_string(), standing) }))
+    let status = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was deleted by a concurrent request"))?;
+    // Echo the caller's cursor, because one position has several encodings.
+    Ok(HttpResponse::Ok().json(ReaderAnswer { cursor: text.to_string(), ..ReaderAnswer::new(name.to_string(), status) }))
 }
 
-/// Ends a reader.
+/// Delete a reader
 #[utoipa::path(
     delete, path = "/v1/outcomes/readers/{name}", tag = "outcomes", operation_id = "endReader",
     params(schemas::ReaderPath),
-    responses((status = 204, description = "Nothing is kept for it any more.")),
+    responses((status = 204, description = "Outcomes are no longer retained for the reader.")),
 )]
 pub async fn end(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     readers::end(api.users.as_ref(), &input::reader(&request)?, api.read.shard_count()).await.map_err(|error| refused(&api, error))?;

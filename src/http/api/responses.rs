@@ -1,5 +1,5 @@
-//! The bodies of the API's answers on publishes and users, made of what the ledger replies and shows; `delivery_answers` holds those on deliveries. `openapi`
-//! describes them from here.
+//! Response bodies for publishes and users, built from ledger replies and views. The OpenAPI schemas derive from these
+//! types. See [`super::delivery_responses`] for deliveries and outcomes.
 
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -11,17 +11,18 @@ use crate::ledger::outcomes::outcome::Reason;
 
 use crate::http::spec::openapi::words;
 
-/// What became of one publish.
+/// Result of a publish.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
 pub struct Published {
-    /// `null` in the answer to an item whose user can't be read.
+    /// `null` for a bulk item whose user ID is invalid.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub id: Option<EngagementId>,
-    /// `queued`: it is committed. `duplicate`: it was before, nothing changed. `updated`: its payload is another one now. `sent`: it was handed to connected devices. `error`: see `code`.
+    /// `queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced.
+    /// `sent`: passed to the connected devices. `error`: see `code`.
     #[schema(schema_with = words::publish_status)]
     pub status: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -29,37 +30,38 @@ pub struct Published {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(schema_with = words::state)]
     pub state: Option<State>,
-    /// The highest confirmed step, of a duplicate.
+    /// The highest confirmed step of the existing delivery.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub step: Option<u32>,
-    /// When its window closes, in ms since the epoch.
+    /// When the delivery's window closes, in milliseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub closes_at: Option<u64>,
-    /// To how many devices a fire-and-forget publish was sent.
+    /// Number of devices that a fire-and-forget publish was sent to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub devices: Option<u32>,
-    /// `true`: nothing was written or sent, see the parameter `dry_run`.
+    /// `true` for a dry run, in which nothing is written or sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dry_run: Option<bool>,
-    /// What the ready-made views can't draw of it, where its payload has a `kind` of theirs. It is published all the same.
+    /// Parts of the payload that the built-in views cannot render, if it has one of their kinds. Warnings do not
+    /// prevent the publish.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }
 
-/// What became of one item of a publish to many.
+/// Result of one item of a bulk publish.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ItemResult {
-    /// `null`, when the item's user can't be read.
+    /// `null` if the item's user ID is invalid.
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
-    /// `null`, when the item's id can't be read.
+    /// `null` if the item's engagement ID is invalid.
     #[schema(value_type = Option<String>)]
     pub id: Option<EngagementId>,
     #[serde(flatten)]
     pub outcome: ItemOutcome,
 }
 
-/// An item stands for itself: it has its own answer, or its own error.
+/// The result or error of one bulk item.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 pub enum ItemOutcome {
@@ -67,28 +69,28 @@ pub enum ItemOutcome {
     Refused {
         /// Always `error`.
         status: &'static str,
-        /// The stable word, as in a problem document.
+        /// Stable error code, as in a problem document.
         code: &'static str,
         detail: String,
-        /// The field that it is about, by its path in the body.
+        /// Path of the offending field in the request body.
         #[serde(skip_serializing_if = "Option::is_none")]
         field: Option<String>,
-        /// In how many seconds it may be sent again as it is; only where that helps.
+        /// Seconds to wait before retrying. Present only if a retry can succeed.
         #[serde(skip_serializing_if = "Option::is_none")]
         retry_after: Option<u64>,
     },
 }
 
-/// The answer to a publish to many: a result for each item, in order.
+/// Response to a bulk publish, with one result per item, in order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Results {
     pub results: Vec<ItemResult>,
-    /// `true`: nothing was written or sent, see the parameter `dry_run`.
+    /// `true` for a dry run, in which nothing is written or sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dry_run: Option<bool>,
 }
 
-/// An engagement that may be shown to a user again.
+/// Result of a reset. The engagement can be shown to the user again.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct WasReset {
     #[schema(value_type = String)]
@@ -99,21 +101,21 @@ pub struct WasReset {
     pub status: &'static str,
 }
 
-/// A user whose tokens of before count no more.
+/// Result of a sign-out.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct WasSignedOut {
     #[schema(value_type = String)]
     pub user: UserId,
     /// Always `signed_out`.
     pub status: &'static str,
-    /// Tokens that were made before then are refused; a whole second, as tokens have them.
+    /// Tokens issued before this time are rejected. Always a whole second, which is the precision of tokens.
     pub before: u64,
 }
 
-/// Two ids that are one person.
+/// Result of a merge.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct WasMerged {
-    /// The id that the person goes by: that of the path, unless it was merged into another one itself.
+    /// The user's current ID. This is the ID in the path, unless that ID was itself merged into another.
     #[schema(value_type = String)]
     pub user: UserId,
     #[schema(value_type = String)]
@@ -122,7 +124,7 @@ pub struct WasMerged {
     pub status: &'static str,
 }
 
-/// In which state a withdrawn delivery ended.
+/// Final state of a delivery after a withdraw request.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct Withdrawn {
     #[schema(schema_with = words::state)]
@@ -152,47 +154,47 @@ impl From<Window> for WindowAnswer {
     }
 }
 
-/// Users whose ids hold what was looked for.
+/// Users whose IDs match a search.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct FoundUsers {
     #[schema(value_type = Vec<String>)]
     pub users: Vec<UserId>,
-    /// There are others.
+    /// Whether there are more matches.
     pub more: bool,
 }
 
-/// A user, as the ledger knows it.
+/// A user's state in the ledger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct UserAnswer {
     #[schema(value_type = String)]
     pub user: UserId,
     pub shard: u16,
-    /// The node that owns the user, if one is known to.
+    /// The node that owns the user, if known.
     pub owner: Option<String>,
-    /// The session window, while one is open.
+    /// The open session window, if any.
     pub window: Option<WindowAnswer>,
     pub devices: Vec<DeviceAnswer>,
     pub buffered: Buffered,
-    /// The person goes by this id now.
+    /// The ID that this user was merged into.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub merged_into: Option<UserId>,
 }
 
-/// A device that is connected, or that lost its connection a moment ago and has a lease.
+/// A device that is connected, or that recently lost its connection and still has a lease.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct DeviceAnswer {
     pub device: String,
-    /// The node that holds its connection.
+    /// The node that the device is connected to.
     pub node: Option<String>,
     pub visible: bool,
     pub connected_at: u64,
-    /// It lost its connection, and keeps what it holds until then.
+    /// Present if the connection was lost. The device keeps its deliveries until this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_until: Option<u64>,
 }
 
-/// What waits in the replay buffer.
+/// Size of a user's replay buffer.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Buffered {
     pub deliveries: u64,

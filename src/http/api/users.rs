@@ -1,4 +1,5 @@
-//! One user: what the ledger knows, the deliveries, withdrawing one, forgetting all. Reads are linearizable: they show whatever was confirmed before.
+//! Routes for a single user: read state and deliveries, withdraw, reset, sign out and erase. Reads are linearizable, so
+//! they reflect everything confirmed before the request.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 
@@ -25,20 +26,21 @@ use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
-/// Deliveries in a page, when none are asked for, and at most.
+/// Default and maximum number of deliveries per page.
 const PAGE: u64 = 100;
 const PAGE_MAX: u64 = 1_000;
-/// `before` of a sign-out, in ms or, below [`SECONDS_MAX`], in seconds as tokens have it.
+/// Valid range of a sign-out's `before`. Values below [`SECONDS_MAX`] are seconds, as in tokens. Larger values are
+/// milliseconds.
 const SIGN_OUT_BEFORE: std::ops::RangeInclusive<i64> = 978_307_200..=253_402_300_799_999;
 const SECONDS_MAX: u64 = 100_000_000_000;
 
-/// Shows a user.
+/// Get a user
 #[utoipa::path(
     get, path = "/v1/users/{user}", tag = "users", operation_id = "getUser",
     params(schemas::UserPath),
     responses(
-        (status = 200, description = "What the ledger knows of the user.", body = UserAnswer),
-        (status = 404, description = "`not_found`: the ledger knows nothing of the user, and no device is connected."),
+        (status = 200, description = "The user's state.", body = UserAnswer),
+        (status = 404, description = "`not_found`: the user is not in the ledger and has no connected device."),
     ),
 )]
 pub async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -49,7 +51,7 @@ pub async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRespo
             let merged_into = if is_bare { api.read.merged_into(&user).await? } else { None };
             Ok(HttpResponse::Ok().json(UserAnswer { merged_into, ..user_answer(&api, user, view) }))
         }
-        None => Err(Problem::new(Code::NotFound, format!("the ledger knows nothing of user {user:?}"))),
+        None => Err(Problem::new(Code::NotFound, format!("user {user:?} was not found"))),
     }
 }
 
@@ -73,11 +75,14 @@ fn user_answer(api: &Api, user: UserId, view: UserView) -> UserAnswer {
     }
 }
 
-/// Forgets a user: the ledger, the buffer, other ids that were merged into this one; connections are closed.
+/// Erase a user
+///
+/// Deletes the user's ledger records and replay buffer, including those of merged IDs, and closes the user's
+/// connections.
 #[utoipa::path(
     delete, path = "/v1/users/{user}", tag = "users", operation_id = "forgetUser",
     params(schemas::UserPath),
-    responses((status = 204, description = "Nothing is known of the user any more.")),
+    responses((status = 204, description = "The user was erased.")),
 )]
 pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
@@ -85,15 +90,17 @@ pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: Htt
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Lists the deliveries of a user's open windows, newest last.
+/// List a user's deliveries
+///
+/// Returns the deliveries in the user's open windows, oldest first.
 #[utoipa::path(
     get, path = "/v1/users/{user}/engagements", tag = "users", operation_id = "listDeliveries",
     params(
         schemas::UserPath,
-        ("limit" = Option<u64>, Query, description = "Deliveries of the page, not counting further devices of its last engagement; 100 when left out.", minimum = 1, maximum = 1000),
-        ("after" = Option<String>, Query, description = "The `cursor` of the page before.", pattern = "^[0-9]{1,19}$"),
+        ("limit" = Option<u64>, Query, description = "Page size. Defaults to 100. A page can exceed it to include all devices of its last engagement.", minimum = 1, maximum = 1000),
+        ("after" = Option<String>, Query, description = "The `cursor` of the previous page.", pattern = "^[0-9]{1,19}$"),
     ),
-    responses((status = 200, description = "A page of deliveries; none when the user isn't known.", body = Deliveries)),
+    responses((status = 200, description = "A page of deliveries. Empty if the user is unknown.", body = Deliveries)),
 )]
 pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let mut user = input::user(&request)?;
@@ -106,8 +113,8 @@ pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
         user = api.now_known_as(&user).await?;
         views = api.read.deliveries(&user, after, limit).await?;
     }
-    // A full page is looked behind: a cursor is given where there is more, and nowhere else. A page may pass its limit by the devices of its last engagement, which
-    // share a place in the order.
+    // Look past a full page, so that a cursor is returned only if there is more. A page can exceed the limit because
+    // all devices of its last engagement share one sequence number.
     let cursor = match views.last() {
         Some(last) if views.len() >= limit && !api.read.deliveries(&user, last.sequence, 1).await?.is_empty() => {
             Some(last.sequence.to_string())
@@ -117,27 +124,27 @@ pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     Ok(HttpResponse::Ok().json(Deliveries { deliveries: views.iter().map(DeliveryAnswer::from).collect(), cursor }))
 }
 
-/// Shows one engagement of a user, with its timeline.
+/// Get a user's engagement and its timeline
 ///
-/// Also one that is long over, for as long as its outcomes are kept.
+/// An engagement that has ended stays available for as long as its outcomes are retained.
 #[utoipa::path(
     get, path = "/v1/users/{user}/engagements/{id}", tag = "users", operation_id = "getEngagement",
     params(schemas::EngagementPath),
     responses(
-        (status = 200, description = "Its newest delivery, and what happened.", body = EngagementAnswer),
-        (status = 404, description = "`not_found`: there is no such delivery, or nothing is kept of it."),
+        (status = 200, description = "The newest delivery and the timeline.", body = EngagementAnswer),
+        (status = 404, description = "`not_found`: the delivery does not exist or is no longer retained."),
     ),
 )]
 pub async fn engagement(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
-    let (mut person, mut remembered) = (user.clone(), api.read.engagement(&user, &id).await?);
+    let (mut current_id, mut remembered) = (user.clone(), api.read.engagement(&user, &id).await?);
     if remembered.is_none() {
-        person = api.now_known_as(&user).await?;
+        current_id = api.now_known_as(&user).await?;
     }
-    if person != user {
-        remembered = api.read.engagement(&person, &id).await?;
+    if current_id != user {
+        remembered = api.read.engagement(&current_id, &id).await?;
     }
-    let view = past::completed(&api, (&person, &id), remembered).await?;
+    let view = past::completed(&api, (&current_id, &id), remembered).await?;
     match view.as_ref().and_then(engagement_answer) {
         Some(answer) => Ok(HttpResponse::Ok().json(answer)),
         None => Err(no_delivery(&user, id.as_str())),
@@ -154,7 +161,8 @@ fn engagement_answer(view: &EngagementView) -> Option<EngagementAnswer> {
     })
 }
 
-/// A delivery with what was answered to it. Of one that is settled, its outcomes know that, for as long as they are kept.
+/// Builds a delivery response that includes the user's data. For a settled delivery, the data comes from the retained
+/// outcomes.
 fn answered(delivery: &DeliveryView, timeline: &[Outcome]) -> DeliveryAnswer {
     let is_of_it =
         |outcome: &&Outcome| outcome.window == Some(delivery.window) && (delivery.device.is_none() || outcome.device == delivery.device);
@@ -163,15 +171,16 @@ fn answered(delivery: &DeliveryView, timeline: &[Outcome]) -> DeliveryAnswer {
     DeliveryAnswer { data: answer.data.or_else(|| last.and_then(raw_json)), ..answer }
 }
 
-/// Withdraws an engagement.
+/// Withdraw an engagement
 ///
-/// When it is answered, nobody is offered it any more; the answer says in which state it ended: withdrawn, or settled before.
+/// Once the response is sent, the engagement is no longer offered. The response has the final state: `withdrawn`, or
+/// the state in which the delivery had already settled.
 #[utoipa::path(
     delete, path = "/v1/users/{user}/engagements/{id}", tag = "publish", operation_id = "withdraw",
     params(schemas::EngagementPath),
     responses(
-        (status = 200, description = "In which state it ended.", body = Withdrawn),
-        (status = 404, description = "`not_found`: the ledger knows no such delivery."),
+        (status = 200, description = "The delivery's final state.", body = Withdrawn),
+        (status = 404, description = "`not_found`: the delivery does not exist."),
     ),
 )]
 pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -179,38 +188,41 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     match api.call(Command::Withdraw { user: user.clone(), id: id.clone() }).await?.reply {
         Reply::Withdraw(Some(ended)) => Ok(HttpResponse::Ok().json(Withdrawn::from(ended))),
         Reply::Withdraw(None) => Err(no_delivery(&user, id.as_str())),
-        _ => Err(Problem::new(Code::Internal, "the ledger answered a withdraw with something else")),
+        _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a withdraw")),
     }
 }
 
-/// Lets an engagement be shown to a user again.
+/// Reset an engagement
 ///
-/// What is open ends as withdrawn, reason `reset`; what is settled is forgotten. The next publish is the first of its id. For testers, and to ask again. Safe to repeat.
+/// Allows the engagement to be shown to the user again, for example during testing or to repeat a survey. Open
+/// deliveries end as `withdrawn` with reason `reset`, and settled deliveries are cleared. The next publish of this ID
+/// counts as new. Idempotent.
 #[utoipa::path(
     post, path = "/v1/users/{user}/engagements/{id}/reset", tag = "publish", operation_id = "reset",
     params(schemas::EngagementPath),
-    responses((status = 200, description = "It may be shown again.", body = WasReset)),
+    responses((status = 200, description = "The engagement can be shown again.", body = WasReset)),
 )]
 pub async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
     let bounds = &api.limits.bounds;
     let bound = body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
-    // There is nothing to say. Who says something expects something of it.
+    // This route has no fields. Reject any that are sent, because the caller expects them to have an effect.
     Fields::read(&body::read_json_or_nothing(&request, payload, bound).await?, &[])?;
     match api.call(Command::Reset { user: user.clone(), id: id.clone() }).await?.reply {
         Reply::Done => Ok(HttpResponse::Ok().json(WasReset { user, id, status: "reset" })),
-        _ => Err(Problem::new(Code::Internal, "the ledger answered a reset with something else")),
+        _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a reset")),
     }
 }
 
-/// Signs a user out, on all nodes.
+/// Sign a user out
 ///
-/// Tokens that were made before are refused from the answer on, for 90 days, and their connections close. A token without `iat` counts as made before.
+/// Once the response is sent, all nodes reject the user's earlier tokens for 90 days, and connections that use them are
+/// closed. A token without `iat` counts as earlier.
 #[utoipa::path(
     post, path = "/v1/users/{user}/sign-out", tag = "users", operation_id = "signOut",
     params(schemas::UserPath),
     request_body(content = Option<schemas::SignOut>),
-    responses((status = 200, description = "Tokens of before count no more.", body = WasSignedOut)),
+    responses((status = 200, description = "The user's earlier tokens are revoked.", body = WasSignedOut)),
 )]
 pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
@@ -221,24 +233,24 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     let fields = Fields::read(&body, &["before"])?;
     let now = clock::cluster_ms();
     let before = match fields.integer("before", SIGN_OUT_BEFORE)?.map(i64::cast_unsigned) {
-        // The whole of this second: a token says no more than in which it was made.
+        // Include all of the current second, because a token's `iat` has a precision of one second.
         None => now + 1_000,
         Some(seconds) if seconds < SECONDS_MAX => seconds * 1_000,
         Some(ms) => ms,
     };
     if before > now + 60_000 {
-        return Err(BodyError::bad("before", "lies in the future; hint: it is in ms since the epoch, and may be left out").into());
+        return Err(BodyError::bad("before", "is in the future; hint: use milliseconds since the Unix epoch, or omit the field").into());
     }
     let before = if fields.given().next().is_none() { before / 1_000 } else { before.div_ceil(1_000) };
     match api.call(Command::SignOut { user: user.clone(), before }).await?.reply {
         Reply::Done => Ok(HttpResponse::Ok().json(WasSignedOut { user, status: "signed_out", before: before * 1_000 })),
         Reply::Full => {
-            Err(Problem::new(Code::BufferFull, "the ledger of this user's shard is full; hint: the bound is limits.ledger_bytes_per_shard"))
+            Err(Problem::new(Code::BufferFull, "the ledger of this user's shard is full; hint: the limit is limits.ledger_bytes_per_shard"))
         }
-        _ => Err(Problem::new(Code::Internal, "the ledger answered a sign-out with something else")),
+        _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a sign-out")),
     }
 }
 
 fn no_delivery(user: &UserId, id: &str) -> Problem {
-    Problem::new(Code::NotFound, format!("the ledger knows no engagement {id:?} of user {user:?}"))
+    Problem::new(Code::NotFound, format!("engagement {id:?} of user {user:?} was not found"))
 }

@@ -1,4 +1,4 @@
-//! The routes of webhooks. What a hook is and does is `hooks`'.
+//! Webhook routes. [`crate::hooks`] stores webhooks and delivers their messages.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde::Serialize;
@@ -11,7 +11,7 @@ use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
 
-use super::outcomes::{cursor, what_there_is};
+use super::outcomes::{cursor, unknown_outcome};
 use super::readers::refused;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
@@ -20,41 +20,41 @@ use crate::http::state::Api;
 
 const BATCH: i64 = 100;
 const BATCH_MAX: i64 = 1_000;
-/// Most campaigns of one hook.
+/// Limit on campaigns in a webhook's filter.
 const CAMPAIGNS_MAX: usize = 100;
 
-/// A webhook, and how it is.
+/// A webhook and its delivery status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct WebhookAnswer {
     pub name: String,
     pub url: String,
-    /// Those that are sent; empty: all.
+    /// Outcome types to send. Empty means all.
     pub outcomes: Vec<String>,
-    /// Only of these; empty: of all.
+    /// Campaigns to send outcomes for. Empty means no filter.
     pub campaigns: Vec<String>,
     pub batch: u16,
-    /// `active`; `failing`, while what it sends is not taken; `ended`, since its receiver answered 410.
+    /// `active`, `failing` (delivery attempts are failing) or `ended` (the receiver responded with 410).
     pub state: &'static str,
-    /// Behind what has arrived.
+    /// Position after the last delivered outcome.
     pub cursor: String,
-    /// Outcomes that it has not come to yet.
+    /// Number of outcomes not processed yet.
     pub behind: u64,
-    /// Outcomes that have arrived.
+    /// Number of outcomes delivered.
     pub sent: u64,
     pub last_sent_at: Option<u64>,
     pub failing_since: Option<u64>,
-    /// Failed ones since the last that went well.
+    /// Failed attempts since the last successful one.
     pub tries: u32,
-    /// Of the last try.
+    /// Error of the last attempt.
     pub error: Option<String>,
     pub next_try_at: Option<u64>,
-    /// Only in the answer to the call that made it: it signs what is sent, and is never shown again.
+    /// The signing secret. Returned only by the request that creates the webhook.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub secret: Option<NewSecret>,
 }
 
-/// A secret, for the one answer that tells it.
+/// A secret that serializes in plain text, for the one response that reveals it.
 #[derive(Clone, Debug)]
 pub struct NewSecret(Secret);
 
@@ -65,8 +65,8 @@ impl Serialize for NewSecret {
 }
 
 impl WebhookAnswer {
-    fn new(standing: HookStatus, secret: Option<Secret>) -> WebhookAnswer {
-        let HookStatus { name, hook, behind } = standing;
+    fn new(status: HookStatus, secret: Option<Secret>) -> WebhookAnswer {
+        let HookStatus { name, hook, behind } = status;
         let state = match (hook.is_ended, &hook.failure) {
             (true, _) => "ended",
             (false, Some(_)) => "failing",
@@ -99,22 +99,22 @@ pub struct WebhooksAnswer {
     pub webhooks: Vec<WebhookAnswer>,
 }
 
-/// What came of a test.
+/// Result of a webhook test.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct TestAnswer {
     pub delivered: bool,
-    /// Of the answer, if there was one.
+    /// HTTP status of the receiver's response, if there was one.
     pub status: Option<u16>,
     pub error: Option<String>,
     pub took_ms: u64,
 }
 
-/// A new secret.
+/// A webhook's new signing secret.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct RotateAnswer {
     #[schema(value_type = String)]
     pub secret: NewSecret,
-    /// Until then the one before signs too.
+    /// Until this time, messages are also signed with the previous secret.
     pub both_sign_until: u64,
 }
 
@@ -127,41 +127,42 @@ fn problem(api: &Api, error: HookError) -> Problem {
     }
 }
 
-/// Lists the webhooks.
+/// List webhooks
 #[utoipa::path(
     get, path = "/v1/webhooks", tag = "webhooks", operation_id = "listWebhooks",
-    responses((status = 200, description = "By name.", body = WebhooksAnswer)),
+    responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksAnswer)),
 )]
 pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>) -> Result<HttpResponse, Problem> {
     let all = hooks.all().await.map_err(|error| problem(&api, error))?;
-    let webhooks = all.into_iter().map(|standing| WebhookAnswer::new(standing, None)).collect();
+    let webhooks = all.into_iter().map(|status| WebhookAnswer::new(status, None)).collect();
     Ok(HttpResponse::Ok().json(WebhooksAnswer { webhooks }))
 }
 
-/// Shows a webhook.
+/// Get a webhook
 #[utoipa::path(
     get, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "getWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "How it is.", body = WebhookAnswer),
-        (status = 404, description = "`not_found`: there is no webhook of that name."),
+        (status = 200, description = "The webhook and its delivery status.", body = WebhookAnswer),
+        (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let standing = hooks.get(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(standing, None)))
+    let status = hooks.get(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
+    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, None)))
 }
 
-/// Makes a webhook, or changes one.
+/// Create or update a webhook
 ///
-/// It is sent what happens from its making on, as Standard Webhooks say. The answer to the call that made it has its secret, which is never shown again.
+/// The webhook receives the outcomes that occur after its creation, in the Standard Webhooks format. The signing secret
+/// is returned only by the request that creates the webhook.
 #[utoipa::path(
     put, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "putWebhook",
     params(schemas::WebhookPath),
     request_body(content = schemas::Webhook),
     responses(
-        (status = 200, description = "It is committed.", body = WebhookAnswer),
-        (status = 409, description = "`too_many`: there are as many readers and webhooks as may be."),
+        (status = 200, description = "The webhook is committed.", body = WebhookAnswer),
+        (status = 409, description = "`too_many`: the combined limit on readers and webhooks is reached."),
     ),
 )]
 pub async fn put(
@@ -171,9 +172,9 @@ pub async fn put(
     payload: web::Payload,
 ) -> Result<HttpResponse, Problem> {
     let name = input::webhook(&request)?;
-    let wanted = wanted(&read(&api, &request, payload).await?)?;
-    let (standing, secret) = hooks.put(&name, wanted).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(standing, secret)))
+    let spec = parse_spec(&read(&api, &request, payload).await?)?;
+    let (status, secret) = hooks.put(&name, spec).await.map_err(|error| problem(&api, error))?;
+    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, secret)))
 }
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<bytes::Bytes, Problem> {
@@ -181,15 +182,15 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result
     body::read_json(request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
 }
 
-/// The fields of a webhook.
+/// Fields accepted in a webhook request body.
 pub(crate) const FIELDS: &[&str] = &["url", "outcomes", "campaigns", "batch", "secret"];
 
-fn wanted(body: &[u8]) -> Result<WebhookSpec, BodyError> {
+fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let fields = Fields::read(body, FIELDS)?;
-    let what = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| what_there_is(text));
+    let what = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| unknown_outcome(text));
     let batch = fields.integer("batch", 1..=BATCH_MAX)?.unwrap_or(BATCH);
     Ok(WebhookSpec {
-        url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is needed"))?.trim().to_owned(),
+        url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is required"))?.trim().to_owned(),
         outcomes: words(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
         campaigns: words(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
@@ -200,17 +201,17 @@ fn wanted(body: &[u8]) -> Result<WebhookSpec, BodyError> {
 fn words<T>(fields: &Fields<'_>, name: &str, max_count: usize, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, BodyError> {
     let list = fields.list(name, max_count)?.unwrap_or_default();
     let word =
-        |value: &&serde_json::value::RawValue| serde_json::from_str::<String>(value.get()).map_err(|_| "must hold strings".to_owned());
+        |value: &&serde_json::value::RawValue| serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned());
     list.iter().map(|value| word(value).and_then(|text| parse(&text)).map_err(|must| BodyError::bad(name, must))).collect()
 }
 
-/// Ends a webhook.
+/// Delete a webhook
 #[utoipa::path(
     delete, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "deleteWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 204, description = "Nothing is sent any more."),
-        (status = 404, description = "`not_found`: there is no webhook of that name."),
+        (status = 204, description = "The webhook was deleted."),
+        (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -218,13 +219,15 @@ pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpR
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Sends a message of type `test`, at once and once.
+/// Test a webhook
+///
+/// Sends one message of type `test` immediately, without retries.
 #[utoipa::path(
     post, path = "/v1/webhooks/{name}/test", tag = "webhooks", operation_id = "testWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "What came of it.", body = TestAnswer),
-        (status = 404, description = "`not_found`: there is no webhook of that name."),
+        (status = 200, description = "The result of the attempt.", body = TestAnswer),
+        (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
@@ -233,15 +236,15 @@ pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpReq
     Ok(HttpResponse::Ok().json(TestAnswer { delivered: tried.error.is_none(), status: tried.status, error: tried.error, took_ms }))
 }
 
-/// Sends again what came after a cursor.
+/// Resend the outcomes after a cursor
 #[utoipa::path(
     post, path = "/v1/webhooks/{name}/replay", tag = "webhooks", operation_id = "replayWebhook",
     params(schemas::WebhookPath),
     request_body(content = schemas::ReplayFrom),
     responses(
-        (status = 200, description = "It begins again there.", body = WebhookAnswer),
-        (status = 404, description = "`not_found`: there is no webhook of that name."),
-        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer kept."),
+        (status = 200, description = "Delivery restarts at the cursor.", body = WebhookAnswer),
+        (status = 404, description = "`not_found`: the webhook does not exist."),
+        (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
 )]
 pub async fn replay(
@@ -253,21 +256,21 @@ pub async fn replay(
     let name = input::webhook(&request)?;
     let body = read(&api, &request, payload).await?;
     let fields = Fields::read(&body, &["after"])?;
-    let text = fields.text("after")?.ok_or_else(|| BodyError::bad("after", "is needed"))?;
+    let text = fields.text("after")?.ok_or_else(|| BodyError::bad("after", "is required"))?;
     let after = cursor(&text).map_err(|problem| problem.field("after"))?;
-    let standing = hooks.replay(&name, &after).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(standing, None)))
+    let status = hooks.replay(&name, &after).await.map_err(|error| problem(&api, error))?;
+    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, None)))
 }
 
-/// Gives a webhook a new secret.
+/// Rotate a webhook's secret
 ///
-/// The one before signs too, for 24 hours: each message has two signatures then.
+/// For 24 hours, each message is signed with both the new and the previous secret.
 #[utoipa::path(
     post, path = "/v1/webhooks/{name}/rotate", tag = "webhooks", operation_id = "rotateWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "The new secret, which is never shown again.", body = RotateAnswer),
-        (status = 404, description = "`not_found`: there is no webhook of that name."),
+        (status = 200, description = "The new secret. It is returned only once.", body = RotateAnswer),
+        (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn rotate(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {

@@ -1,4 +1,5 @@
-//! `GET /v1/connect`: the upgrade to a WebSocket. A token comes in the `Authorization` header or in the hello, never in the URL, which is logged everywhere.
+//! `GET /v1/connect`: the WebSocket upgrade. The token is sent in the `Authorization` header or in the hello. It is
+//! never accepted in the URL, because URLs end up in logs.
 
 use actix::StreamHandler;
 use actix_web::http::header;
@@ -19,7 +20,7 @@ use crate::http::problem::Problem;
 use crate::http::server::takeover::Takeover;
 use crate::protocol::code::Code;
 
-/// The one subprotocol.
+/// The only supported WebSocket subprotocol.
 pub const SUBPROTOCOL: &str = "engage.v1.json";
 
 pub(crate) async fn connect(request: HttpRequest, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
@@ -32,21 +33,21 @@ pub(crate) async fn connect(request: HttpRequest, edge: web::Data<ClientEdge>) -
     upgrade(&request, move |received| Connection::new(conversation, received))
 }
 
-/// Answers the handshake. Its socket is then the one of the actor that is made with what comes in.
+/// Accepts the WebSocket handshake and hands the socket to the actor that `make` builds from the incoming bytes.
 ///
 /// # Errors
-/// [`Code::BadRequest`], where this is no handshake.
+/// [`Code::BadRequest`] if the request is not a valid handshake.
 pub fn upgrade<S>(request: &HttpRequest, make: impl FnOnce(Received) -> S + 'static) -> Result<HttpResponse, Problem>
 where
     S: Socket + StreamHandler<Result<ws::Message, ws::ProtocolError>>,
 {
-    let no_upgrade = |error| Problem::new(Code::BadRequest, format!("this is no WebSocket handshake: {error}"));
+    let no_upgrade = |error| Problem::new(Code::BadRequest, format!("invalid WebSocket handshake: {error}"));
     let mut response = ws::handshake_with_protocols(request, &[SUBPROTOCOL]).map_err(no_upgrade)?.finish();
     Takeover::add(&mut response, |received| Box::pin(WebsocketContext::create(make(received), stream::empty())));
     Ok(response)
 }
 
-/// A client that offers subprotocols must offer ours; one that offers none gets it all the same.
+/// A client that offers subprotocols must include [`SUBPROTOCOL`]. A client that offers none is accepted.
 fn check_subprotocol(request: &HttpRequest) -> Result<(), Problem> {
     let offered: Vec<&str> = request
         .headers()
@@ -57,5 +58,5 @@ fn check_subprotocol(request: &HttpRequest) -> Result<(), Problem> {
     if offered.is_empty() || offered.contains(&SUBPROTOCOL) {
         return Ok(());
     }
-    Err(Problem::new(Code::BadRequest, format!("there is one subprotocol here; hint: offer {SUBPROTOCOL}")))
+    Err(Problem::new(Code::BadRequest, format!("unsupported WebSocket subprotocol; hint: offer {SUBPROTOCOL}")))
 }

@@ -1,4 +1,4 @@
-//! What the routes of the client protocol share, and the table of them. These routes know tokens only, no API keys.
+//! Shared state and route table of the client protocol. These routes accept user tokens, not API keys.
 
 use actix_web::http::{Method, header};
 use actix_web::{HttpRequest, web};
@@ -22,28 +22,28 @@ use crate::protocol::refusal::Refusal;
 use crate::protocol::token::{Claims, TokenError};
 use crate::telemetry::names;
 
-/// The state of these routes, one for all workers; handlers get it as `web::Data<ClientEdge>`.
+/// State of the client routes, shared by all workers. Handlers receive it as `web::Data<ClientEdge>`.
 pub struct ClientEdge {
     pub(crate) edge: Arc<Edge>,
     pub(crate) allowed_origins: Allowed,
-    /// Where posted acks go.
+    /// Receives acks posted to `/v1/messages`.
     pub(crate) users: Arc<dyn Users>,
     pub(crate) posts: Buckets,
 }
 
 impl ClientEdge {
-    /// Puts the parts together. `allowed_origins` are those of pages that may connect beside the node's own.
+    /// Creates the state. `allowed_origins` lists the origins that may connect in addition to the node's own.
     #[must_use]
     pub fn new(edge: Arc<Edge>, users: Arc<dyn Users>, allowed_origins: Vec<String>) -> ClientEdge {
         let posts = Buckets::new(edge.limits.messages_per_second);
         ClientEdge { edge, allowed_origins: Allowed::new(&allowed_origins), users, posts }
     }
 
-    /// What the `Authorization` header says, if there is one.
+    /// Verifies the token in the `Authorization` header, if there is one.
     pub(crate) async fn bearer(&self, request: &HttpRequest) -> Result<Option<Claims>, Problem> {
         let mut values = request.headers().get_all(header::AUTHORIZATION);
         let Some(value) = values.next() else { return Ok(None) };
-        // Of two, nobody could say which one counts.
+        // Multiple headers are ambiguous, so treat them as invalid.
         let value = if values.next().is_none() { value.to_str().unwrap_or_default() } else { "" };
         let claims = match value.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) {
             Some((_, token)) => self.verify(token.trim()).await,
@@ -52,7 +52,7 @@ impl ClientEdge {
         claims.map(Some).map_err(|error| refuse(admission::refusal(error)))
     }
 
-    /// What a token says. One whose key may be new waits until that is known.
+    /// Verifies a token. If its signing key is unknown, this first waits for the key set to refresh.
     pub(crate) async fn verify(&self, token: &str) -> Result<Claims, TokenError> {
         if let Some(answered) = self.edge.keys.until_known(token) {
             answered.await;
@@ -60,18 +60,18 @@ impl ClientEdge {
         self.edge.keys.verify(token, clock::cluster_ms())
     }
 
-    /// Reads a body of a client.
+    /// Reads a request body, up to the frame size limit.
     pub(crate) async fn body(&self, payload: web::Payload) -> Result<Bytes, Problem> {
         let most = self.edge.limits.frame_max_bytes;
         match payload.to_bytes_limited(most).await {
             Ok(Ok(body)) => Ok(body::without_mark(body)),
-            Ok(Err(error)) => Err(Problem::new(Code::BadMessage, format!("the body can't be read: {error}"))),
-            Err(_) => Err(Problem::new(Code::TooLarge, format!("the body has more than {most} bytes"))),
+            Ok(Err(error)) => Err(Problem::new(Code::BadMessage, format!("cannot read the body: {error}"))),
+            Err(_) => Err(Problem::new(Code::TooLarge, format!("the body is larger than {most} bytes"))),
         }
     }
 }
 
-/// Refuses a client for its token, and counts it.
+/// Counts a rejected token and converts the rejection to a problem.
 pub(crate) fn refuse(refusal: Refusal) -> Problem {
     counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);
     refusal.into()
@@ -90,7 +90,7 @@ impl From<AdmissionError> for Problem {
     }
 }
 
-/// The routes of the client protocol (CONTRACT §8). They need a `web::Data<ClientEdge>`.
+/// Registers the client protocol routes. The app data must contain a `web::Data<ClientEdge>`.
 pub fn routes(app: &mut web::ServiceConfig) {
     let resource = |path: &str, allow: &str| web::resource(path).default_service(problem::other_methods(allow));
     let preflight = || web::method(Method::OPTIONS).to(origin::preflight);

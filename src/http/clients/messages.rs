@@ -1,4 +1,5 @@
-//! `POST /v1/messages`: client messages without a connection, answered in their order. It is what a client of a stream talks by, and what a page sends as it unloads.
+//! `POST /v1/messages`: accepts client messages without a connection and responds to them in order. Clients of
+//! `/v1/stream` send their messages here, and so does a page that is unloading.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::poll;
@@ -48,14 +49,14 @@ async fn take(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     let claims = match (token, bearer) {
         (Some(token), _) => edge.verify(&token.0).await.map_err(|error| refuse(admission::refusal(error)))?,
         (None, Some(claims)) => claims,
-        (None, None) => return Err(refuse(Refusal::new(Code::Unauthorized, "there is no token; hint: put it into the body"))),
+        (None, None) => return Err(refuse(Refusal::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body"))),
     };
     if claims.device.as_ref().is_some_and(|allowed| *allowed != device) {
         return Err(refuse(Refusal::new(Code::Forbidden, "the token is for another device")));
     }
-    // 1: made before any second that a sign-out can name, as far as is known.
+    // A token without `iat` gets 1, which is earlier than any sign-out time.
     let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1) };
-    // All are on their way before the first is waited for: the user's actor takes them in this order.
+    // Submit every message before awaiting any response. The user's actor processes them in this order.
     let mut slots = Vec::with_capacity(messages.len());
     for message in messages {
         slots.push(poster.post(message).await);
@@ -67,9 +68,9 @@ async fn take(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     Ok(answers)
 }
 
-/// What becomes of one message.
+/// The pending response to one message.
 enum Slot<'a> {
-    /// No answer is due.
+    /// The message needs no response.
     Done,
     Refused(Refusal),
     Pong {
@@ -92,7 +93,7 @@ impl Slot<'_> {
             Slot::Refused(refusal) => answers.push(&ServerMessage::Error(&refusal)),
             Slot::Pong { reference } => answers.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
             Slot::Asked { key, reference, taken_at, answered } => {
-                let answer = worded(answered.await, &key, reference);
+                let answer = to_answer(answered.await, &key, reference);
                 let result = if let Answer::Error(refusal) = &answer { refusal.code.name() } else { "confirm" };
                 counter!(names::ACKS_TOTAL, "result" => result).increment(1);
                 histogram!(names::ACK_SECONDS).record(clock::monotonic().saturating_duration_since(taken_at).as_secs_f64());
@@ -102,14 +103,14 @@ impl Slot<'_> {
     }
 }
 
-fn worded(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> Answer {
+fn to_answer(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> Answer {
     let not_taken =
         |code, message: &'static str| Answer::Error(Refusal::new(code, message).with_reference(reference).with_key(&key.id, key.window));
     match result {
         Ok(Applied { reply: Reply::Ack(reply), .. }) => with_reference(reply.into(), reference),
-        Ok(_) => not_taken(Code::Internal, "something went wrong in the server"),
-        Err(CallError::Overloaded) => not_taken(Code::RateLimited, "too much waits for this user"),
-        Err(_) => not_taken(Code::Unavailable, "the user's shard gave no answer; hint: keep the ack and send it again"),
+        Ok(_) => not_taken(Code::Internal, "internal server error"),
+        Err(CallError::Overloaded) => not_taken(Code::RateLimited, "too many requests are queued for this user"),
+        Err(_) => not_taken(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again"),
     }
 }
 
@@ -120,12 +121,12 @@ fn with_reference(answer: Answer, reference: Option<i64>) -> Answer {
     }
 }
 
-/// The device that posts.
+/// The device that sent the request.
 struct Poster<'a> {
     edge: &'a ClientEdge,
     user: UserId,
     device: DeviceId,
-    /// When the token was made, in seconds since the epoch.
+    /// When the token was issued, in seconds since the Unix epoch.
     issued_at: u64,
 }
 
@@ -136,7 +137,7 @@ impl<'a> Poster<'a> {
             let named = message.map_or_else(|refusal| refusal, |message| message.refuse(Code::RateLimited, ""));
             return Slot::Refused(Refusal {
                 code: Code::RateLimited,
-                message: "too many messages; hint: send it again in a second".into(),
+                message: "too many messages; hint: retry in a second".into(),
                 ..named
             });
         }
@@ -164,7 +165,7 @@ impl<'a> Poster<'a> {
             ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Ping { reference } => Slot::Pong { reference },
-            ClientMessage::Hello(_) => Slot::Refused(Refusal::new(Code::BadMessage, "a hello can't be posted; hint: /v1/stream takes it")),
+            ClientMessage::Hello(_) => Slot::Refused(Refusal::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream")),
         }
     }
 
@@ -175,7 +176,7 @@ impl<'a> Poster<'a> {
     async fn ask(&self, command: Command, key: Key, reference: Option<i64>) -> Slot<'a> {
         let taken_at = clock::monotonic();
         let mut answered = self.edge.users.call(command);
-        // Asked here, waited for later.
+        // Poll once to submit the command now. The result is awaited later.
         if let Poll::Ready(result) = poll!(&mut answered) {
             answered = Box::pin(std::future::ready(result));
         }
@@ -191,7 +192,7 @@ impl<'a> Poster<'a> {
         match self.edge.edge.sessions.post(message) {
             Ok(()) => Slot::Done,
             Err(_) => {
-                Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard can't be reached now; hint: send it again in a second"))
+                Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second"))
             }
         }
     }

@@ -1,4 +1,4 @@
-//! `POST /v1/stream`: the hello as a body, the connection as server-sent events.
+//! `POST /v1/stream`: a client connection over server-sent events. The request body is the hello.
 
 use actix_web::http::header;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -29,7 +29,7 @@ pub(crate) async fn stream(request: HttpRequest, payload: web::Payload, edge: we
     let mut answer = HttpResponse::Ok();
     origin.allow(&mut answer);
     answer.content_type("text/event-stream").insert_header((header::CACHE_CONTROL, EVENTS_CACHE));
-    // Or a proxy would keep events back.
+    // Stop proxies from buffering events.
     answer.insert_header(("X-Accel-Buffering", "no"));
     Ok(answer.streaming(events))
 }
@@ -42,7 +42,7 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     let open = edge.edge.connections.open(Kind::Stream, socket)?;
     let arrival = HelloOrigin { connection: open.queue.id, bearer: bearer.as_ref(), wall_ms: clock::cluster_ms() };
     if let Some(answered) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
-        // The hello is there: only whether it is good has to wait.
+        // The hello has arrived, so the hello timeout must not fire while the keys are refreshed.
         open.queue.greeted();
         answered.await;
     }

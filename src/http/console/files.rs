@@ -1,15 +1,15 @@
-//! The files of the console. A test sees to it that none of the folder is left out.
+//! The console's embedded files. A test checks that this list matches `web/console`.
 
 use super::asset::Asset;
 
-/// What `/console` itself answers.
+/// The page served at `/console`.
 pub static PAGE: Asset = Asset::new("index.html", include_str!("../../../web/console/index.html"));
 
 macro_rules! files {
     ($($name:literal),* $(,)?) => { &[$(Asset::new($name, include_str!(concat!("../../../web/console/", $name)))),*] };
 }
 
-/// What lies under it.
+/// The files served under `/console/`.
 pub static PARTS: &[Asset] = files![
     "answer-charts.js",
     "answer-texts.js",

@@ -1,5 +1,7 @@
-//! `/console`: the page for operators, with all its parts in the binary. It is the same for everybody and holds nothing: what it shows, it asks the API for, with the key of whoever
-//! looks. It must stay free of anything that a strict content policy forbids: no inline script or style, nothing from elsewhere.
+//! Serves the operator console at `/console`, from files embedded in the binary.
+//!
+//! The files are static and contain no data. The page calls the API with the operator's key. It runs under a strict
+//! content security policy, so it must not use inline scripts, inline styles or external resources.
 
 mod files;
 
@@ -10,11 +12,13 @@ use super::asset::{self, Asset};
 use super::problem::{self, Problem};
 use files::{PAGE, PARTS};
 
-/// What a browser may load and do on this page: its own files, and calls to the node that it came from. Nothing inline, no form that is sent anywhere, no frame around it.
+/// Content security policy. It allows only the console's own files and requests to the same node, and it forbids inline
+/// code, form submission and framing.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
-/// Sent with each file. It is asked for again each time and answered 304 while it is the same, so that a node that was upgraded never serves half of two pages.
+/// Headers sent with every file. `no-cache` makes browsers revalidate, so that they never mix files from two versions
+/// after an upgrade.
 const HEADERS: &[(&str, &str)] = &[
     ("content-security-policy", POLICY),
     ("x-content-type-options", "nosniff"),
@@ -25,7 +29,7 @@ const HEADERS: &[(&str, &str)] = &[
     ("cache-control", "no-cache"),
 ];
 
-/// Adds the page and its parts.
+/// Registers the console routes.
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).default_service(problem::other_methods("GET"));
     app.service(only_get("/console").route(web::get().to(page)))
@@ -45,7 +49,8 @@ async fn part(request: HttpRequest) -> Result<HttpResponse, Problem> {
     }
 }
 
-/// The parts are named relative to `/console`, so that a proxy may put the node under a path of its own.
+/// Redirects `/console/` to `/console`. The page uses relative URLs, so that a proxy can serve the node under a path
+/// prefix.
 async fn to_page() -> Result<HttpResponse, Problem> {
     Ok(HttpResponse::PermanentRedirect().insert_header((LOCATION, "../console")).finish())
 }

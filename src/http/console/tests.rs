@@ -1,4 +1,4 @@
-//! How the page and its parts are served.
+//! Tests of the console routes.
 
 use std::collections::BTreeSet;
 
@@ -17,11 +17,11 @@ async fn send(request: TestRequest) -> ServiceResponse {
 }
 
 fn header<'a>(answer: &'a ServiceResponse, name: &str) -> &'a str {
-    answer.headers().get(name).unwrap_or_else(|| panic!("there is no header {name}")).to_str().unwrap()
+    answer.headers().get(name).unwrap_or_else(|| panic!("missing header {name}")).to_str().unwrap()
 }
 
 #[actix_web::test]
-async fn every_part_is_served_with_its_type_and_a_policy_that_lets_nothing_else_in() {
+async fn assets_have_content_type_and_strict_policy() {
     let parts = PARTS.iter().map(|asset| format!("/console/{}", asset.name()));
     for path in parts.chain(["/console".to_owned()]) {
         let answer = send(TestRequest::with_uri(&path)).await;
@@ -53,7 +53,7 @@ async fn every_part_is_served_with_its_type_and_a_policy_that_lets_nothing_else_
 }
 
 #[actix_web::test]
-async fn what_a_browser_has_is_not_sent_again() {
+async fn matching_etag_returns_304() {
     let tag = header(&send(TestRequest::with_uri("/console/main.js")).await, "etag").to_owned();
     for tags in [tag.clone(), format!("\"another\", W/{tag}")] {
         let again = send(TestRequest::with_uri("/console/main.js").insert_header((IF_NONE_MATCH, tags))).await;
@@ -62,11 +62,11 @@ async fn what_a_browser_has_is_not_sent_again() {
         assert!(to_bytes(again.into_body()).await.unwrap().is_empty());
     }
     let other = send(TestRequest::with_uri("/console").insert_header((IF_NONE_MATCH, tag))).await;
-    assert_eq!(other.status(), 200, "another file has another tag");
+    assert_eq!(other.status(), 200, "each file has its own ETag");
 }
 
 #[actix_web::test]
-async fn there_is_nothing_beside_the_parts() {
+async fn only_embedded_files_are_served() {
     for path in ["/console/package.json", "/console/../Cargo.toml", "/console/%2e%2e/main.rs", "/console/main.js/", "/consoles"] {
         let answer = send(TestRequest::with_uri(path)).await;
         assert_eq!((answer.status().as_u16(), header(&answer, "content-type")), (404, "application/problem+json"), "{path}");
@@ -78,23 +78,23 @@ async fn there_is_nothing_beside_the_parts() {
 }
 
 #[test]
-fn every_file_of_the_folder_is_in_the_binary() {
+fn all_console_files_are_embedded() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/web/console");
     let names = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    // That one tells Node how the unit tests are to read the others.
+    // `package.json` only configures Node.js for the unit tests.
     let there: BTreeSet<String> = names.filter(|name| name != "package.json").collect();
     let known = PARTS.iter().map(|asset| asset.name().to_owned()).chain(["index.html".to_owned()]);
     assert_eq!(known.collect::<BTreeSet<_>>(), there);
 }
 
-/// What the policy forbids would fail in silence; so would a file from elsewhere.
+/// The content security policy would silently block inline code and external files.
 #[test]
-fn the_page_has_nothing_inline_and_nothing_from_elsewhere() {
+fn console_has_no_inline_or_external_code() {
     let page = include_str!("../../../web/console/index.html");
     for forbidden in ["<style", " style=", " onclick=", " onload=", "http://", "https://", "//cdn"] {
         assert!(!page.contains(forbidden), "{forbidden}");
     }
-    assert!(page.matches("<script").count() == page.matches("<script type=\"module\" src=\"").count(), "a script stands in the page");
+    assert!(page.matches("<script").count() == page.matches("<script type=\"module\" src=\"").count(), "the page has an inline script");
     for asset in PARTS {
         let name = asset.name();
         let text = String::from_utf8(asset.body().to_vec()).unwrap();
@@ -106,9 +106,9 @@ fn the_page_has_nothing_inline_and_nothing_from_elsewhere() {
     }
 }
 
-/// A webhook that is changed there would lose those that are missing.
+/// Editing a webhook in the console would drop any outcome type that the console does not list.
 #[actix_web::test]
-async fn the_console_knows_every_outcome_that_the_document_has() {
+async fn console_lists_all_outcome_types() {
     let document = to_bytes(openapi::serve().await.into_body()).await.unwrap();
     let document: Value = serde_json::from_slice(&document).unwrap();
     let outcomes = document["components"]["schemas"]["Outcome"]["enum"].as_array().unwrap();

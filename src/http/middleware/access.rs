@@ -1,4 +1,5 @@
-//! A line in the log for a request, written when its answer has been sent, or its client is gone. No query stands in it, no header but the client's name for itself, and nothing of a body.
+//! The access log. A line is written when the response has been sent or the client has disconnected. It never contains
+//! the query, the body or any header other than `User-Agent`.
 
 use std::net::IpAddr;
 use std::pin::Pin;
@@ -18,11 +19,11 @@ use crate::clock;
 use crate::config::AccessLog;
 use crate::http::request::sanitize::Sanitized;
 
-/// What a part of a path that no route has may be long: a key, or a token, that got there by mistake is longer.
+/// Longest logged segment of an unrouted path. Keys and tokens pasted into a path by mistake are longer than this.
 const STRAY_PART_MAX_BYTES: usize = 15;
 const STRAY_PARTS_MAX: usize = 16;
 
-/// What is noted of a request when it comes.
+/// Request details captured on arrival.
 pub struct Note {
     id: RequestId,
     client: Option<IpAddr>,
@@ -33,7 +34,7 @@ pub struct Note {
 }
 
 impl Note {
-    /// Notes it.
+    /// Captures the details of `request`.
     pub fn new(request: &ServiceRequest, id: &RequestId, sender: Sender) -> Note {
         let agent = request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         let path = request.uri().path();
@@ -48,34 +49,34 @@ impl Note {
         }
     }
 
-    /// The line that it is to have by its answer; none where such requests get none.
+    /// Returns the log line, or `None` if responses with this status are not logged.
     pub fn of_answer(self, log: AccessLog, status: StatusCode) -> Option<Line> {
         let is_wanted = match log {
             AccessLog::Off => false,
             AccessLog::Errors => status.as_u16() >= 400,
             AccessLog::All => true,
         };
-        // A line that is made is written, at the latest when it is dropped.
+        // Dropping a `Line` logs it, so only construct one when needed.
         is_wanted.then(|| Line { note: self, status, bytes: 0 })
     }
 }
 
-/// The beginning of a path without a route, each part of it only where it can be no secret.
+/// Truncates an unrouted path and redacts the segments that are long enough to be secrets.
 fn stray(path: &str) -> String {
     let shown = |part: &str| if part.len() > STRAY_PART_MAX_BYTES { "…".to_owned() } else { Sanitized(part).to_string() };
     path.split('/').take(STRAY_PARTS_MAX).map(shown).collect::<Vec<_>>().join("/")
 }
 
-/// The line of a request, written when this is dropped.
+/// An access log line, written on drop.
 pub struct Line {
     note: Note,
     status: StatusCode,
-    /// Of the body, as far as it was sent.
+    /// Body bytes sent so far.
     bytes: u64,
 }
 
 impl Line {
-    /// The answer's body, which takes the line along.
+    /// Attaches the line to the response body.
     pub fn with(self, body: BoxBody) -> Logged {
         Logged { body, line: self }
     }
@@ -91,7 +92,7 @@ impl Drop for Line {
     }
 }
 
-/// An answer's body whose end is logged.
+/// A response body that writes its access log line when dropped.
 pub struct Logged {
     body: BoxBody,
     line: Line,
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_without_a_route_shows_no_long_part() {
+    fn unrouted_path_redacts_long_segments() {
         assert_eq!(stray("/api/v1/users/ann"), "/api/v1/users/ann");
         assert_eq!(stray("/v1/0123456789abcdef/x"), "/v1/…/x");
     }

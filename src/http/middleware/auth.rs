@@ -1,4 +1,4 @@
-//! API keys and roles: who calls, and what that caller may do. Says no more to a stranger than that the key is not known.
+//! API key authentication and role checks. An unauthenticated caller learns only that the key is unknown.
 
 use actix_web::dev::Payload;
 use actix_web::http::header::{AUTHORIZATION, HeaderMap};
@@ -16,42 +16,42 @@ use crate::telemetry::names::REFUSED_CREDENTIALS_TOTAL;
 
 use crate::http::problem::Problem;
 
-/// All keys of the configuration.
+/// The configured API keys.
 #[derive(Clone, Debug, Default)]
 pub struct ApiKeys(Arc<ArcSwap<Vec<ApiKey>>>);
 
 impl ApiKeys {
-    /// Takes the keys. An empty secret is never accepted as a key.
+    /// Creates the key set. A key with an empty secret never matches.
     #[must_use]
     pub fn new(keys: Vec<ApiKey>) -> ApiKeys {
         ApiKeys(Arc::new(ArcSwap::from_pointee(keys)))
     }
 
-    /// Other keys from now on.
+    /// Replaces all keys.
     pub fn replace(&self, keys: Vec<ApiKey>) {
         self.0.store(Arc::new(keys));
     }
 
-    /// How many there are.
+    /// Returns the number of keys.
     #[must_use]
     pub fn count(&self) -> usize {
         self.0.load().len()
     }
 
-    /// Who calls, by the `Authorization` header.
+    /// Identifies the caller from the `Authorization` header.
     ///
     /// # Errors
-    /// [`Code::Unauthorized`], when there is no key, or one that isn't known.
+    /// [`Code::Unauthorized`] if the key is missing or unknown.
     pub fn caller(&self, headers: &HeaderMap) -> Result<Caller, Problem> {
         let refuse = |detail: &str| {
             counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
             Problem::new(Code::Unauthorized, detail)
         };
-        let presented = bearer(headers).ok_or_else(|| refuse("there is no API key; hint: send `Authorization: Bearer <api key>`"))?;
-        self.find(presented).ok_or_else(|| refuse("the API key is not known"))
+        let presented = bearer(headers).ok_or_else(|| refuse("the API key is missing; hint: send `Authorization: Bearer <api key>`"))?;
+        self.find(presented).ok_or_else(|| refuse("unknown API key"))
     }
 
-    /// Compares with every key, and takes as long whichever it is.
+    /// Compares against every key in constant time, so that timing does not reveal which key matched.
     fn find(&self, presented: &[u8]) -> Option<Caller> {
         let (keys, digest) = (self.0.load(), <[u8; 32]>::from(Sha256::digest(presented)));
         let mut found = u32::MAX;
@@ -68,7 +68,7 @@ impl ApiKeys {
     }
 }
 
-/// The credentials of `Authorization: Bearer …`; none when there are two such headers, since nobody could say which one counts.
+/// Returns the credentials of `Authorization: Bearer …`. Multiple headers are ambiguous and yield `None`.
 fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
     let mut all = headers.get_all(AUTHORIZATION);
     let (Some(value), None) = (all.next(), all.next()) else { return None };
@@ -76,21 +76,21 @@ fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"Bearer ").then(|| credentials.trim_ascii())
 }
 
-/// Who calls. A handler takes it as an argument; the table of routes has checked it before.
+/// An authenticated caller. Handlers can extract it after the route table has checked access.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
     /// The key's name.
     pub name: String,
     pub role: Role,
-    /// The key's place in the configuration.
+    /// The key's index in the configuration.
     pub key_index: usize,
 }
 
 impl Caller {
-    /// Checks that this caller may do what these roles may.
+    /// Checks that the caller is an admin or has one of the `allowed` roles.
     ///
     /// # Errors
-    /// [`Code::Forbidden`], which names the roles.
+    /// [`Code::Forbidden`], with the required roles in the detail.
     pub fn require(&self, allowed: &[Role]) -> Result<(), Problem> {
         if self.role == Role::Admin || allowed.contains(&self.role) {
             return Ok(());
@@ -102,7 +102,7 @@ impl Caller {
         }
         Err(Problem::new(
             Code::Forbidden,
-            format!("this needs a key of role {}; this one has role {}", roles.join(" or "), self.role.as_str()),
+            format!("this request requires a key with role {}, but the key has role {}", roles.join(" or "), self.role.as_str()),
         ))
     }
 }
@@ -113,7 +113,7 @@ impl FromRequest for Caller {
 
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
         let caller = request.extensions().get::<Caller>().cloned();
-        ready(caller.ok_or_else(|| Problem::new(Code::Internal, "this route has no rule on who may call it")))
+        ready(caller.ok_or_else(|| Problem::new(Code::Internal, "this route has no access rule")))
     }
 }
 
@@ -140,14 +140,14 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_is_known_by_the_key() {
+    fn key_identifies_caller() {
         let caller = keys().caller(&headers(&["bearer  secret-2 "])).unwrap();
         assert_eq!((caller.name.as_str(), caller.role), ("ops", Role::Admin));
         assert_eq!(keys().caller(&headers(&["Bearer secret-1"])).unwrap().role, Role::Publish);
     }
 
     #[test]
-    fn whoever_has_no_key_or_a_wrong_one_is_refused() {
+    fn missing_or_wrong_key_is_rejected() {
         let wrong: [&[&str]; 9] = [
             &[],
             &["Bearer "],
@@ -165,11 +165,11 @@ mod tests {
     }
 
     #[test]
-    fn a_key_may_be_known_by_its_hash_alone_and_may_be_replaced() {
+    fn keys_can_be_hashed_and_replaced() {
         let digest = Sha256::digest("secret-3").iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         let keys = ApiKeys::new(vec![key("crm", Role::Read, &format!("sha256:{digest}"))]);
         assert_eq!(keys.caller(&headers(&["Bearer secret-3"])).unwrap().name, "crm");
-        // Whoever has read the configuration has no key.
+        // The hash from the configuration is not itself a valid key.
         assert!(keys.caller(&headers(&[&format!("Bearer sha256:{digest}")])).is_err());
         keys.replace(vec![key("new", Role::Read, "secret-4")]);
         assert!(keys.caller(&headers(&["Bearer secret-3"])).is_err());
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forbidden_call_says_which_role_it_needs() {
+    fn forbidden_error_names_required_roles() {
         let caller = keys().caller(&headers(&["Bearer secret-1"])).unwrap();
         assert!(caller.require(&[Role::Publish]).is_ok());
         let problem = caller.require(&[Role::Read]).unwrap_err();
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_shows_its_secret_to_no_log() {
+    fn debug_output_hides_secrets() {
         assert!(!format!("{:?}", keys()).contains("secret-1"));
     }
 }

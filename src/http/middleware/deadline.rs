@@ -1,5 +1,6 @@
-//! Bounds the time that a client may take to send a body, on every route: a body that drips in would hold a place for ever. That goes on after the answer, too: a connection whose
-//! request was answered before its body had come is closed.
+//! Limits the time that a client can take to send a request body, on every route. Otherwise a slow body could hold a
+//! connection slot indefinitely. For the same reason, the connection is closed if the response is sent before the body
+//! has fully arrived.
 
 use std::cell::RefCell;
 use std::future::Future as _;
@@ -23,10 +24,11 @@ use tokio::time::{Sleep, sleep};
 
 use crate::http::server::upgrade;
 
-/// A middleware: the body must have come `timeout` after the head. Not for WebSockets, whose bytes are the connection itself.
+/// Middleware that requires the body to arrive within `timeout` of the headers. WebSocket handshakes are exempt,
+/// because their payload is the connection itself.
 ///
 /// # Errors
-/// Those of the request.
+/// Propagates errors from the inner service.
 pub async fn bound_body<B: MessageBody + 'static>(
     timeout: Duration,
     request: ServiceRequest,
@@ -46,18 +48,20 @@ pub async fn bound_body<B: MessageBody + 'static>(
     Ok(response.map_into_boxed_body().map_body(|_, body| HeldBody { body, _rest: rest }))
 }
 
-/// A handshake has no body: who sends one along is no WebSocket, and bounded.
+/// A handshake has no body. A request that declares one is not treated as a handshake, so the deadline applies.
 fn is_websocket(head: &RequestHead) -> bool {
     let has_body = head.headers.contains_key(TRANSFER_ENCODING) || head.headers.contains_key(CONTENT_LENGTH);
     upgrade::is_asked(head) && head.method == Method::GET && !has_body
 }
 
-/// What of a body has not come yet.
+/// The unread part of a request body.
 #[derive(Clone)]
 struct RemainingBody(Rc<RefCell<Payload>>);
 
-/// An answer that holds on to what it did not read of the request until it is sent. Once nobody holds a chunked body, actix-http reads on for as long as the client sends, without
-/// a timeout, to use the connection again; while it is held, the connection is closed after the answer.
+/// A response body that keeps the unread request body alive until the response is sent.
+///
+/// If a chunked request body is dropped, actix-http drains it without a timeout in order to reuse the connection. While
+/// the body is held, actix-http closes the connection after the response instead.
 pub struct HeldBody {
     body: BoxBody,
     _rest: Option<RemainingBody>,
@@ -75,7 +79,7 @@ impl MessageBody for HeldBody {
     }
 }
 
-/// A body that fails when its time is up.
+/// A request body that fails at its deadline.
 struct Bounded {
     rest: RemainingBody,
     deadline: Pin<Box<Sleep>>,
@@ -89,7 +93,7 @@ impl Stream for Bounded {
             return Poll::Ready(chunk);
         }
         match self.deadline.as_mut().poll(task) {
-            Poll::Ready(()) => Poll::Ready(Some(Err(PayloadError::Io(io::Error::new(io::ErrorKind::TimedOut, "it did not come in time"))))),
+            Poll::Ready(()) => Poll::Ready(Some(Err(PayloadError::Io(io::Error::new(io::ErrorKind::TimedOut, "timed out"))))),
             Poll::Pending => Poll::Pending,
         }
     }

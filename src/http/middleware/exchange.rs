@@ -1,5 +1,5 @@
-//! What every request and every answer has, whatever route it is: an id, a sender, an answer in the form that its caller's version and method of HTTP can take, and a line in the log where
-//! those are asked for. Knows no route.
+//! Route-independent handling of every request: assigns the request ID, identifies the sender, adapts the response for
+//! HEAD and HTTP/1.0, and writes the access log.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -21,44 +21,44 @@ use super::warnings;
 use crate::config::{AccessLog, Network};
 use crate::http::server::upgrade;
 
-/// What this goes by.
+/// Settings of the [`exchange`] middleware.
 #[derive(Clone, Debug)]
 pub struct ExchangeSettings {
-    /// Who is believed about the senders of requests.
+    /// Proxies whose forwarding headers are trusted.
     pub trusted_proxies: Vec<Network>,
     pub access_log: AccessLog,
 }
 
 impl Default for ExchangeSettings {
-    /// Nobody is believed, and nothing is logged.
+    /// Trusts no proxy and disables the access log.
     fn default() -> ExchangeSettings {
         ExchangeSettings { trusted_proxies: Vec::new(), access_log: AccessLog::Off }
     }
 }
 
-/// One request; in its extensions.
+/// Per-request data, stored in the request extensions.
 #[derive(Clone, Debug)]
 pub struct Exchange {
     pub id: RequestId,
     pub sender: Sender,
 }
 
-/// A middleware.
+/// Middleware that applies the handling described in the module documentation.
 ///
 /// # Errors
-/// Those of the request.
+/// Propagates errors from the inner service.
 pub async fn exchange<B: MessageBody + 'static>(
-    manners: &ExchangeSettings,
+    settings: &ExchangeSettings,
     mut request: ServiceRequest,
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, Error> {
     let id = RequestId::of(request.headers());
-    let sender = Sender::of(request.head(), &manners.trusted_proxies);
-    let note = (manners.access_log != AccessLog::Off).then(|| Note::new(&request, &id, sender));
-    // The routes know GET alone. A handshake is none with another method.
+    let sender = Sender::of(request.head(), &settings.trusted_proxies);
+    let note = (settings.access_log != AccessLog::Off).then(|| Note::new(&request, &id, sender));
+    // Routes only handle GET, so HEAD is rewritten. Handshakes are not, because a handshake must really use GET.
     let is_handshake = upgrade::is_asked(request.head());
     let is_head = request.method() == Method::HEAD && !is_handshake;
-    // The connection of whoever speaks of an upgrade ends with the answer, and a client that isn't told would send its next request there.
+    // The connection closes after any response to an upgrade request. Announce that, or the client would reuse it.
     let is_last = request.head().upgrade() && !is_handshake;
     if is_head {
         request.head_mut().method = Method::GET;
@@ -68,13 +68,13 @@ pub async fn exchange<B: MessageBody + 'static>(
     let mut response = warnings::named(next.call(request).await?.map_into_boxed_body());
     if response.status() == StatusCode::INTERNAL_SERVER_ERROR {
         let error = response.response().error().map(ToString::to_string);
-        error!(request_id = %id, error, "a request failed in the server");
+        error!(request_id = %id, error, "request failed with an internal error");
     }
     response.headers_mut().insert(request_id::HEADER, id.value());
     Ok(response.map_body(|head, body| {
         let size = body.size();
         if is_old && size == BodySize::Stream {
-            // Such a client knows no chunks: the end of the connection is the end of the answer.
+            // HTTP/1.0 has no chunked encoding, so closing the connection ends the response.
             head.no_chunking(true);
             head.set_connection_type(ConnectionType::Close);
         }
@@ -82,14 +82,14 @@ pub async fn exchange<B: MessageBody + 'static>(
             head.set_connection_type(ConnectionType::Close);
         }
         let body = if is_head { BoxBody::new(Unsent(size)) } else { body };
-        match note.and_then(|note| note.of_answer(manners.access_log, head.status)) {
+        match note.and_then(|note| note.of_answer(settings.access_log, head.status)) {
             Some(note) => BoxBody::new(note.with(body)),
             None => body,
         }
     }))
 }
 
-/// The body that a GET would have had: its length is told, and it is not sent.
+/// The body of a HEAD response. It reports the size of the GET body but sends nothing.
 struct Unsent(BodySize);
 
 impl MessageBody for Unsent {

@@ -1,5 +1,5 @@
-//! The bounds of the API: how much may be under way at once, how much may come in one body, how fast one key may publish. Who passes one is told at once; nothing is
-//! queued here.
+//! API limits on concurrency, body size and publish rate per key. A request over a limit is rejected immediately, never
+//! queued.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -15,22 +15,22 @@ use crate::telemetry::names::LIMITED_TOTAL;
 use super::auth::Caller;
 use crate::http::problem::Problem;
 
-/// The figures, from the configuration.
+/// The configured limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// Publishes a second for each key, items of a publish to many counted one by one; 0: no limit.
+    /// Publishes per second per key, counting each bulk item. 0 disables the limit.
     pub publishes_per_second: u32,
-    /// Requests under way at once.
+    /// Maximum concurrent requests.
     pub requests_max: usize,
-    /// Publishes to many under way at once.
+    /// Maximum concurrent bulk requests.
     pub batches_max: usize,
-    /// Outcome feeds and long polls open at once.
+    /// Maximum concurrent outcome streams and long polls.
     pub feeds_max: usize,
-    /// The longest body of a publish to one user.
+    /// Maximum body size of a single publish.
     pub body_max_bytes: usize,
-    /// The longest body of a publish to many.
+    /// Maximum body size of a bulk request.
     pub batch_max_bytes: usize,
-    /// The time in which a body must have come.
+    /// Deadline for receiving a request body.
     pub body_timeout: Duration,
 }
 
@@ -48,21 +48,21 @@ impl Default for Bounds {
     }
 }
 
-/// The bounds at work.
+/// Runtime state that enforces [`Bounds`].
 pub struct Limits {
     pub bounds: Bounds,
     pub requests: Gate,
     pub batches: Gate,
     pub feeds: Gate,
-    /// One for each key, by its place in the configuration; none without a limit.
+    /// One token bucket per key, by configuration index. Empty if there is no rate limit.
     publishers: Vec<Mutex<Bucket>>,
 }
 
-/// Keys may be added while the node runs; beyond so many, some share what they may publish.
-const KEYS_LATER: usize = 256;
+/// Minimum number of buckets, because keys can be added at runtime. Keys beyond the bucket count share buckets.
+const BUCKETS_MIN: usize = 256;
 
 impl Limits {
-    /// Nothing is under way yet, and every key may publish.
+    /// Creates the state with all permits free and all buckets full.
     #[must_use]
     pub fn new(bounds: Bounds, key_count: usize) -> Limits {
         let per_second = bounds.publishes_per_second;
@@ -71,15 +71,15 @@ impl Limits {
             requests: Gate::new("requests", bounds.requests_max),
             batches: Gate::new("batches", bounds.batches_max),
             feeds: Gate::new("feeds", bounds.feeds_max),
-            publishers: (0..if per_second == 0 { 0 } else { key_count.max(KEYS_LATER) }).map(|_| Mutex::new(full)).collect(),
+            publishers: (0..if per_second == 0 { 0 } else { key_count.max(BUCKETS_MIN) }).map(|_| Mutex::new(full)).collect(),
             bounds,
         }
     }
 
-    /// Counts one publish of a caller.
+    /// Charges one publish to the caller's rate limit.
     ///
     /// # Errors
-    /// [`Code::RateLimited`], with the time after which there is room again.
+    /// [`Code::RateLimited`], with the time to wait before retrying.
     pub fn publish(&self, caller: &Caller) -> Result<(), Problem> {
         if self.publishers.is_empty() {
             return Ok(());
@@ -94,33 +94,33 @@ impl Limits {
         };
         counter!(LIMITED_TOTAL, "limit" => "publishes").increment(1);
         let rate = self.bounds.publishes_per_second;
-        Err(Problem::new(Code::RateLimited, format!("the key {:?} may publish {rate} times a second", caller.name)).retry_after(wait))
+        Err(Problem::new(Code::RateLimited, format!("the key {:?} is limited to {rate} publishes per second", caller.name)).retry_after(wait))
     }
 }
 
-/// Lets so many in at once, and nobody wait.
+/// A concurrency limit that rejects instead of queueing.
 pub struct Gate {
     name: &'static str,
     max: usize,
     free: Arc<Semaphore>,
 }
 
-/// A place behind a gate, free again when this is dropped.
-pub struct Permit(#[expect(dead_code, reason = "it is held, not read")] OwnedSemaphorePermit);
+/// A slot in a [`Gate`], released on drop.
+pub struct Permit(#[expect(dead_code, reason = "only held for its `Drop`")] OwnedSemaphorePermit);
 
 impl Gate {
     fn new(name: &'static str, max: usize) -> Gate {
         Gate { name, max, free: Arc::new(Semaphore::new(max.min(Semaphore::MAX_PERMITS))) }
     }
 
-    /// Takes a place.
+    /// Acquires a slot.
     ///
     /// # Errors
-    /// [`Code::RateLimited`], when there is none.
+    /// [`Code::RateLimited`] if all slots are in use.
     pub fn enter(&self) -> Result<Permit, Problem> {
         Arc::clone(&self.free).try_acquire_owned().map(Permit).map_err(|_| {
             counter!(LIMITED_TOTAL, "limit" => self.name).increment(1);
-            Problem::new(Code::RateLimited, format!("{} {} are under way; hint: try again in a second", self.max, self.name))
+            Problem::new(Code::RateLimited, format!("the limit of {} concurrent {} is reached; hint: try again in a second", self.max, self.name))
         })
     }
 }
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_publishes_too_fast_is_told_when_to_come_again_and_others_go_on() {
+    fn publish_rate_is_limited_per_key() {
         let limits = Limits::new(Bounds { publishes_per_second: 1, ..Bounds::default() }, 2);
         assert!(limits.publish(&caller(0)).is_ok());
         assert_eq!(limits.publish(&caller(0)).unwrap_err().code(), Code::RateLimited);
@@ -143,13 +143,13 @@ mod tests {
     }
 
     #[test]
-    fn without_a_rate_nobody_is_limited() {
+    fn zero_rate_disables_limit() {
         let limits = Limits::new(Bounds { publishes_per_second: 0, ..Bounds::default() }, 1);
         assert!((0..10_000).all(|_| limits.publish(&caller(0)).is_ok()));
     }
 
     #[test]
-    fn a_gate_lets_so_many_in_and_the_next_when_one_has_left() {
+    fn gate_admits_up_to_its_limit() {
         let gate = Gate::new("feeds", 2);
         let first = gate.enter();
         let _second = gate.enter();

@@ -1,4 +1,4 @@
-//! Counts and times every request by its route's pattern: never by its path, which holds ids of users.
+//! Records request counts and latency by route pattern. Paths are never used as labels, because they contain user IDs.
 
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -13,13 +13,13 @@ use crate::clock;
 use crate::telemetry::names;
 use crate::traces::{self, RequestSpan};
 
-/// What paths without a route are counted as.
+/// Route label for paths that match no route.
 const NO_ROUTE: &str = "none";
 
-/// The outermost middleware.
+/// Middleware that records the metrics and the trace span of a request. It must be the outermost layer.
 ///
 /// # Errors
-/// Those of the request, which it counts too.
+/// Propagates errors from the inner service, after counting them.
 pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, Error> {
     let started = clock::monotonic();
     let route = request.match_pattern().unwrap_or_else(|| NO_ROUTE.to_owned());
@@ -41,7 +41,7 @@ pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> 
     answer
 }
 
-/// What publishes has a span, and so has every call of the API whose caller has one.
+/// Starts a span for every publish, and for any other API request that has a `traceparent`.
 fn span_of(route: &str, method: &str, headers: &HeaderMap) -> Option<Arc<RequestSpan>> {
     if !traces::are_wanted() || !route.starts_with("/v1/") {
         return None;
@@ -52,7 +52,7 @@ fn span_of(route: &str, method: &str, headers: &HeaderMap) -> Option<Arc<Request
     if publishes || caller.traceparent.is_some() { RequestSpan::begin(&caller) } else { None }
 }
 
-/// A method as a label. A client can make up any number of others.
+/// Returns the label for a method. Other methods share one label, because clients can invent any number of them.
 fn word(method: &Method) -> &'static str {
     match *method {
         Method::GET => "GET",

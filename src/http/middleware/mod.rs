@@ -1,4 +1,8 @@
-//! Middleware.
+//! Request handling shared by all routes.
+//!
+//! The server wraps every request in `measure` (metrics and traces), `deadline` (body timeout) and [`exchange`]
+//! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`] and [`auth`], and client
+//! routes apply [`origin`].
 
 pub(super) mod access;
 pub mod auth;

@@ -1,5 +1,7 @@
-//! Which pages may talk to the client routes. A request without an `Origin` comes from no page; one with it must come from the node's own host, from a listed origin, or from this
-//! machine to this machine.
+//! Origin checks and CORS for the client routes.
+//!
+//! A request without an `Origin` header does not come from a web page and is allowed. Otherwise the origin must be the
+//! node's own host, be listed in `http.allowed_origins`, or be a loopback page that calls a loopback node.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -18,19 +20,19 @@ use crate::protocol::code::Code;
 use crate::protocol::origin::{self, Origin as Page};
 use crate::telemetry::names;
 
-/// What browsers call the origin of a file, and of whatever else has none to speak of.
+/// The origin that browsers send for local files and other opaque origins.
 const NULL: &str = "null";
-/// Lines about refused pages: as many at once, and then one a second. Anybody can make them.
+/// Rate limit for logging rejected origins, since unauthenticated clients can trigger the message.
 const LINES: Rate = Rate { per_second: 1, burst: 10, owed_max: 0 };
 
-/// The pages that may connect, beside the node's own.
+/// The origins that may connect in addition to the node's own.
 pub struct Allowed {
     pages: Vec<Page>,
     lines: Mutex<Bucket>,
 }
 
 impl Allowed {
-    /// Takes the origins of the configuration, which has checked them.
+    /// Creates the list from origins that the configuration has already validated.
     #[must_use]
     pub fn new(origins: &[String]) -> Allowed {
         let lines = Mutex::new(Bucket::new(LINES, clock::monotonic_ms()));
@@ -42,7 +44,7 @@ impl Allowed {
         Page::parse(origin).is_some_and(|page| self.pages.contains(&page))
     }
 
-    /// Refuses a page, and tells whoever runs the node what would let it in.
+    /// Rejects an origin and logs the setting that would allow it.
     fn refuse(&self, origin: &str, request: &HttpRequest) -> Problem {
         counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "origin").increment(1);
         let line = self.lines.lock().unwrap_or_else(PoisonError::into_inner).take(clock::monotonic_ms());
@@ -55,34 +57,35 @@ impl Allowed {
                 origin,
                 request_id,
                 set,
-                "a page may not connect; hint: add what is set here to http.allowed_origins, or http.trusted_proxies if it is the node's own site behind a proxy"
+                "origin not allowed; hint: add the value of `set` to http.allowed_origins, or configure http.trusted_proxies if this is the node's own site behind a proxy"
             );
         }
-        Problem::new(Code::Forbidden, "pages of this origin may not connect; hint: list it in http.allowed_origins")
+        Problem::new(Code::Forbidden, "this origin is not allowed; hint: add it to http.allowed_origins")
     }
 }
 
-/// Whether a page comes from where the node is: from the host that it asked for, or from a program of the machine on which both it and the node are. The latter needs no page to connect.
+/// Returns whether the origin is the requested host, or whether page, client and node are all on loopback. The second
+/// case is safe because a local program could connect without a page anyway.
 fn is_own(origin: &str, request: &HttpRequest) -> bool {
-    // Some programs that are no browsers write their user's letters.
+    // Some non-browser clients send the origin in the case that their user typed.
     let Some(page) = Page::parse(&origin.to_ascii_lowercase()) else { return false };
     let sender = request.extensions().get::<Exchange>().map(|exchange| exchange.sender).unwrap_or_default();
     let mut hosts = sender.hosts(request.headers());
     hosts.any(|host| page.is_at(host) || (sender.is_local && page.is_loopback() && origin::is_loopback_host(host)))
 }
 
-/// The origin that an answer is readable for, if the request has one.
+/// The request's origin, if any, after it has passed [`check`].
 #[derive(Clone, Debug)]
 pub struct Origin(Option<HeaderValue>);
 
-/// Checks where a request comes from.
+/// Checks the request's `Origin` header.
 ///
 /// # Errors
 /// [`Code::Forbidden`].
 pub fn check(request: &HttpRequest, allowed: &Allowed) -> Result<Origin, Problem> {
     let mut origins = request.headers().get_all(header::ORIGIN);
     let Some(value) = origins.next() else { return Ok(Origin(None)) };
-    // A browser sends one. Of two, nobody could say which page asks.
+    // Browsers send exactly one header. Multiple headers are ambiguous, so reject them.
     let origin = if origins.next().is_none() { value.to_str().unwrap_or_default() } else { "" };
     if allowed.lists(origin) || is_own(origin, request) {
         return Ok(Origin(Some(value.clone())));
@@ -91,7 +94,7 @@ pub fn check(request: &HttpRequest, allowed: &Allowed) -> Result<Origin, Problem
 }
 
 impl Origin {
-    /// Lets the page read the answer.
+    /// Adds the CORS headers that let the page read the response.
     pub fn allow(&self, answer: &mut HttpResponseBuilder) {
         answer.insert_header((header::VARY, "Origin"));
         if let Some(origin) = &self.0 {
@@ -99,7 +102,7 @@ impl Origin {
         }
     }
 
-    /// The same, for an error.
+    /// Builds an error response with the same CORS headers.
     pub fn allow_error(&self, problem: &Problem) -> HttpResponse {
         use actix_web::ResponseError as _;
         let mut answer = problem.error_response();
@@ -112,7 +115,7 @@ impl Origin {
     }
 }
 
-/// Answers a browser that asks whether a page may post here.
+/// Responds to a CORS preflight request.
 ///
 /// # Errors
 /// [`Code::Forbidden`].

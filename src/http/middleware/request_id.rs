@@ -1,4 +1,4 @@
-//! What names one request in its answer and in the log: the caller's own name for it, or one that is made here.
+//! Request IDs, which link a response to its log lines. The caller can supply the ID. Otherwise one is generated.
 
 use std::fmt;
 
@@ -7,24 +7,24 @@ use rand::RngExt as _;
 
 use crate::rng::rng;
 
-/// The header that it comes and goes by.
+/// The request and response header that carries the ID.
 pub const HEADER: HeaderName = HeaderName::from_static("x-request-id");
-/// A longer one is not taken over.
+/// Longer IDs from callers are ignored.
 const MAX_BYTES: usize = 128;
 
-/// The id of a request.
+/// The ID of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestId(HeaderValue);
 
 impl RequestId {
-    /// The caller's, where it is short and printable, else a new one.
+    /// Returns the caller's ID if it is short and printable, otherwise a new one.
     #[must_use]
     pub fn of(headers: &HeaderMap) -> RequestId {
         let given = headers.get(&HEADER).filter(|id| (1..=MAX_BYTES).contains(&id.len()) && id.as_bytes().iter().all(u8::is_ascii_graphic));
         RequestId(given.cloned().unwrap_or_else(made))
     }
 
-    /// For the answer.
+    /// Returns the value for the response header.
     #[must_use]
     pub fn value(&self) -> HeaderValue {
         self.0.clone()
@@ -33,12 +33,12 @@ impl RequestId {
 
 fn made() -> HeaderValue {
     let id = format!("{:016x}", rng().random::<u64>());
-    HeaderValue::try_from(id).expect("digits can stand in a header")
+    HeaderValue::try_from(id).expect("hex digits are a valid header value")
 }
 
 impl fmt::Display for RequestId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.0.to_str().expect("it is printable"))
+        f.write_str(self.0.to_str().expect("the ID is printable ASCII"))
     }
 }
 
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn a_callers_id_is_kept_where_it_is_short_and_printable() {
+    fn caller_id_is_kept_if_short_and_printable() {
         for id in ["7", "1-67891233-abcdef012345678912345678", "7c9e6679-7425-40de-944b-e07fc1f90ae7", &"x".repeat(128)] {
             assert_eq!(id_of(id), id);
         }

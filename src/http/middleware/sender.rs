@@ -1,4 +1,5 @@
-//! Who sent a request: whoever opened its connection, or, where that is a trusted proxy, whom the proxy names. What others say about themselves counts for nothing.
+//! Determines the client address of a request. This is the peer address, unless the peer is a trusted proxy. Forwarding
+//! headers from other peers are ignored.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -13,16 +14,16 @@ const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 /// The sender of one request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sender {
-    /// None where the connection has no address any more.
+    /// `None` if the connection no longer has a peer address.
     pub address: Option<IpAddr>,
-    /// A trusted proxy handed the request on.
+    /// Whether a trusted proxy forwarded the request.
     is_proxied: bool,
-    /// The connection came from this machine.
+    /// Whether the connection came from a loopback address.
     pub is_local: bool,
 }
 
 impl Sender {
-    /// Finds out, by the proxies that are trusted.
+    /// Determines the sender, trusting the forwarding headers of `proxies` only.
     #[must_use]
     pub fn of(head: &RequestHead, proxies: &[Network]) -> Sender {
         let Some(peer) = head.peer_addr.map(|peer| peer.ip().to_canonical()) else { return Sender::default() };
@@ -32,10 +33,10 @@ impl Sender {
             return direct;
         }
         let mut address = peer;
-        // Each proxy adds whom it heard at the end: what stands before the first stranger is that stranger's own word.
+        // Each proxy appends its peer's address. Entries before the last untrusted address can be forged.
         for hop in hops(&head.headers).iter().rev() {
-            let Some(heard) = address_of(hop) else { break };
-            address = heard;
+            let Some(hop_address) = address_of(hop) else { break };
+            address = hop_address;
             if !is_trusted(address) {
                 break;
             }
@@ -43,19 +44,21 @@ impl Sender {
         Sender { address: Some(address), is_proxied: true, ..direct }
     }
 
-    /// The hosts under which it asked for this node: the one of the request, and those that a trusted proxy has seen. Whoever could make those up could leave out its `Origin` too.
+    /// Returns the hosts that the client requested: the `Host` header and any hosts reported by a trusted proxy. A
+    /// client that can forge these could also omit `Origin`, so the origin check loses nothing by using them.
     pub fn hosts<'a>(&self, headers: &'a HeaderMap) -> impl Iterator<Item = &'a str> {
-        let proxied = if self.is_proxied { told(headers, &FORWARDED_HOST, "host") } else { Vec::new() };
+        let proxied = if self.is_proxied { forwarded_values(headers, &FORWARDED_HOST, "host") } else { Vec::new() };
         headers.get(HOST).and_then(|host| host.to_str().ok()).into_iter().chain(proxied)
     }
 }
 
 fn hops(headers: &HeaderMap) -> Vec<&str> {
-    told(headers, &FORWARDED_FOR, "for")
+    forwarded_values(headers, &FORWARDED_FOR, "for")
 }
 
-/// What proxies have told, in the order in which they did: by the header of its own, or else by `Forwarded` (RFC 7239).
-fn told<'a>(headers: &'a HeaderMap, own: &HeaderName, parameter: &str) -> Vec<&'a str> {
+/// Returns the values that proxies added, in order. Reads the `own` header if present, otherwise `parameter` of
+/// `Forwarded` (RFC 7239).
+fn forwarded_values<'a>(headers: &'a HeaderMap, own: &HeaderName, parameter: &str) -> Vec<&'a str> {
     let list = |name: &HeaderName| headers.get_all(name).filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
     if headers.contains_key(own) {
         return list(own).map(str::trim).collect();
@@ -67,7 +70,7 @@ fn told<'a>(headers: &'a HeaderMap, own: &HeaderName, parameter: &str) -> Vec<&'
     list(&FORWARDED).map(value).collect()
 }
 
-/// An address as proxies write it: with a port or without, IPv6 in brackets or not.
+/// Parses an address with an optional port and optional IPv6 brackets.
 fn address_of(text: &str) -> Option<IpAddr> {
     let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
     let address = bare.parse().or_else(|_| text.parse::<SocketAddr>().map(|address| address.ip()));
@@ -94,14 +97,14 @@ mod tests {
     }
 
     #[test]
-    fn who_is_no_trusted_proxy_speaks_for_itself_alone() {
+    fn untrusted_peer_headers_are_ignored() {
         is_from("203.0.113.9", "203.0.113.9", &[("x-forwarded-for", "198.51.100.1"), ("forwarded", "for=198.51.100.1")]);
         let (sender, head) = sender("203.0.113.9", &[("host", "n1"), ("x-forwarded-host", "engage.example")]);
         assert_eq!(sender.hosts(&head.headers).collect::<Vec<_>>(), ["n1"]);
     }
 
     #[test]
-    fn the_last_that_is_no_proxy_of_ours_is_the_client() {
+    fn client_is_last_untrusted_hop() {
         is_from("198.51.100.1", "10.0.0.1", &[("x-forwarded-for", "198.51.100.1")]);
         is_from("198.51.100.1", "10.0.0.1", &[("x-forwarded-for", "127.0.0.1, 198.51.100.1,10.0.0.2")]);
         is_from("198.51.100.1", "10.0.0.1", &[("x-forwarded-for", "1.1.1.1"), ("x-forwarded-for", "198.51.100.1")]);
@@ -109,12 +112,12 @@ mod tests {
         is_from("2001:db8::1", "10.0.0.1", &[("forwarded", "for=\"[2001:db8::1]:4711\";proto=https, for=10.0.0.7")]);
         is_from("10.0.0.2", "10.0.0.1", &[("x-forwarded-for", "unknown, 10.0.0.2")]);
         is_from("10.0.0.1", "10.0.0.1", &[]);
-        // A client's own header, where the proxy sets the other one.
+        // The client forged `Forwarded`, and the proxy set `X-Forwarded-For`.
         is_from("198.51.100.1", "10.0.0.1", &[("forwarded", "for=1.1.1.1"), ("x-forwarded-for", "198.51.100.1")]);
     }
 
     #[test]
-    fn a_trusted_proxy_says_which_host_was_asked_for() {
+    fn trusted_proxy_reports_requested_host() {
         let hosts = |headers| {
             let (sender, head) = sender("10.0.0.1", headers);
             sender.hosts(&head.headers).map(str::to_owned).collect::<Vec<_>>()

@@ -1,7 +1,7 @@
-//! What an answer warns of, in one place for all: the parameters of a query that a route doesn't have, and whatever a route adds.
+//! Adds warnings to successful responses: unknown query parameters, and any warnings from the handler.
 //!
-//! Parameters: They change nothing, since callers have their reasons for some (to pass a cache, to count), but a misspelt one must not go
-//! unnoticed.
+//! Unknown parameters have no effect, because callers use them for cache busting or analytics. The warning makes sure
+//! that a misspelled parameter is noticed.
 
 use std::fmt::Write as _;
 
@@ -14,23 +14,24 @@ use bytes::Bytes;
 
 use crate::http::request::input::RouteParameters;
 
-/// The header that names them, in every answer.
+/// Response header that lists unknown parameters.
 const HEADER: HeaderName = HeaderName::from_static("engage-warning");
-/// The most that are named, and the most characters of each.
+/// Limits on the number of reported parameters and on the length of each name.
 const NAMED_MAX: usize = 8;
 const NAME_MAX_CHARS: usize = 64;
 
-/// What a route warns of. In the extensions of the request.
+/// Warnings from the handler, stored in the request extensions.
 struct Warned(Vec<String>);
 
-/// Has the answer to a request warn of these too.
+/// Attaches warnings to the response to `request`.
 pub fn warn(request: &HttpRequest, warnings: Vec<String>) {
     if !warnings.is_empty() {
         request.extensions_mut().insert(Warned(warnings));
     }
 }
 
-/// An answer that warns: of parameters in a header, and where it is an object of the API of everything in `warnings`. An error is about something else, or names them itself.
+/// Reports unknown parameters in a header. If the body is a JSON object under `/v1`, also adds all warnings to it as
+/// `warnings`. Error responses are left unchanged.
 pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody> {
     let request = response.request();
     if response.status().as_u16() >= 400 {
@@ -45,7 +46,7 @@ pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody>
     let is_object =
         request.path().starts_with("/v1/") && response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     if !warnings.is_empty() {
-        let header = HeaderValue::try_from(warnings.join(", ")).expect("names are written in plain ASCII");
+        let header = HeaderValue::try_from(warnings.join(", ")).expect("parameter names are percent-encoded");
         response.headers_mut().insert(HEADER, header);
     }
     warnings.extend(warned);
@@ -61,23 +62,23 @@ fn warnings(query: &str, known: &[&str]) -> Vec<String> {
             names.push(name);
         }
     }
-    names.into_iter().map(|name| format!("there is no parameter `{name}`")).collect()
+    names.into_iter().map(|name| format!("unknown parameter `{name}`")).collect()
 }
 
-/// A name in letters that may stand anywhere.
+/// Truncates and percent-encodes a name, so that it is safe in a header.
 fn plain(name: &str) -> String {
     let mut plain = String::new();
     for byte in name.chars().take(NAME_MAX_CHARS).collect::<String>().bytes() {
         if byte.is_ascii_alphanumeric() || b"-_.~[]".contains(&byte) {
             plain.push(char::from(byte));
         } else {
-            write!(plain, "%{byte:02X}").expect("a string takes everything");
+            write!(plain, "%{byte:02X}").expect("writing to a string cannot fail");
         }
     }
     plain
 }
 
-/// The same object with one more field; what is no object is left as it is.
+/// Appends a `warnings` field to a JSON object. Other bodies are returned unchanged.
 fn with(body: BoxBody, warnings: &[String]) -> BoxBody {
     let object = match body.try_into_bytes() {
         Ok(object) => object,
@@ -85,7 +86,7 @@ fn with(body: BoxBody, warnings: &[String]) -> BoxBody {
     };
     let Some(fields) = object.strip_prefix(b"{").and_then(|rest| rest.strip_suffix(b"}")) else { return BoxBody::new(object) };
     let comma = if fields.is_empty() { "" } else { "," };
-    let warnings = serde_json::to_string(warnings).expect("texts are JSON");
+    let warnings = serde_json::to_string(warnings).expect("strings always serialize");
     let more = format!("{comma}\"warnings\":{warnings}}}");
     BoxBody::new(Bytes::from([&object[..object.len() - 1], more.as_bytes()].concat()))
 }
@@ -95,16 +96,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_unknown_parameter_is_named_once_and_in_plain_letters() {
-        assert_eq!(warnings("dry_run=true&_=17&_=18&fast", &["dry_run"]), ["there is no parameter `_`", "there is no parameter `fast`"]);
-        assert_eq!(warnings("a%0A%22b=1", &[]), ["there is no parameter `a%0A%22b`"]);
+    fn unknown_parameters_are_deduplicated_and_encoded() {
+        assert_eq!(warnings("dry_run=true&_=17&_=18&fast", &["dry_run"]), ["unknown parameter `_`", "unknown parameter `fast`"]);
+        assert_eq!(warnings("a%0A%22b=1", &[]), ["unknown parameter `a%0A%22b`"]);
         assert!(warnings("dry_run=true", &["dry_run"]).is_empty());
         let many: String = (0..100).map(|number| format!("p{number}=&")).collect();
         assert_eq!(warnings(&many, &[]).len(), NAMED_MAX);
     }
 
     #[test]
-    fn an_object_gets_a_field_and_a_list_none() {
+    fn warnings_are_added_to_objects_only() {
         let body = |text: &'static str| with(BoxBody::new(text), &["w".to_owned()]).try_into_bytes().unwrap();
         assert_eq!(body(r#"{"a":{}}"#), r#"{"a":{},"warnings":["w"]}"#);
         assert_eq!(body("{}"), r#"{"warnings":["w"]}"#);

@@ -1,41 +1,43 @@
-//! In which form a caller wants an answer, where there are several (RFC 9110 §12.5.1). A route lists its forms, the one for those who don't mind first.
+//! Content negotiation by `Accept` (RFC 9110 §12.5.1). A route lists its formats with the default first.
 
 use actix_web::http::header::{ACCEPT, HeaderMap};
 
-/// How much a caller wants a form: in thousandths, and how exactly it was named, from `*/*` to itself.
+/// A format's quality value in thousandths, and the specificity of the media range that matched it.
 type Preference = (u16, u8);
 
-/// The form that is wanted most. Of two that are wanted alike it is the one that was named more exactly, then the one that stands first. It is the first where none would do:
-/// whoever asks for something else by habit is better off with an answer than without.
+/// Returns the format with the highest quality value. Ties go to the more specific match, then to the earlier format.
+///
+/// If no format is acceptable, returns the first instead of failing, because many clients send `Accept` without meaning
+/// it.
 pub fn choose<T: Copy>(headers: &HeaderMap, forms: &[(&str, T)]) -> T {
-    let mut best: (Preference, T) = ((0, 0), forms.first().expect("a route has a form").1);
+    let mut best: (Preference, T) = ((0, 0), forms.first().expect("a route has at least one format").1);
     for (name, form) in forms {
-        let wish = wish(headers, name);
-        if wish.0 > 0 && wish > best.0 {
-            best = (wish, *form);
+        let preference = preference(headers, name);
+        if preference.0 > 0 && preference > best.0 {
+            best = (preference, *form);
         }
     }
     best.1
 }
 
-/// How much a form is wanted, in thousandths.
+/// Returns the quality value of a media type, in thousandths.
 pub fn weight(headers: &HeaderMap, name: &str) -> u16 {
-    wish(headers, name).0
+    preference(headers, name).0
 }
 
-fn wish(headers: &HeaderMap, name: &str) -> Preference {
+fn preference(headers: &HeaderMap, name: &str) -> Preference {
     let values = headers.get_all(ACCEPT).filter_map(|value| value.to_str().ok());
     let ranges = values.flat_map(|value| value.split(',')).filter_map(Range::read);
-    // What is said of a form itself counts more than what is said of many.
+    // The most specific matching range takes precedence.
     let said = ranges.filter_map(|range| Some((range.exactness(name)?, range.weight))).max_by_key(|(exactness, _)| *exactness);
     said.map_or((0, 0), |(exactness, weight)| (weight, exactness))
 }
 
-/// One of the ranges of an `Accept` header.
+/// A media range in an `Accept` header.
 struct Range<'a> {
     kind: &'a str,
     subkind: &'a str,
-    /// In thousandths.
+    /// Quality value in thousandths.
     weight: u16,
 }
 
@@ -59,7 +61,7 @@ impl<'a> Range<'a> {
     }
 }
 
-/// A weight such as `0.8`. What is none counts as nothing said.
+/// Parses a quality value such as `0.8`. An invalid value counts as the default of 1.
 fn thousandths(text: &str) -> u16 {
     let weight = text.trim().parse::<f32>().ok().filter(|weight| (0.0..=1.0).contains(weight));
     weight.map_or(1_000, |weight| (weight * 1_000.0).round() as u16)
@@ -81,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn the_form_that_is_wanted_most_is_chosen() {
+    fn highest_quality_wins() {
         for (accept, form) in [
             ("text/event-stream", 'e'),
             ("Text/Event-Stream; charset=utf-8", 'e'),
@@ -99,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_that_are_wanted_alike_the_named_one_is_chosen_and_then_the_first() {
+    fn ties_go_to_specific_match_then_first_format() {
         for (accept, form) in [
             ("text/event-stream, */*", 'e'),
             ("text/event-stream, application/x-ndjson", 'n'),

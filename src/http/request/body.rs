@@ -1,4 +1,4 @@
-//! Request bodies: read whole, within a bound and a time, and only when they say that they are JSON.
+//! Reads JSON request bodies into memory, with a size limit, a timeout and a content type check.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::protocol::code::Code;
 
 use crate::http::problem::Problem;
 
-/// The buffer that a body starts with when it doesn't say its length, or says a great one.
+/// Cap on the initial buffer size. Also used when there is no `Content-Length`.
 const FIRST_BUFFER_BYTES: usize = 64 * 1024;
 
-/// How long a body may be, and may take.
+/// Size limit and timeout for a body.
 #[derive(Clone, Copy, Debug)]
 pub struct Bound {
     pub max_bytes: usize,
@@ -26,7 +26,7 @@ pub struct Bound {
 /// Reads a JSON body.
 ///
 /// # Errors
-/// [`Code::UnsupportedMediaType`], [`Code::TooLarge`], or [`Code::BadRequest`] when it ends early or does not come in time.
+/// [`Code::UnsupportedMediaType`], [`Code::TooLarge`], or [`Code::BadRequest`] if the body is truncated or times out.
 pub async fn read_json(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
     check_type(request)?;
     let told = content_length(request);
@@ -36,23 +36,23 @@ pub async fn read_json(request: &HttpRequest, payload: web::Payload, bound: Boun
     let buffer = BytesMut::with_capacity(told.unwrap_or(FIRST_BUFFER_BYTES).min(FIRST_BUFFER_BYTES));
     let body = match tokio::time::timeout(bound.timeout, collect(payload, buffer, bound)).await {
         Ok(body) => without_mark(body?),
-        Err(_) => return Err(Problem::new(Code::BadRequest, format!("the body did not come within {:?}", bound.timeout))),
+        Err(_) => return Err(Problem::new(Code::BadRequest, format!("the body was not received within {:?}", bound.timeout))),
     };
     if body.starts_with(b"\xff\xfe") || body.starts_with(b"\xfe\xff") {
-        return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: JSON is sent as UTF-8"));
+        return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: send JSON as UTF-8"));
     }
     Ok(body)
 }
 
-/// The same, where a request without a body says as much as `{}`.
+/// Like [`read_json`], but treats a missing or empty body as `{}`.
 pub async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
     let has_body = request.headers().contains_key(TRANSFER_ENCODING) || content_length(request).is_some_and(|bytes| bytes > 0);
     let body = if has_body { read_json(request, payload, bound).await? } else { Bytes::new() };
-    // One that comes in chunks is known to be empty at its end.
+    // A chunked body is only known to be empty after it has been read.
     Ok(if body.is_empty() { Bytes::from_static(b"{}") } else { body })
 }
 
-/// A body without the byte order mark that some editors and shells put before a text: it means nothing in UTF-8, and is no JSON.
+/// Strips the UTF-8 byte order mark, which some editors and shells add and which is not valid JSON.
 pub fn without_mark(body: Bytes) -> Bytes {
     const MARK: &[u8] = "\u{feff}".as_bytes();
     if body.starts_with(MARK) { body.slice(MARK.len()..) } else { body }
@@ -62,7 +62,7 @@ async fn collect(mut payload: web::Payload, mut buffer: BytesMut, bound: Bound) 
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| match error {
             PayloadError::Overflow => too_large(bound),
-            _ => Problem::new(Code::BadRequest, format!("the body can't be read: {error}")),
+            _ => Problem::new(Code::BadRequest, format!("cannot read the body: {error}")),
         })?;
         if buffer.len() + chunk.len() > bound.max_bytes {
             return Err(too_large(bound));
@@ -73,27 +73,27 @@ async fn collect(mut payload: web::Payload, mut buffer: BytesMut, bound: Bound) 
 }
 
 fn too_large(bound: Bound) -> Problem {
-    Problem::new(Code::TooLarge, format!("the body may have up to {} bytes", bound.max_bytes))
+    Problem::new(Code::TooLarge, format!("the body is larger than {} bytes", bound.max_bytes))
 }
 
 fn content_length(request: &HttpRequest) -> Option<usize> {
     request.headers().get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
-/// A body without a type is taken as JSON; one that says that it is something else is not.
+/// Rejects encoded bodies and content types other than JSON. A body without a content type is treated as JSON.
 fn check_type(request: &HttpRequest) -> Result<(), Problem> {
     let refuse = |detail: String| Err(Problem::new(Code::UnsupportedMediaType, detail));
     if let Some(encoding) = request.headers().get(CONTENT_ENCODING)
         && !encoding.as_bytes().eq_ignore_ascii_case(b"identity")
     {
-        return refuse("the body is encoded; hint: send it without Content-Encoding".to_owned());
+        return refuse("encoded bodies are not supported; hint: send the body without Content-Encoding".to_owned());
     }
     let Some(value) = request.headers().get(CONTENT_TYPE) else { return Ok(()) };
     let essence = value.to_str().unwrap_or_default().split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    // The last is what curl and others say of any body when they are not told otherwise.
+    // curl and similar tools send this type by default for any body.
     let is_unsaid = essence == "application/x-www-form-urlencoded";
     if is_unsaid || essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json")) {
         return Ok(());
     }
-    refuse("the body says that it is something else; hint: send `Content-Type: application/json`".to_owned())
+    refuse("unsupported content type; hint: send `Content-Type: application/json`".to_owned())
 }

@@ -1,4 +1,4 @@
-//! What a request says in its path and its query: ids from the path as it was sent, and the parameters of the query, read as strictly as a body.
+//! Parses IDs from the raw request path, and validates query parameters as strictly as body fields.
 
 use std::time::Duration;
 
@@ -15,86 +15,86 @@ use crate::protocol::{duration, percent};
 use crate::http::api::readers::reader_name;
 use crate::http::problem::Problem;
 
-/// The place of `{user}` between the slashes of `/v1/users/{user}/engagements/{id}`.
+/// Segment index of `{user}` in `/v1/users/{user}/engagements/{id}`.
 const USER_SEGMENT: usize = 3;
 const ENGAGEMENT_SEGMENT: usize = 5;
-/// The place of `{name}` in `/v1/cluster/nodes/{name}/drain` and `/v1/outcomes/readers/{name}`.
+/// Segment index of `{name}` in `/v1/cluster/nodes/{name}/drain` and `/v1/outcomes/readers/{name}`.
 const NAME_SEGMENT: usize = 4;
-/// The place of `{name}` in `/v1/webhooks/{name}/test`.
+/// Segment index of `{name}` in `/v1/webhooks/{name}/test`.
 const WEBHOOK_SEGMENT: usize = 3;
-/// The place of `{id}` in `/v1/campaigns/{id}/users`.
+/// Segment index of `{id}` in `/v1/campaigns/{id}/users`.
 const CAMPAIGN_SEGMENT: usize = 3;
 
-/// The user of a path `/v1/users/{user}…`.
+/// Parses the user ID in `/v1/users/{user}…`.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id.
+/// [`Code::BadRequest`] if the ID is invalid.
 pub fn user(request: &HttpRequest) -> Result<UserId, Problem> {
-    id(request, USER_SEGMENT, "user", worded(UserId::parse))
+    id(request, USER_SEGMENT, "user", with_error_text(UserId::parse))
 }
 
-/// The user of such a path, to whom something is published.
+/// Like [`user`], for requests that can create the user.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id, or one that most clients could not ask for again.
+/// [`Code::BadRequest`] if the ID is invalid, or if it is `.` or `..`, which most clients remove from paths.
 pub fn publishes_to(request: &HttpRequest) -> Result<UserId, Problem> {
     id(request, USER_SEGMENT, "user", |text| new_id(text, UserId::parse))
 }
 
-/// The engagement of a path `/v1/users/{user}/engagements/{id}`.
+/// Parses the engagement ID in `/v1/users/{user}/engagements/{id}`.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id.
+/// [`Code::BadRequest`] if the ID is invalid.
 pub fn engagement(request: &HttpRequest) -> Result<EngagementId, Problem> {
-    id(request, ENGAGEMENT_SEGMENT, "id", worded(EngagementId::parse))
+    id(request, ENGAGEMENT_SEGMENT, "id", with_error_text(EngagementId::parse))
 }
 
-/// The name of the node of a path `/v1/cluster/nodes/{name}…`. Whether there is one of that name is for the cluster to say.
+/// Parses the node name in `/v1/cluster/nodes/{name}…`. Does not check that the node exists.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not UTF-8.
+/// [`Code::BadRequest`] if the name is not UTF-8.
 pub fn node(request: &HttpRequest) -> Result<String, Problem> {
     id(request, NAME_SEGMENT, "name", |name| Ok(name.to_owned()))
 }
 
-/// The reader of a path `/v1/outcomes/readers/{name}`.
+/// Parses the reader name in `/v1/outcomes/readers/{name}`.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id.
+/// [`Code::BadRequest`] if the name is invalid.
 pub fn reader(request: &HttpRequest) -> Result<ReaderName, Problem> {
     id(request, NAME_SEGMENT, "name", reader_name)
 }
 
-/// The webhook of a path `/v1/webhooks/{name}…`.
+/// Parses the webhook name in `/v1/webhooks/{name}…`.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id, or too long for one.
+/// [`Code::BadRequest`] if the name is invalid or too long.
 pub fn webhook(request: &HttpRequest) -> Result<NoteName, Problem> {
     id(request, WEBHOOK_SEGMENT, "name", hooks::note_name)
 }
 
-/// The campaign of a path `/v1/campaigns/{id}…`.
+/// Parses the campaign ID in `/v1/campaigns/{id}…`.
 ///
 /// # Errors
-/// [`Code::BadRequest`], when it is not an id.
+/// [`Code::BadRequest`] if the ID is invalid.
 pub fn campaign(request: &HttpRequest) -> Result<EngagementId, Problem> {
     id(request, CAMPAIGN_SEGMENT, "id", |text| new_id(text, EngagementId::parse))
 }
 
-/// Reads the path as it was sent: the router's own copy has invalid UTF-8 replaced, so that two ids could be taken for one.
+/// Parses a segment of the raw path. The router's copy replaces invalid UTF-8, which could make two IDs collide.
 fn id<T>(request: &HttpRequest, segment: usize, field: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, Problem> {
     let bad = |detail: String| Problem::new(Code::BadRequest, format!("`{field}` in the path {detail}")).field(field);
     let sent = request.uri().path().split('/').nth(segment).unwrap_or_default();
-    let bytes = percent::decoded(sent).ok_or_else(|| bad("has a `%` that no two hexadecimal digits follow".to_owned()))?;
+    let bytes = percent::decoded(sent).ok_or_else(|| bad("has a `%` that is not followed by two hexadecimal digits".to_owned()))?;
     let text = std::str::from_utf8(&bytes).map_err(|_| bad("is not UTF-8".to_owned()))?;
     parse(text).map_err(bad)
 }
 
-fn worded<T>(parse: fn(&str) -> Result<T, IdError>) -> impl Fn(&str) -> Result<T, String> {
+fn with_error_text<T>(parse: fn(&str) -> Result<T, IdError>) -> impl Fn(&str) -> Result<T, String> {
     move |text| parse(text).map_err(|error| format!("is not an id: {error}"))
 }
 
-/// Whether something is to be done, or only tried.
+/// Whether a request is a dry run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Run {
     Real,
@@ -102,15 +102,15 @@ pub enum Run {
 }
 
 impl Run {
-    /// Reads the parameter `dry_run`.
+    /// Parses the `dry_run` parameter.
     ///
     /// # Errors
-    /// [`Code::BadRequest`] for another value than `true` or `false`; [`Code::UnknownField`] for a name that means it and is written otherwise: passed over like any other that
-    /// isn't known, it would do what was only to be tried.
+    /// [`Code::BadRequest`] for a value other than `true` or `false`. [`Code::UnknownField`] for another spelling of
+    /// the name, because ignoring it would turn an intended dry run into a real one.
     pub fn read(request: &HttpRequest) -> Result<Run, Problem> {
         let query = Query::read_some(request, &[DRY_RUN])?;
         if let Some(name) = query.others().find(|name| means_dry_run(name)) {
-            return Err(Problem::new(Code::UnknownField, format!("there is no parameter `{name}`; hint: `{DRY_RUN}`")).field(name));
+            return Err(Problem::new(Code::UnknownField, format!("unknown parameter `{name}`; hint: use `{DRY_RUN}`")).field(name));
         }
         match query.text(DRY_RUN) {
             None | Some("false") => Ok(Run::Real),
@@ -119,14 +119,14 @@ impl Run {
         }
     }
 
-    /// Refuses a request that is only to be tried, for a call that can't be.
+    /// Rejects a dry run on a route that does not support one.
     ///
     /// # Errors
-    /// [`Code::UnknownField`] for `dry_run`, however it is written. One that is `false` says what is done anyway.
+    /// [`Code::UnknownField`] for any spelling of `dry_run`, unless its value is `false`.
     pub fn refuse_dry(request: &HttpRequest) -> Result<(), Problem> {
         let query = Query::read_some(request, &[])?;
         let Some((name, _)) = query.pairs.iter().find(|(name, value)| means_dry_run(name) && value != "false") else { return Ok(()) };
-        let detail = format!("there is no parameter `{name}` here, and nothing was done; hint: only publishes can be tried");
+        let detail = format!("this route does not support the parameter `{name}`, so nothing was done; hint: only publishes support dry runs");
         Err(Problem::new(Code::UnknownField, detail).field(name))
     }
 }
@@ -137,11 +137,11 @@ fn means_dry_run(name: &str) -> bool {
     name.replace(['-', '_'], "").eq_ignore_ascii_case(&DRY_RUN.replace('_', ""))
 }
 
-/// The parameters that the route of a request has, for whoever names the others. In the extensions of the request.
+/// The route's known query parameters. Stored in the request extensions for the `warnings` middleware.
 #[derive(Clone, Copy, Debug)]
 pub struct RouteParameters(pub &'static [&'static str]);
 
-/// The parameters of a query.
+/// Parsed query parameters.
 #[derive(Debug)]
 pub struct Query {
     known: &'static [&'static str],
@@ -149,47 +149,48 @@ pub struct Query {
 }
 
 impl Query {
-    /// Reads the query of a request that may have these parameters, each once, and no others: a cursor that is misspelt must not begin anew.
+    /// Parses a query that may only contain the `known` parameters. Otherwise a misspelled cursor parameter would
+    /// silently restart from the beginning.
     ///
     /// # Errors
-    /// [`Code::UnknownField`] for another one, [`Code::BadRequest`] for one that stands there twice.
+    /// [`Code::UnknownField`] for an unknown parameter, or [`Code::BadRequest`] for a repeated one.
     pub fn read(request: &HttpRequest, known: &'static [&'static str]) -> Result<Query, Problem> {
         let query = Query::read_some(request, known)?;
         if let Some(name) = query.others().next() {
-            let detail = format!("there is no parameter `{name}`; hint: it may be one of {}", known.join(", "));
+            let detail = format!("unknown parameter `{name}`; hint: use one of {}", known.join(", "));
             return Err(Problem::new(Code::UnknownField, detail).field(name));
         }
         Ok(query)
     }
 
-    /// Reads the query of a request that may have others too: the answer names them.
+    /// Like [`Query::read`], but allows unknown parameters. The response reports them as warnings.
     pub(crate) fn read_some(request: &HttpRequest, known: &'static [&'static str]) -> Result<Query, Problem> {
         let pairs = web::Query::<Vec<(String, String)>>::from_query(request.query_string());
         let pairs = pairs.map_err(|error| Problem::new(Code::BadRequest, format!("the query is not valid: {error}")))?.into_inner();
         for (index, (name, _)) in pairs.iter().enumerate() {
             if known.contains(&name.as_str()) && pairs[..index].iter().any(|(earlier, _)| earlier == name) {
-                return Err(bad(name, "stands there twice"));
+                return Err(bad(name, "appears more than once"));
             }
         }
         request.extensions_mut().insert(RouteParameters(known));
         Ok(Query { known, pairs })
     }
 
-    /// The names of those that the route doesn't have.
+    /// Returns the names of the unknown parameters.
     fn others(&self) -> impl Iterator<Item = &str> {
         self.pairs.iter().map(|(name, _)| name.as_str()).filter(|name| !self.known.contains(name))
     }
 
-    /// A parameter's text.
+    /// Returns a parameter's value.
     #[must_use]
     pub fn text(&self, name: &str) -> Option<&str> {
         self.pairs.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    /// A whole number within a range.
+    /// Parses a parameter as an integer in `range`.
     ///
     /// # Errors
-    /// [`Code::BadRequest`], when it is something else.
+    /// [`Code::BadRequest`] if the value is invalid or out of range.
     pub fn number(&self, name: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, Problem> {
         let Some(text) = self.text(name) else { return Ok(None) };
         let is_plain = text.bytes().all(|byte| byte.is_ascii_digit());
@@ -199,10 +200,10 @@ impl Query {
         }
     }
 
-    /// A duration no longer than `longest`.
+    /// Parses a parameter as a duration of at most `longest`.
     ///
     /// # Errors
-    /// [`Code::BadRequest`], when it is something else.
+    /// [`Code::BadRequest`] if the value is invalid or too long.
     pub fn duration(&self, name: &str, longest: Duration) -> Result<Option<Duration>, Problem> {
         let Some(text) = self.text(name) else { return Ok(None) };
         let span = duration::parse(text).map(|span| Duration::from_millis(span.0));

@@ -1,4 +1,5 @@
-//! Request.
+//! Request parsing: path and query parameters ([`input`]), JSON bodies ([`body`]), content negotiation (`accept`), and
+//! escaping of untrusted text for logs (`sanitize`).
 
 pub(super) mod accept;
 pub mod body;

@@ -1,11 +1,11 @@
-//! Text of strangers, as it may stand in a log line or a header: bounded, in one line, and without anything that a terminal would obey.
+//! Makes untrusted text safe for a log line or header: truncated, on one line and free of terminal escape sequences.
 
 use std::fmt::{self, Write as _};
 
-/// Shows the beginning of a text. What is no plain character is written as `\u{…}` or percent-encoded, as it came.
+/// Displays the start of a string, with control and non-ASCII characters escaped. Percent-encoding is left as is.
 pub struct Sanitized<'a>(pub &'a str);
 
-/// The most characters that are shown.
+/// Longer text is truncated.
 const MAX_CHARS: usize = 200;
 
 impl fmt::Display for Sanitized<'_> {
@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_stays_one_line_without_orders_for_a_terminal() {
+    fn text_is_escaped_and_truncated() {
         assert_eq!(Sanitized("curl/8.5 \"x\" \\").to_string(), "curl/8.5 \"x\" \\");
         assert_eq!(Sanitized("a\nb\r\u{1b}[31m\u{9b}2J\u{202e}ü").to_string(), "a\\nb\\r\\u{1b}[31m\\u{9b}2J\\u{202e}\\u{fc}");
         let long = Sanitized(&"x".repeat(1_000)).to_string();

@@ -1,5 +1,5 @@
-//! A connection whose keeper may change: what HTTP needed for it is given back as soon as somebody else takes the socket, while the server goes on counting it as one connection.
-//! Knows neither HTTP nor WebSockets.
+//! Lets a connection pass from one future to another while the server still counts it as one connection. The first
+//! future, including its HTTP buffers, is dropped at the handover. This module is independent of HTTP and WebSocket.
 
 use std::cell::Cell;
 use std::pin::Pin;
@@ -9,16 +9,17 @@ use actix_service::{Service, ServiceFactory};
 use futures_util::future::LocalBoxFuture;
 
 thread_local! {
-    /// Left here by a keeper on its last poll, and taken by [`ConnectionSlot`], which polled it, before anything else runs on the thread.
+    /// Set by a connection future during its last poll. The [`ConnectionSlot`] that polled it takes the value before
+    /// anything else runs on the thread.
     static NEXT: Cell<Option<LocalBoxFuture<'static, ()>>> = const { Cell::new(None) };
 }
 
-/// Says who keeps the connection when the future that says so has ended, which it must do at once.
+/// Hands the connection over to `next`. The calling future must complete in the same poll.
 pub(crate) fn then(next: LocalBoxFuture<'static, ()>) {
     NEXT.set(Some(next));
 }
 
-/// What is done with each socket, and by whom it is kept after that.
+/// Wraps a service so that each connection runs in a [`ConnectionSlot`].
 pub(crate) struct SlotService<F>(pub(crate) F);
 
 impl<F, Io> ServiceFactory<Io> for SlotService<F>
@@ -59,7 +60,7 @@ where
     }
 }
 
-/// A connection, from its first keeper to the end of the last one.
+/// A future that runs a connection across handovers and completes when its last holder does.
 pub(crate) struct ConnectionSlot<E>(SlotHolder<E>);
 
 enum SlotHolder<E> {
@@ -90,22 +91,22 @@ mod tests {
     use std::rc::Rc;
 
     #[tokio::test]
-    async fn what_the_first_keeper_held_goes_when_the_next_one_keeps_it() {
+    async fn handover_drops_first_future() {
         let held = Rc::new([0u8; 64]);
         let watched = Rc::downgrade(&held);
         let mut kept = ConnectionSlot::<()>(SlotHolder::First(Box::pin(std::future::poll_fn(move |_| {
-            // As HTTP keeps its buffers until it is dropped.
+            // Stands for the buffers that the HTTP future holds until it is dropped.
             let _ = &held;
             then(Box::pin(tokio::task::yield_now()));
             Poll::Ready(Ok(()))
         }))));
-        assert!(futures_util::poll!(&mut kept).is_pending(), "the next one keeps it");
+        assert!(futures_util::poll!(&mut kept).is_pending(), "the second future holds the connection");
         assert_eq!(watched.strong_count(), 0);
         assert_eq!(kept.await, Ok(()));
     }
 
     #[tokio::test]
-    async fn a_connection_that_nobody_takes_ends_with_its_first_keeper() {
+    async fn slot_without_handover_ends_with_first_future() {
         assert_eq!(ConnectionSlot(SlotHolder::First(Box::pin(async { Err(7) }))).await, Err(7));
     }
 }

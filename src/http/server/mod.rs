@@ -1,4 +1,7 @@
-//! The HTTP server: actix-web on a thread of its own, with bounds on everything that a client can draw out. Knows no route; those are handed in.
+//! The HTTP server: actix-web on its own threads, with limits and timeouts on everything that a client can hold open.
+//!
+//! Start with [`Server::start`]. The caller supplies the routes as a [`Site`]. The `upgrade`, `takeover` and
+//! `connection_slot` modules move WebSocket connections out of the HTTP stack to save memory.
 
 pub mod socket;
 pub mod tls;
@@ -36,33 +39,33 @@ use super::middleware::exchange::{ExchangeSettings, exchange};
 use super::middleware::measure::measure;
 use super::problem;
 
-/// A small buffer, so that a client that reads slowly is noticed early; an answer may be larger.
+/// Kept small so that slow readers are detected early. Responses can be larger.
 const WRITE_BUFFER_BYTES: usize = 8 * 1024;
-/// After the last answer of a connection whose client still sends, what is left of it goes after this time.
+/// How long a connection lingers after its last response while the client is still sending.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// TLS handshakes of one worker that may be under way at once: a storm of reconnects must get through.
+/// Concurrent TLS handshakes per worker. Must be high enough for a reconnect storm.
 const HANDSHAKES_MAX: usize = 1_024;
-/// How long a stopping server waits for answers that are under way, in seconds. Clients have gone before.
+/// How long shutdown waits for in-flight responses. Client connections have been drained by then.
 const STOP_TIMEOUT_SECS: u64 = 1;
 
-/// How the server listens and what it puts up with.
+/// Listener settings and timeouts.
 pub struct Settings {
-    /// Connections that may wait to be accepted.
+    /// Length of the accept queue.
     pub backlog: u32,
     pub tls: Option<Arc<Certificate>>,
-    /// Threads; 0: one for each core.
+    /// Number of worker threads, or 0 for one per core.
     pub workers: usize,
-    /// Most connections of all kinds. Further ones wait to be accepted.
+    /// Maximum connections of all kinds. Further connections wait in the accept queue.
     pub sockets_max: usize,
-    /// The time in which the head of a request must have come.
+    /// Deadline for receiving the request headers.
     pub header_timeout: Duration,
-    /// The time in which its body must have come.
+    /// Deadline for receiving the request body.
     pub body_timeout: Duration,
     pub keep_alive: Duration,
     pub manners: ExchangeSettings,
 }
 
-/// What is served.
+/// The routes to serve and the hook for new connections.
 pub struct Site<R, C> {
     routes: R,
     on_connect: C,
@@ -73,24 +76,25 @@ where
     R: Fn(&mut web::ServiceConfig) + Clone + Send + 'static,
     C: Fn(&dyn Any, &mut Extensions) + Send + Sync + 'static,
 {
-    /// `routes` is called once on each worker's thread, inside its arbiter, before that worker serves anything; `on_connect` with each new connection.
+    /// Creates a site. `routes` is called once on each worker thread, inside its arbiter, before the worker serves
+    /// requests. `on_connect` is called for each new connection.
     pub fn new(routes: R, on_connect: C) -> Self {
         Site { routes, on_connect }
     }
 }
 
-/// Why there is no server.
+/// An error starting the server.
 #[derive(Debug, thiserror::Error)]
 pub enum ServerError {
-    #[error("can't listen on {listen}: {error}; hint: another process may listen there; http.listen names the address")]
+    #[error("cannot listen on {listen}: {error}; hint: check whether another process uses the address, or change http.listen")]
     Bind { listen: SocketAddr, error: io::Error },
-    #[error("the http server can't start: {0}")]
+    #[error("cannot start the http server: {0}")]
     Start(#[from] io::Error),
-    #[error("the http server's thread has ended")]
+    #[error("the http server thread exited")]
     Thread,
 }
 
-/// A server that runs.
+/// A running server.
 pub struct Server {
     address: SocketAddr,
     handle: ServerHandle,
@@ -98,7 +102,8 @@ pub struct Server {
     has_ended: watch::Receiver<bool>,
 }
 
-/// Takes the address, and does not listen there yet. Whoever comes is refused at once: a node may wait for others for long before it serves.
+/// Binds the address without listening. A node can wait a long time for its peers before it serves, and until then
+/// connection attempts should fail immediately.
 ///
 /// # Errors
 /// [`ServerError::Bind`].
@@ -109,21 +114,22 @@ pub fn bind(listen: SocketAddr) -> Result<TcpListener, ServerError> {
         socket.bind(&listen.into())?;
         Ok(TcpListener::from(socket))
     };
-    // Until somebody listens there, an address that is shared could go to another process. But a restarted node must not wait for what is left of its own connections.
+    // Try without `SO_REUSEADDR` first, because it lets another process bind the address until this one listens. Fall
+    // back to it so that a restarted node need not wait for its old connections to time out.
     bound(false).or_else(|_| bound(true)).map_err(|error| ServerError::Bind { listen, error })
 }
 
-/// From now on connections wait to be accepted.
+/// Starts listening.
 fn listen(listener: &TcpListener, backlog: u32) -> Result<(), ServerError> {
     let socket = SockRef::from(listener);
-    // Each connection has this from the listener: what is left of them must not be in the way of the next start.
+    // Accepted sockets inherit `SO_REUSEADDR`, so lingering connections do not block the next start.
     let listening = socket.set_reuse_address(true).and_then(|()| socket.listen(i32::try_from(backlog).unwrap_or(i32::MAX)));
     let address = listener.local_addr()?;
     listening.map_err(|error| ServerError::Bind { listen: address, error })
 }
 
 impl Server {
-    /// Starts to serve, on threads of its own.
+    /// Starts the server on its own threads.
     ///
     /// # Errors
     /// [`ServerError`].
@@ -137,13 +143,13 @@ impl Server {
         let (ended_sender, has_ended) = watch::channel(false);
         let thread = std::thread::Builder::new().name("http".to_owned()).spawn(move || {
             let ended = ThreadEnd(ended_sender);
-            // The workers make their arbiters in this system; it ends with the server.
+            // The workers create their arbiters in this system, which ends with the server.
             actix_rt::System::new().block_on(async move {
                 match build(listener, settings, site) {
                     Ok(server) => {
                         let _ = started_sender.send(Ok(server.handle()));
                         if let Err(error) = server.await {
-                            tracing::error!(%error, "the http server failed");
+                            tracing::error!(%error, "http server failed");
                         }
                     }
                     Err(error) => {
@@ -157,36 +163,36 @@ impl Server {
         Ok(Server { address, handle, thread, has_ended })
     }
 
-    /// The address that it listens on; the real port, where the configured one was 0.
+    /// Returns the listening address, with the actual port if the configured port was 0.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Turns true when the server has ended, by itself or because it was stopped.
+    /// Returns a flag that becomes `true` when the server exits for any reason.
     #[must_use]
     pub fn has_ended(&self) -> watch::Receiver<bool> {
         self.has_ended.clone()
     }
 
-    /// Accepts no connection from now on.
+    /// Stops accepting connections.
     pub async fn pause(&self) {
         self.handle.pause().await;
     }
 
-    /// Lets answers that are under way end, for a second at most, and stops.
+    /// Stops the server, waiting up to one second for in-flight responses.
     pub async fn stop(self) {
         self.handle.stop(true).await;
         let mut has_ended = self.has_ended;
-        // An error means that the thread is gone, which is what is waited for.
+        // An error also means that the thread has exited.
         let _ = has_ended.wait_for(|has_ended| *has_ended).await;
         if self.thread.join().is_err() {
-            tracing::error!("the http server's thread panicked");
+            tracing::error!("http server thread panicked");
         }
     }
 }
 
-/// Says that the thread has ended, also when it panics.
+/// Signals on drop that the thread has exited, even after a panic.
 struct ThreadEnd(watch::Sender<bool>);
 
 impl Drop for ThreadEnd {
@@ -195,7 +201,7 @@ impl Drop for ThreadEnd {
     }
 }
 
-/// Makes the server, which runs once it is awaited.
+/// Builds the server. It runs when awaited.
 pub(super) fn build<R, C>(listener: TcpListener, settings: Settings, site: Site<R, C>) -> Result<actix_web::dev::Server, ServerError>
 where
     R: Fn(&mut web::ServiceConfig) + Clone + Send + 'static,
@@ -206,7 +212,7 @@ where
     let on_connect = Arc::new(on_connect);
     let cores = || std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     let workers = if settings.workers > 0 { settings.workers } else { cores() };
-    // It counts for the process; only handshakes under way take a place.
+    // This setting is process-wide and only counts handshakes in progress.
     max_concurrent_tls_connect(HANDSHAKES_MAX);
     let (body_timeout, header_timeout, keep_alive) = (settings.body_timeout, settings.header_timeout, settings.keep_alive);
     let manners = Arc::new(settings.manners);
@@ -217,7 +223,7 @@ where
             async move { exchange(&manners, request, next).await }
         });
         let bound_body = from_fn(move |request, next| bound_body(body_timeout, request, next));
-        // The last one wrapped is the first one called.
+        // The last middleware added runs first.
         let app = App::new().wrap(exchange).wrap(bound_body).wrap(from_fn(measure));
         let app = app.configure(routes.clone()).default_service(web::to(problem::no_route));
         Shared::new(map_config(app.into_factory(), |()| AppConfig::default()))
@@ -226,7 +232,7 @@ where
         .disable_signals()
         .shutdown_timeout(STOP_TIMEOUT_SECS)
         .workers(workers)
-        // It counts for each worker; connections go to the workers in turn.
+        // The limit is per worker, and connections are distributed round-robin.
         .max_concurrent_connections((settings.sockets_max / workers).max(1));
     let builder = match settings.tls {
         Some(certificate) => {
@@ -251,7 +257,7 @@ where
     Ok(builder.run())
 }
 
-/// HTTP/1.1, over whatever kind of socket.
+/// Configures HTTP/1.1 for any socket type.
 fn http<T, S>(header_timeout: Duration, keep_alive: Duration) -> HttpServiceBuilder<T, S, ExpectHandler, UpgradeHandler>
 where
     S: ServiceFactory<Request, Config = ()>,
@@ -262,7 +268,8 @@ where
     HttpServiceBuilder::default()
         .client_request_timeout(header_timeout)
         .client_disconnect_timeout(DISCONNECT_TIMEOUT)
-        // A client that closed its side is gone. Else one of a stream, which never writes, would be noticed at the second heartbeat only.
+        // Treat a half-closed connection as closed. Otherwise a stream client, which never writes, would only be
+        // detected as gone at the second heartbeat.
         .h1_allow_half_closed(false)
         .keep_alive(keep_alive)
         .h1_write_buffer_size(WRITE_BUFFER_BYTES)

@@ -1,4 +1,4 @@
-//! What is set on every accepted socket, before a byte of it is read.
+//! Socket options applied to every accepted connection before it is read.
 
 use actix_tls::accept::rustls_0_23::TlsStream;
 use actix_web::dev::Extensions;
@@ -13,11 +13,12 @@ use tracing::debug;
 use crate::edge::socket_handle::{SocketHandle, SocketHandles};
 use crate::owner::limits::Limits;
 
-/// Connections that get a second handle on their socket. A node with 10,000 connections must do with 20,000 file descriptors, which some systems grant at most.
+/// Limit on connections that get a duplicate socket handle. Each costs a file descriptor, and a node with 10,000
+/// connections must fit in the 20,000 descriptors that some systems allow.
 const SECOND_HANDLES_MAX: usize = 4_096;
 
-/// What the server does with each new connection: bounds what the kernel keeps for a client that doesn't read, and gives connections a second handle on their
-/// socket, by which they can be ended from outside.
+/// Returns the hook for new connections. It limits kernel buffering for clients that do not read, and attaches a
+/// duplicate socket handle through which another task can close the connection.
 pub fn on_connect(limits: &Limits) -> impl Fn(&dyn Any, &mut Extensions) + Send + Sync + 'static {
     let handles = SocketHandles::new(SECOND_HANDLES_MAX);
     let (send_buffer_bytes, write_timeout) = (limits.send_buffer_bytes, Duration::from_millis(limits.write_timeout_ms));
@@ -30,8 +31,8 @@ pub fn on_connect(limits: &Limits) -> impl Fn(&dyn Any, &mut Extensions) + Send 
                 data.insert::<Arc<SocketHandle>>(Arc::new(handle));
             }
             Ok(None) => {}
-            // The client may be gone already; the connection will show it.
-            Err(error) => debug!(%error, "a new socket can't be set up"),
+            // The client may already have disconnected, which the connection will detect.
+            Err(error) => debug!(%error, "failed to configure socket"),
         }
     }
 }
@@ -40,7 +41,7 @@ fn prepare(tcp: &TcpStream, send_buffer_bytes: usize, write_timeout: Duration) -
     let socket = SockRef::from(tcp);
     socket.set_tcp_nodelay(true)?;
     socket.set_send_buffer_size(send_buffer_bytes)?;
-    // It also ends a connection whose client keeps its window closed.
+    // This also closes a connection whose client keeps its TCP receive window at zero.
     #[cfg(target_os = "linux")]
     socket.set_tcp_user_timeout(Some(write_timeout))?;
     #[cfg(not(target_os = "linux"))]

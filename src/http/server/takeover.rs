@@ -1,5 +1,5 @@
-//! A socket that changes hands: a route answers 101, and says with that who takes the socket. What HTTP kept for it (two buffers of 8 KiB above all) goes, so that an idle
-//! connection costs little. Knows nothing of what is said on the socket then.
+//! Hands a socket from the HTTP stack to a new handler after a 101 response. This frees the HTTP state, mainly two 8
+//! KiB buffers, so that idle connections stay cheap. This module is independent of the protocol that follows.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -15,45 +15,45 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::edge::frames::Received;
 
-/// What one read takes at most; all sockets of a thread read into one buffer.
+/// Size of the read buffer, which all sockets on a thread share.
 const READ_BYTES: usize = 16 * 1024;
 
 thread_local! {
     static READ: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into_boxed_slice());
 }
 
-/// What goes out. The connection ends with it.
+/// The outgoing byte stream. The connection closes when it ends.
 pub type Sent = Pin<Box<dyn Stream<Item = Result<Bytes, actix_web::Error>>>>;
 
 type Take = Box<dyn FnOnce(Received) -> Sent>;
 
-/// Who takes the socket after an answer. In the extensions of that answer.
+/// The handler that takes over the socket. Stored in the extensions of a 101 response.
 pub struct Takeover(Cell<Option<Take>>);
 
 impl Takeover {
-    /// Adds it to a 101.
+    /// Attaches the handler to a 101 response.
     pub fn add(response: &mut HttpResponse, take: impl FnOnce(Received) -> Sent + 'static) {
         response.extensions_mut().insert(Takeover(Cell::new(Some(Box::new(take)))));
     }
 
-    /// Whoever it is; nobody, the second time.
+    /// Takes the handler. Later calls return `None`.
     pub(crate) fn taker(&self) -> Option<Take> {
         self.0.take()
     }
 }
 
-/// A socket in new hands: reads when asked to, writes what goes out, and ends with it.
+/// Drives a socket after a takeover: reads on demand, writes the outgoing stream and closes when that stream ends.
 pub(crate) struct Pump<T> {
     socket: Rc<RefCell<T>>,
     out: Sent,
-    /// What is being written.
+    /// The chunk being written.
     chunk: Bytes,
     is_flushed: bool,
     is_over: bool,
 }
 
 impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Pump<T> {
-    /// `first` is what goes out before all else, and `rest` what came in behind the request.
+    /// `first` is written before anything else. `rest` holds the bytes already received after the request.
     pub(crate) fn new(socket: T, (first, rest): (Bytes, Bytes), take: Take) -> Pump<T> {
         let socket = Rc::new(RefCell::new(socket));
         let out = take(Box::pin(Reader { socket: Rc::clone(&socket), rest }));
@@ -70,7 +70,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Pump<T> {
             self.chunk.advance(written);
             self.is_flushed = false;
         }
-        // Not to keep the allocation that it was a part of.
+        // Release the allocation that the empty chunk still references.
         self.chunk = Bytes::new();
         Poll::Ready(Ok(()))
     }
@@ -87,7 +87,8 @@ impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Pump<T> {
 impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Future for Pump<T> {
     type Output = io::Result<()>;
 
-    /// A socket that takes nothing holds back what goes out, and with it whoever speaks there: who cuts such a client must do it from outside.
+    /// A blocked socket stops the outgoing stream from being polled, which also stalls its actor. Such a client must be
+    /// disconnected from another task.
     fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<io::Result<()>> {
         loop {
             ready!(self.poll_chunk(task))?;
@@ -99,7 +100,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Future for Pump<T> {
                 Poll::Ready(Some(Ok(chunk))) => self.chunk = chunk,
                 Poll::Ready(Some(Err(_)) | None) => self.is_over = true,
                 Poll::Pending => {
-                    // Its errors are seen by whoever reads.
+                    // The reading side will see any socket error.
                     let _ = self.poll_flush(task);
                     return Poll::Pending;
                 }
@@ -108,7 +109,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin + 'static> Future for Pump<T> {
     }
 }
 
-/// What comes in, read when it is asked for.
+/// The incoming byte stream, read on demand.
 struct Reader<T> {
     socket: Rc<RefCell<T>>,
     rest: Bytes,
@@ -146,7 +147,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_came_behind_the_request_is_read_first_and_the_answer_goes_out_first() {
+    async fn pump_handles_buffered_bytes_first() {
         let (near, mut far) = tokio::io::duplex(64);
         let pump = Pump::new(near, (Bytes::from_static(b"101 "), Bytes::from_static(b"rest ")), Box::new(echo));
         let client = async move {
@@ -157,21 +158,21 @@ mod tests {
             far.write_all(b"end").await.unwrap();
             let mut rest = Vec::new();
             far.read_to_end(&mut rest).await.unwrap();
-            assert!(rest.is_empty(), "it ends with who took it");
+            assert!(rest.is_empty(), "the connection closes with the outgoing stream");
         };
         let (pumped, ()) = tokio::join!(pump, client);
         pumped.unwrap();
     }
 
     #[tokio::test]
-    async fn a_client_that_reads_nothing_holds_back_what_goes_out() {
+    async fn pump_applies_backpressure() {
         let (near, mut far) = tokio::io::duplex(8);
         let endless = |_: Received| -> Sent { Box::pin(futures_util::stream::repeat_with(|| Ok(Bytes::from_static(b"0123456789")))) };
         let mut pump = Box::pin(Pump::new(near, (Bytes::new(), Bytes::new()), Box::new(endless)));
         let mut heard = [0; 30];
         assert!(futures_util::poll!(&mut pump).is_pending());
         tokio::select! {
-            _ = &mut pump => panic!("it has no end"),
+            _ = &mut pump => panic!("the stream is endless"),
             read = far.read_exact(&mut heard) => drop(read.unwrap()),
         }
         assert_eq!(&heard, b"012345678901234567890123456789");

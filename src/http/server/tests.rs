@@ -1,4 +1,4 @@
-//! Tests of the server over real sockets: what it answers, what it puts up with, and how it ends.
+//! Tests of the server over real sockets: responses, timeouts, TLS and shutdown.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -10,7 +10,7 @@ use super::*;
 use crate::http::server::tls;
 
 impl Settings {
-    /// Those of a small server that waits 5 s for everything.
+    /// Returns settings for a small server with 5 s timeouts.
     pub(in crate::http) fn patient() -> Settings {
         let seconds = Duration::from_secs(5);
         Settings {
@@ -43,7 +43,7 @@ async fn start_at(address: SocketAddr, settings: Settings) -> Server {
     Server::start(listener, settings, Site::new(routes, |_, _| {})).await.unwrap()
 }
 
-/// Sends this, and reads until the server closes.
+/// Sends a raw request and reads until the server closes the connection.
 fn exchange(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
@@ -58,7 +58,7 @@ fn get(address: SocketAddr, path: &str) -> String {
 }
 
 #[test]
-fn a_node_that_does_not_serve_yet_refuses_at_once_and_keeps_its_address() {
+fn bind_reserves_address_without_listening() {
     let listener = bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let address = listener.local_addr().unwrap();
     assert_eq!(TcpStream::connect(address).unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
@@ -66,7 +66,7 @@ fn a_node_that_does_not_serve_yet_refuses_at_once_and_keeps_its_address() {
 }
 
 #[actix_web::test]
-async fn requests_are_counted_by_their_route_and_never_by_their_path() {
+async fn metrics_use_route_pattern_not_path() {
     crate::telemetry::install_metrics().unwrap();
     let server = start(settings()).await;
     let found = get(server.address(), "/users/planted-name");
@@ -81,17 +81,17 @@ async fn requests_are_counted_by_their_route_and_never_by_their_path() {
 }
 
 #[actix_web::test]
-async fn who_speaks_of_an_upgrade_and_wants_no_websocket_is_answered_as_anybody() {
+async fn non_websocket_upgrade_gets_normal_response() {
     let server = start(settings()).await;
     let ask = |method: &str, more: &str| {
         exchange(server.address(), &format!("{method} /users/u1 HTTP/1.1\r\nHost: engage\r\nConnection: upgrade\r\n{more}\r\n"))
     };
-    // As proxies say it with everything, and as clients do that would speak HTTP/2.
+    // Some proxies send this with every request, and so do clients that offer HTTP/2.
     for more in ["", "Upgrade: h2c\r\n"] {
         let (get, head) = (ask("GET", more), ask("HEAD", more));
         assert!(get.starts_with("HTTP/1.1 200") && get.ends_with("\r\n\r\nhere"), "{get}");
         assert!(head.starts_with("HTTP/1.1 200") && head.contains("content-length: 4") && head.ends_with("\r\n\r\n"), "{head}");
-        assert!(get.contains("connection: close") && head.contains("connection: close"), "it is the last answer there: {get}");
+        assert!(get.contains("connection: close") && head.contains("connection: close"), "the response announces the close: {get}");
     }
     let handshake = ask("HEAD", "Upgrade: websocket\r\n");
     assert!(handshake.starts_with("HTTP/1.1 4"), "{handshake}");
@@ -99,7 +99,7 @@ async fn who_speaks_of_an_upgrade_and_wants_no_websocket_is_answered_as_anybody(
 }
 
 #[actix_web::test]
-async fn a_client_that_does_not_finish_the_head_of_its_request_is_cut() {
+async fn incomplete_headers_time_out() {
     let server = start(Settings { header_timeout: Duration::from_millis(200), ..settings() }).await;
     let answer = exchange(server.address(), "GET / HTTP/1.1\r\nHost: eng");
     assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
@@ -107,7 +107,7 @@ async fn a_client_that_does_not_finish_the_head_of_its_request_is_cut() {
 }
 
 #[actix_web::test]
-async fn a_client_that_does_not_finish_its_body_is_cut() {
+async fn incomplete_body_times_out() {
     let server = start(Settings { body_timeout: Duration::from_millis(200), ..settings() }).await;
     let post = |body: &str| format!("POST /length HTTP/1.1\r\nHost: engage\r\nContent-Length: 10\r\nConnection: close\r\n\r\n{body}");
     let whole = exchange(server.address(), &post("0123456789"));
@@ -120,14 +120,14 @@ async fn a_client_that_does_not_finish_its_body_is_cut() {
 }
 
 #[actix_web::test]
-async fn a_server_that_stopped_has_let_go_of_its_address() {
+async fn stop_releases_address() {
     // This socket never listens. It keeps the kernel from assigning the port to another test after the stop.
     let reserved = tokio::net::TcpSocket::new_v4().unwrap();
     reserved.set_reuseaddr(true).unwrap();
     reserved.bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let server = start_at(reserved.local_addr().unwrap(), settings()).await;
     let (address, mut has_ended) = (server.address(), server.has_ended());
-    // A connection that stays open must not hold it up.
+    // An open connection must not delay the stop.
     let mut idle = TcpStream::connect(address).unwrap();
     idle.write_all(b"GET / HTTP/1.1\r\nHost: engage\r\n\r\n").unwrap();
     let mut first = [0; 1];
@@ -139,7 +139,7 @@ async fn a_server_that_stopped_has_let_go_of_its_address() {
 }
 
 #[actix_web::test]
-async fn an_address_in_use_is_named() {
+async fn bind_error_names_address() {
     let taken = bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let error = bind(taken.local_addr().unwrap()).unwrap_err().to_string();
     assert!(error.contains(&taken.local_addr().unwrap().to_string()) && error.contains("http.listen"), "{error}");
@@ -150,7 +150,7 @@ fn test_file(name: &str) -> std::path::PathBuf {
 }
 
 #[actix_web::test]
-async fn with_a_certificate_the_server_speaks_tls_only() {
+async fn tls_server_rejects_plain_http() {
     let config = tls::Certificate::read(&test_file("cert.pem"), &test_file("key.pem")).unwrap();
     let server = start(Settings { tls: Some(config), ..settings() }).await;
     // Another test may have installed it.
@@ -165,11 +165,11 @@ async fn with_a_certificate_the_server_speaks_tls_only() {
 }
 
 #[test]
-fn a_certificate_or_key_that_can_not_be_used_is_named() {
+fn tls_errors_name_the_file() {
     let (cert, key) = (test_file("cert.pem"), test_file("key.pem"));
     let error_of = |cert: &Path, key: &Path| tls::Certificate::read(cert, key).unwrap_err().to_string();
     let swapped = error_of(&key, &cert);
-    assert!(swapped.contains("key.pem") && swapped.contains("no certificate in it"), "{swapped}");
+    assert!(swapped.contains("key.pem") && swapped.contains("contains no certificate"), "{swapped}");
     let no_key = error_of(&cert, &cert);
     assert!(no_key.contains("key") && no_key.contains("cert.pem") && no_key.contains("http.tls_key"), "{no_key}");
     assert!(error_of(Path::new("/nowhere.pem"), &key).contains("/nowhere.pem"));

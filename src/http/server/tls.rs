@@ -1,4 +1,4 @@
-//! TLS of the HTTP port: reads certificate and key, and says what is wrong with them.
+//! Loads and reloads the TLS certificate and key of the HTTP port.
 
 use arc_swap::ArcSwap;
 use rustls::ServerConfig;
@@ -12,18 +12,18 @@ use std::sync::Arc;
 
 use crate::telemetry;
 
-/// Why there is no TLS.
+/// An error loading the certificate or key.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    #[error("certificate {} can't be used: {reason}; hint: http.tls_cert names a PEM file with the certificate and its chain", path.display())]
+    #[error("cannot load certificate {}: {reason}; hint: http.tls_cert must be a PEM file with the certificate and its chain", path.display())]
     Certificate { path: PathBuf, reason: String },
-    #[error("key {} can't be used: {reason}; hint: http.tls_key names a PEM file with the private key", path.display())]
+    #[error("cannot load key {}: {reason}; hint: http.tls_key must be a PEM file with the private key", path.display())]
     Key { path: PathBuf, reason: String },
-    #[error("certificate {} and key {} can't be used: {reason}; hint: the key must be the certificate's", cert.display(), key.display())]
+    #[error("cannot use certificate {} with key {}: {reason}; hint: the key must match the certificate", cert.display(), key.display())]
     Pair { cert: PathBuf, key: PathBuf, reason: String },
 }
 
-/// The certificate that the node shows, which may be replaced while it runs.
+/// The server certificate. It can be reloaded at runtime.
 #[derive(Debug)]
 pub struct Certificate {
     cert: PathBuf,
@@ -41,20 +41,20 @@ impl Certificate {
         Ok(Arc::new(Certificate { cert: cert.to_owned(), key: key.to_owned(), current }))
     }
 
-    /// Reads them again: whoever connects from now on sees the new one.
+    /// Reloads the certificate and key. New connections use the new certificate.
     ///
     /// # Errors
-    /// [`TlsError`]; the one of before stays.
+    /// [`TlsError`]. The current certificate stays in use.
     pub fn read_again(&self) -> Result<(), TlsError> {
         self.current.store(Arc::new(certified(&self.cert, &self.key)?));
         Ok(())
     }
 
-    /// How a server speaks TLS with it.
+    /// Builds a rustls configuration that always presents the current certificate.
     #[must_use]
     pub fn server_config(self: Arc<Certificate>) -> ServerConfig {
         let builder = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider())).with_safe_default_protocol_versions();
-        builder.expect("invariant: the provider knows the default versions").with_no_client_auth().with_cert_resolver(self)
+        builder.expect("invariant: the provider supports the default TLS versions").with_no_client_auth().with_cert_resolver(self)
     }
 }
 
@@ -67,23 +67,23 @@ impl ResolvesServerCert for Certificate {
 fn certified(cert: &Path, key: &Path) -> Result<CertifiedKey, TlsError> {
     let bad_cert = |reason: String| TlsError::Certificate { path: cert.to_owned(), reason };
     let chain: Vec<CertificateDer<'static>> =
-        CertificateDer::pem_file_iter(cert).and_then(Iterator::collect).map_err(|error: pem::Error| bad_cert(words(&error)))?;
+        CertificateDer::pem_file_iter(cert).and_then(Iterator::collect).map_err(|error: pem::Error| bad_cert(describe(&error)))?;
     if chain.is_empty() {
-        return Err(bad_cert("there is no certificate in it".to_owned()));
+        return Err(bad_cert("the file contains no certificate".to_owned()));
     }
-    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| TlsError::Key { path: key.to_owned(), reason: words(&error) })?;
+    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| TlsError::Key { path: key.to_owned(), reason: describe(&error) })?;
     let bad_pair = |error: rustls::Error| TlsError::Pair { cert: cert.to_owned(), key: key.to_owned(), reason: error.to_string() };
     let certified = CertifiedKey::from_der(chain, private, &aws_lc_rs::default_provider()).map_err(bad_pair)?;
     telemetry::record_certificate("http", &certified.cert);
     Ok(certified)
 }
 
-/// An error of the PEM reader, never with what stands in the file.
-fn words(error: &pem::Error) -> String {
+/// Describes a PEM error without revealing the file's content.
+fn describe(error: &pem::Error) -> String {
     match error {
         pem::Error::Io(error) => error.to_string(),
-        pem::Error::NoItemsFound => "it holds nothing of the kind".to_owned(),
-        _ => "it is not valid PEM".to_owned(),
+        pem::Error::NoItemsFound => "the file contains no PEM item of the expected type".to_owned(),
+        _ => "the file is not valid PEM".to_owned(),
     }
 }
 
@@ -95,13 +95,13 @@ mod tests {
     use crate::telemetry::{Readings, install_metrics, names};
 
     #[test]
-    fn a_certificate_that_is_not_taken_is_not_the_one_that_is_watched() {
+    fn rejected_certificate_is_not_reported_in_metrics() {
         install_metrics().unwrap();
         let folder = tempfile::tempdir().unwrap();
         let (cert, key) = (folder.path().join("cert.pem"), folder.path().join("key.pem"));
-        let mut wanted = CertificateParams::new(vec!["engage.example".to_owned()]).unwrap();
-        wanted.not_after = date_time_ymd(2032, 3, 1);
-        std::fs::write(&cert, wanted.self_signed(&KeyPair::generate().unwrap()).unwrap().pem()).unwrap();
+        let mut params = CertificateParams::new(vec!["engage.example".to_owned()]).unwrap();
+        params.not_after = date_time_ymd(2032, 3, 1);
+        std::fs::write(&cert, params.self_signed(&KeyPair::generate().unwrap()).unwrap().pem()).unwrap();
         std::fs::write(&key, KeyPair::generate().unwrap().serialize_pem()).unwrap();
         assert!(matches!(Certificate::read(&cert, &key), Err(TlsError::Pair { .. })));
         let watched = Readings::now().sum(names::CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS, &[("kind", "http")]);

@@ -1,5 +1,5 @@
-//! Requests that ask for a WebSocket. The app answers them as it does all others; where its answer is a 101 that says who takes the socket, the socket changes hands
-//! (`takeover`), and what HTTP needed for it goes.
+//! Handles WebSocket upgrade requests. The app processes them like any other request. If it responds with a 101 that
+//! carries a [`Takeover`], the socket is handed over and the HTTP state is freed.
 
 use std::convert::Infallible;
 use std::fmt::Debug;
@@ -24,17 +24,18 @@ use tokio::time::timeout;
 use super::connection_slot;
 use super::takeover::{Pump, Takeover};
 
-/// What an answer other than a 101 may be long, and how long it may take: nobody asks for a stream in this way.
+/// Size and time limits for a response other than 101. Streaming responses are not supported on upgrade requests.
 const ANSWER_MAX_BYTES: usize = 256 * 1024;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Whether a request asks for a WebSocket. `Connection: upgrade` alone does not: proxies say it with every request, and clients that would speak HTTP/2 do, too.
+/// Returns whether the request asks for a WebSocket. `Connection: upgrade` alone is not enough: some proxies send it
+/// with every request, and so do clients that offer HTTP/2.
 pub(crate) fn is_asked(head: &RequestHead) -> bool {
     let mut protocols = head.headers.get_all(UPGRADE).filter_map(|value| value.to_str().ok());
     head.upgrade() && protocols.any(|protocols| protocols.to_ascii_lowercase().contains("websocket"))
 }
 
-/// An app of which a worker makes one service, for all requests.
+/// An app factory that builds one service per worker, shared by normal and upgrade requests.
 pub(crate) struct Shared<F: ServiceFactory<Request>> {
     factory: Rc<F>,
     made: Rc<OnceCell<Rc<F::Service>>>,
@@ -69,7 +70,7 @@ where
     }
 }
 
-/// For `HttpServiceBuilder::upgrade`.
+/// Service factory for `HttpServiceBuilder::upgrade`.
 pub(crate) struct Upgrades<F: ServiceFactory<Request>, B> {
     app: Shared<F>,
     body: PhantomData<fn() -> B>,
@@ -103,7 +104,7 @@ where
     }
 }
 
-/// Nothing goes wrong that anybody could be told.
+/// The uninhabited error type of the upgrade service, which has no way to report errors to the client.
 #[derive(Debug)]
 pub(crate) struct Never(Infallible);
 
@@ -119,7 +120,7 @@ impl From<Never> for Response<BoxBody> {
     }
 }
 
-/// What is done with one such request.
+/// The service that handles upgrade requests.
 pub(crate) struct Upgrade<S, B> {
     app: Rc<S>,
     body: PhantomData<fn() -> B>,
@@ -149,27 +150,27 @@ where
             let parts = framed.into_parts();
             let taker = response.extensions().get::<Takeover>().and_then(Takeover::taker);
             let Some(taker) = taker else {
-                // A client that is gone needs no answer.
+                // Ignore failures, which mean that the client is gone.
                 let _ = timeout(ANSWER_TIMEOUT, answer_and_close(response, parts)).await;
                 return Ok(());
             };
             let (socket, first, rest) = head(response, parts);
             let pump = Pump::new(socket, (first, rest), taker);
-            // A client that broke off is known to whoever took the socket.
+            // The socket's new handler detects disconnects itself.
             connection_slot::then(Box::pin(async move { drop(pump.await) }));
             Ok(())
         })
     }
 }
 
-/// The head of a 101 as bytes, and what came in behind the request.
+/// Returns the socket, the encoded 101 response and any bytes received after the request.
 fn head<T>(response: Response<BoxBody>, parts: FramedParts<T, Codec>) -> (T, Bytes, Bytes) {
     let FramedParts { io, mut codec, read_buf, .. } = parts;
     let mut out = BytesMut::new();
     let (head, _) = response.into_parts();
-    // It writes into memory.
+    // Encoding into memory cannot fail.
     let _ = codec.encode(Message::Item((head, BodySize::Stream)), &mut out);
-    // Copies, so that the buffers that they stand in can go.
+    // Copy the bytes so that the larger buffers can be freed.
     (io, Bytes::copy_from_slice(&out), Bytes::copy_from_slice(&read_buf))
 }
 

@@ -1,4 +1,4 @@
-//! Campaigns between the shards.
+//! Tests of campaign consistency across shards.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,21 +18,21 @@ use crate::ledger::model::ids::{EngagementId, ShardId};
 use crate::ports::Read as _;
 
 #[tokio::test(start_paused = true)]
-async fn a_campaign_that_is_made_while_the_shards_are_compared_stays_on_all_of_them() {
+async fn campaign_created_during_reconciliation_survives() {
     let node = node();
     let id = EngagementId::parse("nps").unwrap();
     let engagement = Engagement::new(id.clone(), Payload(Bytes::from_static(b"{}")));
-    let wanted =
+    let spec =
         CampaignSpec { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false };
-    let put = Command::ChangeCampaign { id, change: Change::Put(Box::new(wanted)) };
-    node.read.change(|facts| facts.told_meanwhile = Some(put));
+    let put = Command::ChangeCampaign { id, change: Change::Put(Box::new(spec)) };
+    node.read.change(|facts| facts.after_next_read = Some(put));
     let parts = campaigns::CampaignsParts {
         users: node.users.clone(),
         read: node.read.clone(),
         owners: node.members.clone(),
         keep: Millis(3_600_000),
     };
-    // The shards are compared once: later they would be brought what they lack, and ask everybody again.
+    // Allow only one reconciliation. A later one would restore a lost campaign and offer it to all users again.
     timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).tend()).await.unwrap_err();
     for shard in (0..SHARD_COUNT).map(ShardId) {
         assert_eq!(node.read.campaigns(shard, &CampaignFilter::All).await.unwrap().len(), 1, "shard {shard}");
@@ -40,12 +40,12 @@ async fn a_campaign_that_is_made_while_the_shards_are_compared_stays_on_all_of_t
 }
 
 #[actix_web::test]
-async fn a_change_that_the_first_shard_has_committed_is_never_said_to_be_undone() {
-    for (shard, advice) in [(0, "nothing was done"), (SHARD_COUNT - 1, "it may or may not have been done")] {
+async fn partial_commit_is_reported_as_uncertain() {
+    for (shard, advice) in [(0, "the request was not applied"), (SHARD_COUNT - 1, "may or may not have been applied")] {
         let node = node();
         node.users.leaderless.lock().unwrap().insert(ShardId(shard));
-        let wanted = json!({"engagement": {"payload": {}}, "audience": "everyone"});
-        let problem = send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(wanted)).await.problem(503, "unavailable");
+        let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
+        let problem = send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.problem(503, "unavailable");
         assert!(problem["detail"].as_str().unwrap().contains(advice), "shard {shard}: {problem}");
         let is_made = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
         assert_eq!(is_made, shard != 0);

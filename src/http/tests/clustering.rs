@@ -1,4 +1,4 @@
-//! The cluster routes: what they show, whom they drain and take out, and where a shard is copied.
+//! Tests of the cluster routes: status, metrics, drain, removal and backup.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ const DRAIN: &str = "/v1/cluster/nodes/n2/drain";
 const REMOVE: &str = "/v1/cluster/nodes/n2";
 
 #[actix_web::test]
-async fn the_cluster_is_shown_with_names_states_and_lags() {
+async fn cluster_lists_nodes_and_shards() {
     let node = node();
     let answer = send(&node, admin(Method::GET, "/v1/cluster")).await;
     assert_eq!(answer.status, 200);
@@ -38,7 +38,7 @@ async fn the_cluster_is_shown_with_names_states_and_lags() {
 }
 
 #[actix_web::test]
-async fn what_all_nodes_measure_is_shown_and_who_gives_no_answer_has_no_figures() {
+async fn figures_are_null_for_unreachable_nodes() {
     let node = node();
     let answer = send(&node, admin(Method::GET, "/v1/cluster/figures")).await;
     assert_eq!((answer.status.as_u16(), answer.header("cache-control")), (200, "no-store"));
@@ -51,16 +51,16 @@ async fn what_all_nodes_measure_is_shown_and_who_gives_no_answer_has_no_figures(
     assert_eq!(second["figures"]["shards"][0]["lags"], json!({"n3": 40, "node-77": 2}));
     assert_eq!(second["figures"]["bounds"]["replication"], 3);
     let cursor = Cursor::parse(figures["outcomes_cursor"].as_str().unwrap(), 3).unwrap();
-    assert_eq!(cursor.positions(), [10, 20, 30], "behind the newest of every shard");
+    assert_eq!(cursor.positions(), [10, 20, 30], "the cursor is after the newest outcome of every shard");
 
     node.members.view.lock().unwrap().nodes[2].state = NodeState::Unreachable;
     let figures = send(&node, admin(Method::GET, "/v1/cluster/figures")).await.json();
     assert_eq!(figures["nodes"][2], json!({"name": "n3", "id": 3, "clock_ahead_ms": null, "figures": null}));
-    assert_eq!(figures["outcomes_cursor"], json!(null), "where the shard of n3 ends is not known");
+    assert_eq!(figures["outcomes_cursor"], json!(null), "the position of n3's shard is unknown");
 }
 
 #[actix_web::test]
-async fn the_replicas_of_the_node_that_is_asked_are_shown_with_their_hashes() {
+async fn replicas_include_state_hashes() {
     let node = node();
     let answer = send(&node, admin(Method::GET, "/v1/cluster/replicas")).await;
     let expected = json!({"node": "n1", "replicas": [{"shard": 2, "applied_index": 90, "state_hash": "00000000000000ab"}]});
@@ -72,7 +72,7 @@ async fn the_replicas_of_the_node_that_is_asked_are_shown_with_their_hashes() {
 }
 
 #[actix_web::test]
-async fn what_is_not_known_is_null_and_a_node_that_is_gone_has_a_number() {
+async fn cluster_handles_unknown_values_and_removed_nodes() {
     let node = node();
     {
         let mut view = node.members.view.lock().unwrap();
@@ -87,7 +87,7 @@ async fn what_is_not_known_is_null_and_a_node_that_is_gone_has_a_number() {
 }
 
 #[actix_web::test]
-async fn a_drain_and_a_remove_are_answered_202_each_time() {
+async fn drain_and_remove_are_idempotent() {
     let node = node();
     for _ in 0..2 {
         let drained = send(&node, admin(Method::POST, DRAIN)).await;
@@ -99,16 +99,16 @@ async fn a_drain_and_a_remove_are_answered_202_each_time() {
 }
 
 #[actix_web::test]
-async fn a_change_that_the_cluster_refuses_says_why_and_what_to_do() {
+async fn rejected_membership_change_has_reason_and_hint() {
     let node = node();
     let cases = [
         (MembershipError::NotDrained, 409, "not_drained", "hint: drain it first"),
-        (MembershipError::LastNode, 409, "last_node", "hint: have another one join first"),
+        (MembershipError::LastNode, 409, "last_node", "hint: join another node first"),
         (MembershipError::WouldLoseMajority { shard: ShardId(5) }, 409, "loses_majority", "shard 5"),
         (MembershipError::Unavailable, 503, "unavailable", "hint: try again"),
     ];
-    for (refusal, status, code, said) in cases {
-        *node.members.refuses.lock().unwrap() = Some(refusal);
+    for (error, status, code, said) in cases {
+        *node.members.rejection.lock().unwrap() = Some(error);
         for (method, path) in [(Method::POST, DRAIN), (Method::DELETE, REMOVE)] {
             let answer = send(&node, admin(method, path)).await;
             let problem = answer.problem(status, code);
@@ -122,16 +122,16 @@ async fn a_change_that_the_cluster_refuses_says_why_and_what_to_do() {
 }
 
 #[actix_web::test]
-async fn where_nodes_speak_tls_they_lead_to_each_other_by_it() {
+async fn backup_redirect_uses_https_with_tls() {
     let node = node();
-    let cluster = Arc::into_inner(node.cluster).expect("nobody else has it").with_scheme("https");
+    let cluster = Arc::into_inner(node.cluster).expect("the test holds the only reference").with_scheme("https");
     let node = FakeNode { cluster: Arc::new(cluster), ..node };
     let elsewhere = send(&node, admin(Method::GET, "/v1/cluster/backup?shard=2")).await;
     assert_eq!(elsewhere.header("location"), "https://127.0.0.1:7420/v1/cluster/backup?shard=2");
 }
 
 #[actix_web::test]
-async fn a_shard_is_copied_by_its_owner_and_the_others_say_who_that_is() {
+async fn backup_is_served_by_owner_or_redirected() {
     let node = node();
     let copied = send(&node, admin(Method::GET, "/v1/cluster/backup?shard=0")).await;
     assert_eq!((copied.status.as_u16(), copied.header("content-type")), (200, "application/octet-stream"));
@@ -143,7 +143,7 @@ async fn a_shard_is_copied_by_its_owner_and_the_others_say_who_that_is() {
 }
 
 #[actix_web::test]
-async fn a_copy_names_a_shard_that_there_is() {
+async fn backup_requires_valid_shard() {
     let node = node();
     for query in ["", "?shard=3", "?shard=-1", "?shard=x"] {
         let problem = send(&node, admin(Method::GET, &format!("/v1/cluster/backup{query}"))).await.problem(400, "bad_request");

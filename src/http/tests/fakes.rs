@@ -1,4 +1,4 @@
-//! Stand-ins for the rest of the node, for tests of the routes: actors that answer what they are told to, and a ledger that shows what was put into it.
+//! Fakes for the route tests: user actors with scripted replies, and a ledger that returns preset data.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -28,35 +28,36 @@ use crate::http::state::{Api, ApiParts, CallError, Users};
 
 use super::members::FakeMembers;
 
-/// The shards of the fake ledger; a user's shard is the length of the id.
+/// Number of fake shards. A user's shard is the length of the ID modulo this count.
 pub const SHARD_COUNT: u16 = 3;
 
-/// An answer for each user.
+/// Computes the reply for a user.
 type AnswerEach = fn(&UserId) -> Result<Reply, CallError>;
 
-/// Actors that answer from a list, and keep what they were asked.
+/// Fake user actors that return scripted replies and record the commands they receive.
 #[derive(Default)]
 pub struct FakeUsers {
     answers: Mutex<VecDeque<Result<Reply, CallError>>>,
     pub asked: Mutex<Vec<Command>>,
-    /// What the shards' own commands change.
+    /// Ledgers to which shard-level commands are applied.
     shards: Mutex<BTreeMap<ShardId, Ledger>>,
-    /// How far readers are, by their own word: those ledgers have no outcomes, and would believe nobody who has read some.
+    /// Saved reader positions. They are kept separately because the ledgers above have no outcomes and would not accept
+    /// them.
     read_up_to: Mutex<BTreeMap<(ShardId, ReaderName), u64>>,
     pub notices: Mutex<Vec<(UserId, EngagementId, Payload, Targets)>>,
-    /// Shards without a leader: they take no commands of their own.
+    /// Shards that have no leader and reject shard-level commands.
     pub leaderless: Mutex<BTreeSet<ShardId>>,
-    /// Answers each publish by its user, when the list is empty.
+    /// Fallback for when the scripted replies run out.
     by_user: Mutex<Option<AnswerEach>>,
 }
 
 impl FakeUsers {
-    /// Answers the next call so.
+    /// Queues the reply to the next call.
     pub fn will_answer(&self, answer: Result<Reply, CallError>) {
         self.answers.lock().unwrap().push_back(answer);
     }
 
-    /// Answers all other calls so.
+    /// Sets the fallback for calls without a queued reply.
     pub fn will_answer_each(&self, answer: AnswerEach) {
         *self.by_user.lock().unwrap() = Some(answer);
     }
@@ -71,13 +72,13 @@ impl FakeUsers {
 #[async_trait]
 impl Users for FakeUsers {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        let user = command.user().expect("the API sends no command of a shard").clone();
+        let user = command.user().expect("the command belongs to a user").clone();
         self.asked.lock().unwrap().push(command);
         let reply = self.answer(&user)?;
         Ok(Applied { at: LedgerTime(1), reply, effects: Vec::new() })
     }
 
-    /// Takes a moment, in which others call.
+    /// Yields first, so that concurrent calls interleave.
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
         tokio::task::yield_now().await;
         if self.leaderless.lock().unwrap().contains(&shard) {
@@ -97,31 +98,31 @@ impl Users for FakeUsers {
     }
 }
 
-/// What a shard's outcome log holds.
+/// A shard's outcome log.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
-    /// How many were dropped from its old end.
+    /// Number of outcomes dropped from the start of the log.
     pub dropped: u64,
     pub kept: Vec<Outcome>,
 }
 
-/// What the fake ledger holds.
+/// The data in the fake ledger.
 #[derive(Default)]
 pub struct Facts {
     pub users: BTreeMap<UserId, UserView>,
     pub deliveries: BTreeMap<UserId, Vec<DeliveryView>>,
     pub logs: [Log; SHARD_COUNT as usize],
-    /// Where publishes are tried.
+    /// Ledger used for dry runs.
     pub ledger: Ledger,
-    /// Nothing can be read.
+    /// Makes all reads fail.
     pub is_down: bool,
-    /// Reads of outcomes so far.
+    /// Number of outcome reads so far.
     pub outcome_reads: u64,
-    /// What all shards are told right after the next read of campaigns.
-    pub told_meanwhile: Option<Command>,
+    /// A command to apply to all shards right after the next campaign read.
+    pub after_next_read: Option<Command>,
 }
 
-/// A ledger to read from.
+/// A fake implementation of ledger reads.
 pub struct FakeRead {
     users: Arc<FakeUsers>,
     facts: Mutex<Facts>,
@@ -134,13 +135,13 @@ impl FakeRead {
         if facts.is_down { Err(ReadError) } else { Ok(facts) }
     }
 
-    /// Changes what it holds.
+    /// Modifies the data and notifies watchers.
     pub fn change(&self, change: impl FnOnce(&mut Facts)) {
         change(&mut self.facts.lock().unwrap());
         self.changed.send_modify(|count| *count += 1);
     }
 
-    /// Adds an outcome of a user, at this time.
+    /// Appends an `offered` outcome for a user at time `at`.
     pub fn happened(&self, user: &str, id: &str, at: u64) {
         let user = UserId::parse(user).unwrap();
         let shard = usize::from(self.shard_of(&user).0);
@@ -150,12 +151,12 @@ impl FakeRead {
         self.change(|facts| facts.logs[shard].kept.push(outcome));
     }
 
-    /// How often outcomes were read.
+    /// Returns the number of outcome reads so far.
     pub fn outcome_reads(&self) -> u64 {
         self.facts.lock().unwrap().outcome_reads
     }
 
-    /// Has `other` happen each ms for a second, and tells how often each shard was read meanwhile.
+    /// Appends an `other` outcome every millisecond for one second, and returns the number of reads per shard.
     pub async fn reads_of_a_busy_second(&self) -> u64 {
         let before = self.outcome_reads();
         let happens = async {
@@ -186,7 +187,7 @@ impl Read for FakeRead {
     async fn deliveries(&self, user: &UserId, after: u64, limit: usize) -> Result<Vec<DeliveryView>, ReadError> {
         let facts = self.facts()?;
         let mut views: Vec<_> = facts.deliveries.get(user).into_iter().flatten().filter(|view| view.sequence > after).cloned().collect();
-        // As the ledger does it: the devices of one engagement are not torn apart.
+        // Like the real ledger, keep all devices of an engagement on one page.
         if let Some(last) = views.get(limit - 1).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
         }
@@ -244,7 +245,7 @@ impl Read for FakeRead {
     }
 
     async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        let told = self.facts()?.told_meanwhile.take();
+        let told = self.facts()?.after_next_read.take();
         let mut shards = self.users.shards.lock().unwrap();
         let found = shards.get(&shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();
         if let Some(command) = told {
@@ -259,7 +260,6 @@ impl Read for FakeRead {
         self.facts().map(|facts| facts.ledger.merges())
     }
 
-    /// Each shard knows the ids of its length.
     async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError> {
         let facts = self.facts()?;
         let found = facts.users.keys().filter(|user| self.shard_of(user) == shard && search::rank(user, part).is_some());
@@ -288,12 +288,12 @@ pub struct FakeNode {
     pub cluster: Arc<Cluster>,
 }
 
-/// A node with three keys, `publish-key`, `read-key` and `admin-key`, that gives a write 100 ms.
+/// Creates a node with the keys `publish-key`, `read-key` and `admin-key`, and a request timeout of 100 ms.
 pub fn node() -> FakeNode {
     node_with(Bounds::default())
 }
 
-/// The same, with other bounds.
+/// Like [`node`], with custom limits.
 pub fn node_with(bounds: Bounds) -> FakeNode {
     let users = Arc::new(FakeUsers::default());
     let read = Arc::new(FakeRead { users: Arc::clone(&users), facts: Mutex::new(Facts::default()), changed: watch::Sender::new(0) });

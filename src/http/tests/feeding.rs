@@ -1,4 +1,4 @@
-//! The outcome feed.
+//! Tests of the outcome feed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ fn ids(lines: &[Value]) -> Vec<&str> {
 }
 
 #[actix_web::test]
-async fn outcomes_of_all_shards_come_merged_by_time_with_a_cursor_each() {
+async fn feed_merges_shards_by_time() {
     let node = node();
     node.read.happened("a", "first", 10);
     node.read.happened("bb", "third", 30);
@@ -62,7 +62,7 @@ async fn outcomes_of_all_shards_come_merged_by_time_with_a_cursor_each() {
 }
 
 #[actix_web::test]
-async fn every_cursor_goes_on_behind_its_line() {
+async fn cursor_resumes_after_its_outcome() {
     let node = node();
     for number in 0..20 {
         node.read.happened(["a", "bb", "ccc"][number % 3], &format!("e{number}"), 100 + number as u64 / 4);
@@ -85,7 +85,7 @@ async fn every_cursor_goes_on_behind_its_line() {
 }
 
 #[actix_web::test]
-async fn when_there_is_nothing_the_cursor_still_says_where_to_go_on() {
+async fn empty_page_has_cursor() {
     let node = node();
     let empty = outcomes(&node, "").await;
     assert!(lines(&empty).is_empty());
@@ -98,7 +98,7 @@ async fn when_there_is_nothing_the_cursor_still_says_where_to_go_on() {
 }
 
 #[actix_web::test]
-async fn a_cursor_whose_outcomes_are_gone_is_answered_410() {
+async fn expired_cursor_returns_410() {
     let node = node();
     for number in 0..4 {
         node.read.happened("a", &format!("e{number}"), number);
@@ -111,14 +111,14 @@ async fn a_cursor_whose_outcomes_are_gone_is_answered_410() {
     });
     outcomes(&node, &format!("?after={}", cursors[0])).await.problem(410, "cursor_expired");
     let rest = outcomes(&node, &format!("?after={}", cursors[1])).await;
-    assert_eq!(ids(&lines(&rest)), ["e2", "e3"], "the last one dropped was read");
+    assert_eq!(ids(&lines(&rest)), ["e2", "e3"], "the cursor is at the last dropped outcome");
     let oldest = outcomes(&node, "").await;
     assert_eq!(ids(&lines(&oldest)), ["e2", "e3"]);
 }
 
-/// A node that keeps its ledger in memory counts from 1 again after a restart: reading on behind an old cursor would leave out what came since.
+/// An in-memory ledger restarts its numbering at 1, so resuming from an old cursor would skip new outcomes.
 #[actix_web::test]
-async fn a_cursor_of_a_ledger_that_is_gone_is_answered_410() {
+async fn cursor_from_lost_ledger_returns_410() {
     let node = node();
     node.read.happened("a", "before", 10);
     node.read.happened("a", "before", 11);
@@ -129,7 +129,7 @@ async fn a_cursor_of_a_ledger_that_is_gone_is_answered_410() {
 }
 
 #[actix_web::test]
-async fn a_cursor_of_a_cluster_with_another_number_of_shards_is_answered_410_with_the_way_on() {
+async fn cursor_with_other_shard_count_returns_410() {
     let node = node();
     node.read.happened("a", "first", 10);
     for shard_count in [1, 2, 4, 64] {
@@ -142,7 +142,7 @@ async fn a_cursor_of_a_cluster_with_another_number_of_shards_is_answered_410_wit
 }
 
 #[actix_web::test]
-async fn what_is_no_cursor_and_no_limit_is_answered_400() {
+async fn invalid_feed_parameters_return_400() {
     let node = node();
     for (query, field) in [
         ("after=", "after"),
@@ -160,7 +160,7 @@ async fn what_is_no_cursor_and_no_limit_is_answered_400() {
 }
 
 #[actix_web::test]
-async fn each_filter_leaves_less() {
+async fn filters_intersect() {
     let node = node();
     for (at, id) in (1..).zip(["a", "b", "c"]) {
         node.read.happened("u", id, at);
@@ -172,7 +172,7 @@ async fn each_filter_leaves_less() {
 }
 
 #[actix_web::test]
-async fn a_table_of_all_there_is_says_where_to_go_on() {
+async fn csv_export_has_resume_cursor() {
     let node = node();
     let table = |query: String| start(&node, admin(Method::GET, &format!("/v1/outcomes{query}")).insert_header((ACCEPT, "text/csv")));
     let cursor_of = |answer: &ServiceResponse| answer.headers().get("engage-cursor").unwrap().to_str().unwrap().to_owned();
@@ -181,7 +181,7 @@ async fn a_table_of_all_there_is_says_where_to_go_on() {
     node.read.happened("a", "first", 10);
     let first = table(format!("?after={empty}")).await;
     let cursor = cursor_of(&first);
-    // It is on its way by now.
+    // The export has already started.
     node.read.happened("bb", "second", 5);
     node.read.happened("a", "third", 20);
     let rows = to_bytes(first.into_body()).await.unwrap_or_else(|error| panic!("{error}"));
@@ -189,11 +189,11 @@ async fn a_table_of_all_there_is_says_where_to_go_on() {
     assert!(rows.lines().count() == 2 && rows.contains("first"), "{rows}");
     assert_eq!(ids(&lines(&outcomes(&node, &format!("?after={cursor}")).await)), ["second", "third"]);
     let last = outcomes(&node, "").await.header("engage-cursor").to_owned();
-    assert_eq!(cursor_of(&table(format!("?after={last}")).await), last, "nothing came since");
+    assert_eq!(cursor_of(&table(format!("?after={last}")).await), last, "there are no new outcomes");
 }
 
 #[actix_web::test]
-async fn a_table_that_a_stopping_node_does_not_finish_is_not_taken_for_the_whole() {
+async fn csv_export_fails_if_cut_short_by_shutdown() {
     let node = node();
     let table = || start(&node, admin(Method::GET, "/v1/outcomes").insert_header((ACCEPT, "text/csv")));
     node.read.happened("a", "first", 1);
@@ -203,12 +203,12 @@ async fn a_table_that_a_stopping_node_does_not_finish_is_not_taken_for_the_whole
     }
     let long = table().await;
     node.api.close_feeds();
-    assert!(to_bytes(short.into_body()).await.is_ok(), "there was no more");
+    assert!(to_bytes(short.into_body()).await.is_ok(), "the export was complete");
     assert!(to_bytes(long.into_body()).await.is_err());
 }
 
 #[actix_web::test]
-async fn a_reader_too_many_is_refused_and_one_that_is_known_reads_on() {
+async fn reader_limit_rejects_only_new_readers() {
     let node = node();
     let cursor = Cursor::new(ShardId(0), vec![0; 3]);
     for number in 0..64 {
@@ -224,7 +224,7 @@ async fn a_reader_too_many_is_refused_and_one_that_is_known_reads_on() {
 }
 
 #[actix_web::test]
-async fn a_long_poll_is_answered_when_something_happens() {
+async fn long_poll_returns_on_new_outcome() {
     let node = node();
     let read = Arc::clone(&node.read);
     let happens = async move {
@@ -238,7 +238,7 @@ async fn a_long_poll_is_answered_when_something_happens() {
 }
 
 #[actix_web::test]
-async fn a_long_poll_that_wants_little_does_not_read_all_shards_for_each_outcome() {
+async fn filtered_long_poll_batches_reads() {
     tokio::time::pause();
     let node = node();
     let happens = async {
@@ -252,7 +252,7 @@ async fn a_long_poll_that_wants_little_does_not_read_all_shards_for_each_outcome
 }
 
 #[actix_web::test]
-async fn a_long_poll_ends_empty_when_the_time_is_up_or_the_node_stops() {
+async fn long_poll_ends_on_timeout_or_shutdown() {
     let node = node();
     let answer = timeout(LONG, outcomes(&node, "?wait=50ms")).await.unwrap();
     assert!(lines(&answer).is_empty());
@@ -262,7 +262,7 @@ async fn a_long_poll_ends_empty_when_the_time_is_up_or_the_node_stops() {
 }
 
 #[actix_web::test]
-async fn feeds_are_bounded() {
+async fn concurrent_feeds_are_limited() {
     let node = node_with(Bounds { feeds_max: 1, ..Bounds::default() });
     let first = start(&node, admin(Method::GET, "/v1/outcomes").insert_header((ACCEPT, "text/event-stream"))).await;
     outcomes(&node, "").await.problem(429, "rate_limited");
@@ -270,7 +270,7 @@ async fn feeds_are_bounded() {
     assert_eq!(outcomes(&node, "").await.status, 200);
 }
 
-/// A feed of events, read piece by piece.
+/// An event stream, read one chunk at a time.
 struct Events(Pin<Box<dyn MessageBody<Error = Box<dyn std::error::Error>>>>);
 
 impl Events {
@@ -288,17 +288,17 @@ impl Events {
         Events(Box::pin(body))
     }
 
-    /// The next piece; none when the feed has ended.
-    async fn piece(&mut self) -> Option<String> {
-        let piece = timeout(LONG, poll_fn(|context| self.0.as_mut().poll_next(context))).await.expect("a piece comes in time");
-        piece.map(|piece| String::from_utf8(piece.unwrap().to_vec()).unwrap())
+    /// Returns the next chunk, or `None` at the end of the stream.
+    async fn chunk(&mut self) -> Option<String> {
+        let chunk = timeout(LONG, poll_fn(|context| self.0.as_mut().poll_next(context))).await.expect("a chunk arrives in time");
+        chunk.map(|chunk| String::from_utf8(chunk.unwrap().to_vec()).unwrap())
     }
 
-    /// The `id:` and the `data:` of the events of the next piece that has any.
+    /// Returns the `id` and `data` of the events in the next chunk that has any.
     async fn events(&mut self) -> Vec<(String, Value)> {
         loop {
-            let piece = self.piece().await.expect("the feed goes on");
-            let events = piece.split("\n\n").filter_map(|event| event.strip_prefix("id: ")).filter_map(|event| {
+            let chunk = self.chunk().await.expect("the stream is open");
+            let events = chunk.split("\n\n").filter_map(|event| event.strip_prefix("id: ")).filter_map(|event| {
                 let (id, data) = event.split_once("\ndata: ")?;
                 Some((id.to_owned(), serde_json::from_str(data).unwrap()))
             });
@@ -311,7 +311,7 @@ impl Events {
 }
 
 #[actix_web::test]
-async fn a_feed_of_events_stays_open_and_goes_on_behind_the_last_event() {
+async fn event_stream_resumes_from_last_event_id() {
     let node = node();
     node.read.happened("a", "first", 10);
     let mut events = Events::open(&node, "", None).await;
@@ -327,48 +327,48 @@ async fn a_feed_of_events_stays_open_and_goes_on_behind_the_last_event() {
 }
 
 #[actix_web::test]
-async fn a_feed_of_events_in_which_nothing_is_wanted_says_how_far_it_has_looked() {
+async fn filtered_event_stream_reports_progress() {
     tokio::time::pause();
     let node = node();
     let mut events = Events::open(&node, "?id=wanted", None).await;
-    assert_eq!(events.piece().await.as_deref(), Some("retry: 1000\n\n"));
+    assert_eq!(events.chunk().await.as_deref(), Some("retry: 1000\n\n"));
     let happens = async {
         for at in 1.. {
             tokio::time::sleep(Duration::from_secs(5)).await;
             node.read.happened("a", "other", at);
         }
     };
-    let piece = tokio::select! {
-        piece = timeout(Duration::from_secs(16), events.piece()) => piece.expect("it is not silent for longer").unwrap(),
-        () = happens => unreachable!("there is always more"),
+    let chunk = tokio::select! {
+        chunk = timeout(Duration::from_secs(16), events.chunk()) => chunk.expect("a keep-alive arrives in time").unwrap(),
+        () = happens => unreachable!("the loop is endless"),
     };
-    let cursor = piece.strip_prefix("id: ").and_then(|rest| rest.strip_suffix("\n\n")).unwrap_or_else(|| panic!("{piece:?}"));
-    assert!(Cursor::of_any_cluster(cursor).unwrap().positions()[1] >= 2, "{piece:?}");
+    let cursor = chunk.strip_prefix("id: ").and_then(|rest| rest.strip_suffix("\n\n")).unwrap_or_else(|| panic!("{chunk:?}"));
+    assert!(Cursor::of_any_cluster(cursor).unwrap().positions()[1] >= 2, "{chunk:?}");
 }
 
 #[actix_web::test]
-async fn a_feed_of_events_ends_when_the_node_stops() {
+async fn event_stream_ends_on_shutdown() {
     let node = node();
     let mut events = Events::open(&node, "", None).await;
-    assert_eq!(events.piece().await.as_deref(), Some("retry: 1000\n\n"));
+    assert_eq!(events.chunk().await.as_deref(), Some("retry: 1000\n\n"));
     node.api.close_feeds();
-    assert_eq!(events.piece().await, None);
+    assert_eq!(events.chunk().await, None);
 }
 
 #[actix_web::test]
-async fn a_feed_of_events_that_falls_too_far_behind_is_told_and_ends() {
+async fn event_stream_ends_with_error_when_cursor_expires() {
     let node = node();
     node.read.happened("a", "first", 10);
     let mut events = Events::open(&node, "", None).await;
     events.events().await;
     node.read.change(|facts| facts.logs[1] = super::fakes::Log { dropped: 9, kept: Vec::new() });
-    let piece = events.piece().await.unwrap();
-    assert!(piece.starts_with("event: error\ndata: ") && piece.contains("cursor_expired"), "{piece}");
-    assert_eq!(events.piece().await, None);
+    let chunk = events.chunk().await.unwrap();
+    assert!(chunk.starts_with("event: error\ndata: ") && chunk.contains("cursor_expired"), "{chunk}");
+    assert_eq!(events.chunk().await, None);
 }
 
 #[actix_web::test]
-async fn who_turns_events_down_gets_lines() {
+async fn feed_defaults_to_ndjson() {
     let node = node();
     for accept in ["text/event-stream;q=0", "application/x-ndjson", "*/*"] {
         let answer = send(&node, admin(Method::GET, "/v1/outcomes").insert_header((ACCEPT, accept))).await;
@@ -379,9 +379,9 @@ async fn who_turns_events_down_gets_lines() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..seeded() })]
 
-    /// However outcomes fall on shards and times, and however a reader pages, each comes once, and those of a user in their order.
+    /// For any distribution of outcomes and any page sizes, each outcome is read once and in order per user.
     #[test]
-    fn a_reader_misses_nothing_and_keeps_the_order_of_each_user(
+    fn paging_is_complete_and_ordered_per_user(
         happened in prop::collection::vec((0usize..6, 0u64..4), 0..900),
         limits in prop::collection::vec(1usize..400, 1..8),
     ) {
@@ -411,7 +411,7 @@ proptest! {
             });
             prop_assert!(page.len() <= *limit);
             for (_, outcome) in &page {
-                prop_assert!(outcome.at.0 >= last_at, "what is there already comes in the order of time");
+                prop_assert!(outcome.at.0 >= last_at, "existing outcomes are ordered by time");
                 last_at = outcome.at.0;
                 seen.entry(outcome.user.to_string()).or_default().push(outcome.id.to_string());
             }

@@ -1,4 +1,4 @@
-//! Webhooks, whose receiver is the test: what they send when outcomes go, when another node sends, and when several change them at once.
+//! Tests of webhooks, with the test as the receiver: expired outcomes, failover and concurrent changes.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -23,10 +23,10 @@ use crate::ports::Read as _;
 use crate::ports::calls::{CallError, Users};
 use crate::protocol::api::cursor::Cursor;
 
-/// A message, and the way back for its answer.
+/// A webhook message and the channel for its response.
 type Message = (Outgoing, oneshot::Sender<Received>);
 
-/// The way to the test.
+/// A `Post` implementation that sends messages to the test.
 struct ToTest(mpsc::UnboundedSender<Message>);
 
 #[async_trait]
@@ -37,28 +37,28 @@ impl Post for ToTest {
 
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String> {
         let (answer, answered) = oneshot::channel();
-        self.0.send((outgoing, answer)).map_err(|_| "nobody is there".to_owned())?;
-        answered.await.map_err(|_| "no answer".to_owned())
+        self.0.send((outgoing, answer)).map_err(|_| "the receiver is gone".to_owned())?;
+        answered.await.map_err(|_| "no response".to_owned())
     }
 }
 
 struct Receiver(mpsc::UnboundedReceiver<Message>);
 
 impl Receiver {
-    /// The next message. It waits for its answer while that is held.
+    /// Returns the next message. The sender waits for a response as long as the channel is held.
     async fn next(&mut self) -> Message {
-        timeout(Duration::from_secs(60), self.0.recv()).await.expect("a message comes in time").expect("somebody sends")
+        timeout(Duration::from_secs(60), self.0.recv()).await.expect("a message arrives in time").expect("the sender is alive")
     }
 
-    /// Takes the next message, and says of what its outcomes are.
+    /// Accepts the next message and returns the engagement IDs of its outcomes.
     async fn take(&mut self) -> Vec<String> {
         self.answer(204).await
     }
 
-    /// The same with another answer.
+    /// Like `take`, but responds with `status`.
     async fn answer(&mut self, status: u16) -> Vec<String> {
         let (outgoing, answer) = self.next().await;
-        answer.send(Received { status, retry_after: None }).expect("the sender waits for it");
+        answer.send(Received { status, retry_after: None }).expect("the sender is waiting");
         outcomes_of(&outgoing).iter().map(|outcome| outcome["id"].as_str().unwrap().to_owned()).collect()
     }
 }
@@ -68,10 +68,10 @@ fn outcomes_of(outgoing: &Outgoing) -> Vec<Value> {
     body["data"].as_array().unwrap().clone()
 }
 
-/// What happens right after a note was written, before its writer is told.
+/// A callback that runs after a note is committed and before its writer gets the result.
 type Then = Box<dyn FnOnce() -> Result<(), CallError> + Send>;
 
-/// The actors of a node, where something happens after the first note.
+/// Wraps the fake actors and runs a callback after the first note.
 struct Interrupted {
     users: Arc<FakeUsers>,
     then: Mutex<Option<Then>>,
@@ -96,17 +96,17 @@ impl Users for Interrupted {
     }
 }
 
-/// The webhooks of a node; of another one, the next time.
+/// Creates a `Hooks` instance. Each call simulates another node of the same cluster.
 fn hooks_of(node: &FakeNode) -> (Arc<Hooks>, Receiver) {
     hooks_by(node, node.users.clone())
 }
 
-/// The same, with other ways to the actors.
+/// Like `hooks_of`, with custom user actors.
 fn hooks_by(node: &FakeNode, users: Arc<dyn Users>) -> (Arc<Hooks>, Receiver) {
     hooks_with(node, users, &["of the cluster"])
 }
 
-/// The same, of a node that has these secrets of the cluster.
+/// Like `hooks_by`, with custom cluster secrets.
 fn hooks_with(node: &FakeNode, users: Arc<dyn Users>, secrets: &[&str]) -> (Arc<Hooks>, Receiver) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let hooks = Hooks::new(HooksParts {
@@ -128,19 +128,19 @@ fn crm() -> NoteName {
     hooks::note_name("crm").unwrap()
 }
 
-/// A hook for what becomes of this; of all, where nothing is named.
-fn wanted(campaigns: &[&str]) -> WebhookSpec {
+/// Returns a webhook filtered to `campaigns`. An empty list means no filter.
+fn spec(campaigns: &[&str]) -> WebhookSpec {
     let campaigns = campaigns.iter().map(|id| EngagementId::parse(id).unwrap()).collect();
     WebhookSpec { url: "https://crm.example/engage".to_owned(), outcomes: Vec::new(), campaigns, batch: 100, secret: None }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replay_of_which_some_is_gone_goes_on_with_the_oldest_kept() {
+async fn replay_skips_expired_outcomes() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), wanted(&[])).await.unwrap();
+    hooks.put(&crm(), spec(&[])).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).tend());
-    // By then it also notes its reader when it has sent something.
+    // After this long, the webhook also saves its reader position after each send.
     sleep(Duration::from_secs(40)).await;
     for (at, (user, id)) in (1..).zip([("a", "a1"), ("a", "a2"), ("a", "a3"), ("a", "a4"), ("bb", "b1"), ("bb", "b2")]) {
         node.read.happened(user, id, at);
@@ -150,8 +150,8 @@ async fn a_replay_of_which_some_is_gone_goes_on_with_the_oldest_kept() {
 
     hooks.replay(&crm(), &Cursor::new(ShardId(1), vec![0, 1, 1])).await.unwrap();
     let state = node.read.feed_state(ShardId(1)).await.unwrap();
-    let reader = state.reader(&ReaderName::parse(crm().as_str()).unwrap()).expect("it has one");
-    assert_eq!(reader.after, 1, "what is to be sent again is kept");
+    let reader = state.reader(&ReaderName::parse(crm().as_str()).unwrap()).expect("the webhook has a reader");
+    assert_eq!(reader.after, 1, "outcomes to replay are retained");
     node.read.change(|facts| {
         facts.logs[1].dropped = 3;
         facts.logs[1].kept.drain(..3);
@@ -159,12 +159,12 @@ async fn a_replay_of_which_some_is_gone_goes_on_with_the_oldest_kept() {
     assert_eq!(receiver.take().await, ["a4", "b2"]);
 }
 
-/// It was sent again for ever, and nothing else.
+/// Regression test: a rejected batch used to be retried forever and block all later outcomes.
 #[tokio::test(start_paused = true)]
-async fn what_is_always_refused_holds_up_the_rest_only_for_as_long_as_it_is_kept() {
+async fn rejected_batch_blocks_only_until_it_expires() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), WebhookSpec { batch: 1, ..wanted(&[]) }).await.unwrap();
+    hooks.put(&crm(), WebhookSpec { batch: 1, ..spec(&[]) }).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).tend());
     node.read.happened("a", "refused", 1);
     node.read.happened("a", "next", 2);
@@ -180,16 +180,16 @@ async fn what_is_always_refused_holds_up_the_rest_only_for_as_long_as_it_is_kept
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_forgotten_while_a_message_waits_is_not_named_in_it() {
+async fn retry_omits_erased_user() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), wanted(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
     tokio::spawn(hooks.tend());
     node.read.happened("a", "other", 1);
     node.read.happened("a", "nps", 2);
     let (first, answer) = receiver.next().await;
     assert_eq!(outcomes_of(&first)[0]["user"], "a");
-    // It comes before the next try, and is for the next message.
+    // This outcome arrives before the retry, but belongs to the next message.
     node.read.happened("bb", "nps", 1);
     node.read.change(|facts| facts.logs[1].kept[1].is_anonymous = true);
     answer.send(Received { status: 503, retry_after: None }).unwrap();
@@ -199,13 +199,13 @@ async fn who_is_forgotten_while_a_message_waits_is_not_named_in_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_message_has_the_same_id_whichever_node_sends_it_and_another_when_it_is_asked_for_again() {
+async fn message_id_survives_failover_but_not_replay() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), wanted(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
     let sending = tokio::spawn(hooks.tend());
     sleep(Duration::from_secs(2)).await;
-    // It passes this over, and commits that later.
+    // The webhook skips this outcome and commits that position later.
     node.read.happened("a", "other", 1);
     sleep(Duration::from_secs(2)).await;
     node.read.happened("a", "nps", 2);
@@ -222,13 +222,13 @@ async fn a_message_has_the_same_id_whichever_node_sends_it_and_another_when_it_i
 }
 
 #[tokio::test]
-async fn of_two_that_make_a_webhook_at_once_one_is_told_a_secret_and_that_signs() {
+async fn concurrent_creates_return_one_valid_secret() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
     let name = crm();
-    let (one, other) = tokio::join!(hooks.put(&name, wanted(&[])), hooks.put(&name, wanted(&[])));
+    let (one, other) = tokio::join!(hooks.put(&name, spec(&[])), hooks.put(&name, spec(&[])));
     let told: Vec<Secret> = [one, other].into_iter().filter_map(|made| made.unwrap().1).collect();
-    let [secret] = &told[..] else { panic!("{} are told one", told.len()) };
+    let [secret] = &told[..] else { panic!("{} callers received a secret", told.len()) };
     assert_signs(secret, hooks, &mut receiver).await;
 }
 
@@ -243,9 +243,9 @@ async fn assert_signs(secret: &Secret, hooks: Arc<Hooks>, receiver: &mut Receive
     assert_eq!(outgoing.signature, format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes())));
 }
 
-/// Its maker was told to send it again, and was never told the secret.
+/// Regression test: the caller used to get a retryable error and never received the secret.
 #[tokio::test]
-async fn who_makes_a_webhook_is_told_its_secret_also_when_a_shard_fails_right_after_the_commit() {
+async fn create_returns_secret_if_shard_fails_after_commit() {
     let node = node();
     let read = Arc::clone(&node.read);
     let its_answer_is_lost: Then = Box::new(|| Err(CallError::Unknown));
@@ -256,56 +256,56 @@ async fn who_makes_a_webhook_is_told_its_secret_also_when_a_shard_fails_right_af
     for then in [its_answer_is_lost, nothing_can_be_read] {
         let users = Interrupted { users: node.users.clone(), then: Mutex::new(Some(then)) };
         let (hooks, mut receiver) = hooks_by(&node, Arc::new(users));
-        let (status, secret) = hooks.put(&crm(), wanted(&[])).await.unwrap();
+        let (status, secret) = hooks.put(&crm(), spec(&[])).await.unwrap();
         assert_eq!((status.name.as_str(), status.behind), ("crm", 0));
         node.read.change(|facts| facts.is_down = false);
-        assert_signs(&secret.expect("nobody else could know it"), Arc::clone(&hooks), &mut receiver).await;
+        assert_signs(&secret.expect("the creator receives the secret"), Arc::clone(&hooks), &mut receiver).await;
         hooks.end(&crm()).await.unwrap();
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_webhook_that_wants_little_does_not_read_all_shards_for_each_outcome() {
+async fn filtered_webhook_batches_reads() {
     let node = node();
     let (hooks, mut receiver) = hooks_of(&node);
-    hooks.put(&crm(), wanted(&["nps"])).await.unwrap();
+    hooks.put(&crm(), spec(&["nps"])).await.unwrap();
     tokio::spawn(hooks.tend());
     sleep(Duration::from_secs(2)).await;
     let reads = node.read.reads_of_a_busy_second().await;
     assert!((10..=60).contains(&reads), "each shard was read {reads} times in a second");
     sleep(Duration::from_secs(1)).await;
     node.read.happened("a", "nps", 2_000);
-    let sent = timeout(Duration::from_millis(25), receiver.take()).await.expect("one alone is sent at once");
+    let sent = timeout(Duration::from_millis(25), receiver.take()).await.expect("a single outcome is sent immediately");
     assert_eq!(sent, ["nps"]);
 }
 
 #[tokio::test]
-async fn a_webhook_that_is_ended_while_it_is_put_is_a_new_one() {
+async fn put_during_delete_creates_new_webhook() {
     let node = node();
     let (hooks, _receiver) = hooks_of(&node);
     let name = crm();
-    hooks.put(&name, wanted(&[])).await.unwrap();
+    hooks.put(&name, spec(&[])).await.unwrap();
     node.read.happened("a", "before", 1);
-    // The first comes first at each step.
-    let (ended, made) = futures_util::future::join(hooks.end(&name), hooks.put(&name, wanted(&[]))).await;
+    // `join` polls the delete first at each step.
+    let (ended, made) = futures_util::future::join(hooks.end(&name), hooks.put(&name, spec(&[]))).await;
     ended.unwrap();
     let (status, secret) = made.unwrap();
-    assert!(secret.is_some(), "nobody else could know it");
-    assert_eq!(status.hook.cursor, Cursor::new(ShardId(0), vec![0, 1, 0]).to_string(), "it begins with what happens from then on");
+    assert!(secret.is_some(), "the creator receives the secret");
+    assert_eq!(status.hook.cursor, Cursor::new(ShardId(0), vec![0, 1, 0]).to_string(), "the new webhook starts at the end of the feed");
 }
 
-/// An owner that had not read the new one yet sent nothing, and said that the receiver was to blame.
+/// Regression test: an owner without the new cluster secret used to send nothing and report a receiver error.
 #[tokio::test(start_paused = true)]
-async fn a_webhook_is_sent_whoever_owns_it_while_the_secret_of_the_cluster_gives_way_to_another() {
+async fn any_owner_delivers_during_cluster_secret_rotation() {
     let node = node();
     let of_member = |secrets: &[&str]| hooks_with(&node, node.users.clone(), secrets);
-    let (_, secret) = of_member(&["old"]).0.put(&crm(), wanted(&[])).await.unwrap();
-    let secret = secret.expect("it is new");
+    let (_, secret) = of_member(&["old"]).0.put(&crm(), spec(&[])).await.unwrap();
+    let secret = secret.expect("the webhook is new");
     let owners: [&[&str]; 6] = [&["old"], &["new", "old"], &["old"], &["old", "new"], &["new"], &["new", "old"]];
     for (at, secrets) in (1..).zip(owners) {
         let (hooks, mut receiver) = of_member(secrets);
         let sending = tokio::spawn(Arc::clone(&hooks).tend());
-        // Time to encrypt anew, before and after.
+        // Allow time for re-encryption before and after the delivery.
         sleep(Duration::from_secs(3)).await;
         node.read.happened("a", "nps", at);
         assert_eq!(receiver.take().await, ["nps"], "the owner has {secrets:?}");
@@ -315,12 +315,12 @@ async fn a_webhook_is_sent_whoever_owns_it_while_the_secret_of_the_cluster_gives
     }
 }
 
-/// A receiver that knows a message again by its id handled it twice.
+/// Regression test: the ID used to change, so a receiver that deduplicates by ID processed the message twice.
 #[tokio::test(start_paused = true)]
-async fn a_message_that_is_tried_again_keeps_its_id_while_the_secret_of_the_cluster_changes() {
+async fn retry_keeps_id_during_cluster_secret_rotation() {
     let node = node();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["old"]);
-    hooks.put(&crm(), wanted(&[])).await.unwrap();
+    hooks.put(&crm(), spec(&[])).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).tend());
     node.read.happened("a", "nps", 1);
     let (first, answer) = receiver.next().await;
@@ -334,17 +334,17 @@ async fn a_message_that_is_tried_again_keeps_its_id_while_the_secret_of_the_clus
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_webhook_whose_secret_cant_be_read_says_so_and_goes_on_as_soon_as_it_can() {
+async fn undecryptable_secret_is_reported_and_recovers() {
     let node = node();
-    hooks_with(&node, node.users.clone(), &["old"]).0.put(&crm(), wanted(&[])).await.unwrap();
+    hooks_with(&node, node.users.clone(), &["old"]).0.put(&crm(), spec(&[])).await.unwrap();
     let (hooks, mut receiver) = hooks_with(&node, node.users.clone(), &["new"]);
     tokio::spawn(Arc::clone(&hooks).tend());
     node.read.happened("a", "nps", 1);
-    // A receiver that took nothing for so long would be left alone for a minute.
+    // After failures by the receiver for this long, the backoff would be a minute.
     sleep(Duration::from_secs(100)).await;
-    let failure = hooks.get(&crm()).await.unwrap().hook.failure.expect("it does not send");
+    let failure = hooks.get(&crm()).await.unwrap().hook.failure.expect("the webhook is failing");
     assert!(failure.error.contains("cluster.secret") && failure.tries == 0, "{failure:?}");
     assert_eq!(hooks.test(&crm()).await.unwrap().error, Some(failure.error));
     hooks.take_cluster_secrets(&all(&["new", "old"]));
-    assert_eq!(timeout(Duration::from_secs(3), receiver.take()).await.expect("it waits for nothing else"), ["nps"]);
+    assert_eq!(timeout(Duration::from_secs(3), receiver.take()).await.expect("delivery resumes without backoff"), ["nps"]);
 }

@@ -1,4 +1,4 @@
-//! A cluster of three that is as a test wants it: its members, who owns what, and shards to copy.
+//! A fake three-node cluster with configurable members, shard owners and backups.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -16,11 +16,11 @@ use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::NodeId;
 use crate::ports::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
 
-/// Nodes n1 to n3; shard 0 is owned by n1, shard 1 by n2, shard 2 by n3. This node is n1.
+/// Nodes n1, n2 and n3, which own shards 0, 1 and 2. The local node is n1.
 pub struct FakeMembers {
     pub view: Mutex<ClusterView>,
-    /// What is answered to a drain and a remove of `n2`; other nodes aren't known.
-    pub refuses: Mutex<Option<MembershipError>>,
+    /// The error returned when `n2` is drained or removed. Other node names are unknown.
+    pub rejection: Mutex<Option<MembershipError>>,
     pub asked: Mutex<Vec<String>>,
 }
 
@@ -51,7 +51,7 @@ impl Default for FakeMembers {
             lag: Some(2),
         });
         let view = ClusterView { cluster_id: "c1".to_owned(), nodes: (1..=3).map(node_of).collect(), shards: shards.collect() };
-        FakeMembers { view: Mutex::new(view), refuses: Mutex::new(None), asked: Mutex::new(Vec::new()) }
+        FakeMembers { view: Mutex::new(view), rejection: Mutex::new(None), asked: Mutex::new(Vec::new()) }
     }
 }
 
@@ -61,7 +61,7 @@ impl FakeMembers {
         if name != "n2" {
             return Err(MembershipError::Unknown);
         }
-        self.refuses.lock().unwrap().map_or(Ok(()), Err)
+        self.rejection.lock().unwrap().map_or(Ok(()), Err)
     }
 }
 
@@ -114,7 +114,7 @@ impl Owners for FakeMembers {
         watch::channel(0).1
     }
 
-    /// The edge of a node has its number.
+    /// A node's edge ID equals its node ID.
     fn name_of_edge(&self, edge: EdgeId) -> Option<String> {
         self.name_of(NodeId(edge.0))
     }
@@ -124,7 +124,8 @@ impl Owners for FakeMembers {
     }
 }
 
-/// Each node owns the shard below its number, and has had ten outcomes of it for each node before; n2 has a link to n1, and n3 lags behind it. A node that is unreachable does not answer.
+/// Node `n` owns shard `n - 1`, which has `10 * n` outcomes. Every node reports a link to n1 and a lag for n3.
+/// Unreachable nodes report no metrics.
 #[async_trait]
 impl Figures for FakeMembers {
     fn me(&self) -> String {
@@ -179,8 +180,8 @@ impl Backup for FakeMembers {
             return Err(BackupError::NotOwner);
         }
         let (sender, receiver) = mpsc::channel(2);
-        for piece in ["all of ", "shard 0"] {
-            sender.try_send(Bytes::from_static(piece.as_bytes())).unwrap();
+        for chunk in ["all of ", "shard 0"] {
+            sender.try_send(Bytes::from_static(chunk.as_bytes())).unwrap();
         }
         Ok(receiver)
     }

@@ -1,4 +1,4 @@
-//! Two ids that become one person, and a person who is forgotten, where a shard fails in between.
+//! Tests of merging and erasing users when a shard fails partway through.
 
 use actix_web::http::Method;
 use actix_web::test::TestRequest;
@@ -16,15 +16,15 @@ fn user(name: &str) -> UserId {
     UserId::parse(name).unwrap()
 }
 
-const UNDONE: &str = "nothing was done";
-const IN_DOUBT: &str = "it may or may not have been done";
+const UNDONE: &str = "the request was not applied";
+const IN_DOUBT: &str = "may or may not have been applied";
 
 async fn refusal(node: &FakeNode, request: TestRequest) -> String {
     send(node, request).await.problem(503, "unavailable")["detail"].as_str().unwrap().to_owned()
 }
 
 #[actix_web::test]
-async fn a_merge_that_has_begun_is_never_said_to_be_undone() {
+async fn partial_merge_is_reported_as_uncertain() {
     let node = node();
     let merge = || admin(Method::POST, "/v1/users/ann/merge").set_json(json!({"from": "anon"}));
     let before = refusal(&node, merge()).await;
@@ -35,7 +35,7 @@ async fn a_merge_that_has_begun_is_never_said_to_be_undone() {
 }
 
 #[actix_web::test]
-async fn an_id_too_many_is_refused() {
+async fn merge_over_id_limit_is_rejected() {
     let node = node();
     node.users.will_answer(Ok(Reply::Merge(MergeReply::Full)));
     let merge = admin(Method::POST, "/v1/users/ann/merge").set_json(json!({"from": "anon"}));
@@ -43,7 +43,7 @@ async fn an_id_too_many_is_refused() {
 }
 
 #[actix_web::test]
-async fn a_person_who_is_forgotten_under_one_id_is_never_said_to_be_known_still() {
+async fn partial_erase_is_reported_as_uncertain() {
     let node = node();
     let forget = || admin(Method::DELETE, "/v1/users/ann");
     let before = refusal(&node, forget()).await;

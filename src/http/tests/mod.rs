@@ -1,4 +1,4 @@
-//! The promises of CONTRACT §7, asked of the routes over fakes of the rest of the node.
+//! Tests of the HTTP API routes, with fakes for the rest of the node.
 
 mod fakes;
 mod members;
@@ -29,7 +29,7 @@ use crate::campaigns::{self, Campaigns};
 use crate::ledger::model::time::Millis;
 use crate::merges::Merges;
 
-/// An answer, read whole.
+/// A fully read response.
 struct Answer {
     status: StatusCode,
     headers: HeaderMap,
@@ -42,10 +42,10 @@ impl Answer {
     }
 
     fn header(&self, name: &str) -> &str {
-        self.headers.get(name).unwrap_or_else(|| panic!("there is no header {name}")).to_str().unwrap()
+        self.headers.get(name).unwrap_or_else(|| panic!("missing header {name}")).to_str().unwrap()
     }
 
-    /// Checks that this is a whole problem document of that code, and returns it.
+    /// Asserts that the response is a complete problem document with this status and code, and returns it.
     #[track_caller]
     fn problem(&self, status: u16, code: &str) -> Value {
         assert_eq!(self.header("content-type"), "application/problem+json", "{:?}", self.body);
@@ -58,12 +58,12 @@ impl Answer {
     }
 }
 
-/// A request with the admin key.
+/// Builds a request with the admin key.
 fn admin(method: Method, path: &str) -> TestRequest {
     TestRequest::with_uri(path).method(method).insert_header((AUTHORIZATION, "Bearer admin-key"))
 }
 
-/// The answer of the app before its body is read.
+/// Sends a request and returns the response without reading its body.
 async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
     let (api, cluster) = (web::Data::from(Arc::clone(&node.api)), web::Data::from(Arc::clone(&node.cluster)));
     let campaigns = Campaigns::new(campaigns::CampaignsParts {
@@ -93,7 +93,7 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
     }
 }
 
-/// Sends a request to an app of this node.
+/// Sends a request and reads the whole response.
 async fn send(node: &FakeNode, request: TestRequest) -> Answer {
     let response = start(node, request).await;
     let (status, headers) = (response.status(), response.headers().clone());

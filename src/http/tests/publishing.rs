@@ -1,4 +1,4 @@
-//! Publishing, to one and to many, and withdrawing.
+//! Tests of publish, bulk publish, withdraw, erase and sign-out.
 
 use actix_web::http::Method;
 use actix_web::http::header::TRANSFER_ENCODING;
@@ -32,7 +32,7 @@ fn survey() -> Value {
 }
 
 #[actix_web::test]
-async fn a_publish_that_is_committed_is_answered_201() {
+async fn committed_publish_returns_201() {
     let node = node();
     node.users.will_answer(Ok(queued()));
     let answer = publish(&node, survey()).await;
@@ -45,7 +45,7 @@ async fn a_publish_that_is_committed_is_answered_201() {
 }
 
 #[actix_web::test]
-async fn a_second_publish_of_a_key_is_answered_200_with_the_first_ones_state() {
+async fn duplicate_publish_returns_200_with_existing_state() {
     let node = node();
     node.users.will_answer(Ok(Reply::Publish(PublishReply::Duplicate {
         window: window(),
@@ -61,17 +61,17 @@ async fn a_second_publish_of_a_key_is_answered_200_with_the_first_ones_state() {
 }
 
 #[actix_web::test]
-async fn a_publish_of_a_key_with_other_content_is_answered_409() {
+async fn conflicting_publish_returns_409() {
     let node = node();
     node.users.will_answer(Ok(Reply::Publish(PublishReply::Different { window: window(), state: State::Shown })));
     let problem = publish(&node, survey()).await.problem(409, "different_engagement");
     assert_eq!((&problem["window"], &problem["state"]), (&json!("w1a"), &json!("shown")));
     let detail = problem["detail"].as_str().unwrap();
-    assert!(detail.contains("`revision`") && detail.contains("/reset"), "it says how to go on: {detail}");
+    assert!(detail.contains("`revision`") && detail.contains("/reset"), "the detail has a hint: {detail}");
 }
 
 #[actix_web::test]
-async fn a_publish_that_passes_a_bound_is_answered_507_with_the_name_of_the_bound() {
+async fn publish_over_limit_returns_507_with_key() {
     let bounds = [
         (Bound::BufferDeliveries, "buffer.max_deliveries"),
         (Bound::BufferBytes, "buffer.max_bytes"),
@@ -87,7 +87,7 @@ async fn a_publish_that_passes_a_bound_is_answered_507_with_the_name_of_the_boun
 }
 
 #[actix_web::test]
-async fn a_publish_that_can_not_be_committed_in_time_is_answered_503() {
+async fn publish_timeout_returns_503() {
     let node = node();
     let answer = publish(&node, survey()).await;
     answer.problem(503, "unavailable");
@@ -95,7 +95,7 @@ async fn a_publish_that_can_not_be_committed_in_time_is_answered_503() {
 }
 
 #[actix_web::test]
-async fn fire_and_forget_is_answered_202_with_the_number_of_devices_and_is_sent_once() {
+async fn fire_and_forget_returns_202_and_is_not_retried() {
     let node = node();
     node.users.will_answer(Ok(Reply::Done));
     let flash = json!({"id": "flash", "payload": [1], "mode": "fire_and_forget", "targets": "all"});
@@ -108,11 +108,11 @@ async fn fire_and_forget_is_answered_202_with_the_number_of_devices_and_is_sent_
     node.users.will_answer(Err(CallError::Unknown));
     node.users.will_answer(Ok(Reply::Done));
     publish(&node, flash).await.problem(503, "unavailable");
-    assert_eq!(node.users.notices.lock().unwrap().len(), 1, "a notice in doubt is not sent again");
+    assert_eq!(node.users.notices.lock().unwrap().len(), 1, "a notice with an unknown result is not retried");
 }
 
 #[actix_web::test]
-async fn a_publish_that_is_not_valid_is_answered_400_with_the_name_of_the_field() {
+async fn invalid_publish_returns_400_with_field() {
     let node = node();
     let problem = publish(&node, json!({"id": "nps", "payload": 1, "steps": 0})).await.problem(400, "bad_request");
     assert_eq!(problem["field"], "steps");
@@ -124,7 +124,7 @@ async fn a_publish_that_is_not_valid_is_answered_400_with_the_name_of_the_field(
 }
 
 #[actix_web::test]
-async fn the_ids_of_a_path_may_be_any_text() {
+async fn path_ids_are_percent_decoded() {
     for (path, id) in
         [("a%2Fb", "a/b"), ("%C3%BC%20%E2%82%AC", "ü €"), ("a%252Fb", "a%2Fb"), ("a+b", "a+b"), ("a%2Bb", "a+b"), ("...", "...")]
     {
@@ -138,7 +138,7 @@ async fn the_ids_of_a_path_may_be_any_text() {
 }
 
 #[actix_web::test]
-async fn what_is_no_id_in_a_path_is_answered_400() {
+async fn invalid_path_id_returns_400() {
     let node = node();
     let long = "u".repeat(129);
     for path in [".", "%2E%2e"] {
@@ -154,7 +154,7 @@ async fn what_is_no_id_in_a_path_is_answered_400() {
 }
 
 #[actix_web::test]
-async fn many_are_answered_in_their_order_and_each_alone() {
+async fn bulk_results_are_ordered_and_independent() {
     let node = node();
     node.users.will_answer_each(|user| match user.as_str() {
         "full" => Ok(Reply::Publish(PublishReply::Full(Bound::BufferBytes))),
@@ -190,7 +190,7 @@ async fn many_are_answered_in_their_order_and_each_alone() {
 }
 
 #[actix_web::test]
-async fn one_engagement_reaches_ten_thousand_users() {
+async fn bulk_publish_accepts_up_to_ten_thousand_users() {
     let node = node();
     node.users.will_answer_each(|_| Ok(queued()));
     let users: Vec<String> = (0..10_000).map(|number| format!("u{number}")).collect();
@@ -204,7 +204,7 @@ async fn one_engagement_reaches_ten_thousand_users() {
 }
 
 #[actix_web::test]
-async fn a_key_that_publishes_too_fast_is_answered_429_and_items_of_many_count_one_by_one() {
+async fn rate_limit_counts_each_bulk_item() {
     let node = node_with(Bounds { publishes_per_second: 2, ..Bounds::default() });
     node.users.will_answer_each(|_| Ok(queued()));
     let body = json!({"users": ["u1", "u2", "u3"], "engagement": survey()});
@@ -218,7 +218,7 @@ async fn a_key_that_publishes_too_fast_is_answered_429_and_items_of_many_count_o
 }
 
 #[actix_web::test]
-async fn a_withdraw_says_in_which_state_the_delivery_ended() {
+async fn withdraw_returns_final_state() {
     let node = node();
     node.users.will_answer(Ok(Reply::Withdraw(Some(EndState { state: State::Withdrawn, reason: Some(Reason::Publisher), step: 1 }))));
     let answer = send(&node, admin(Method::DELETE, "/v1/users/u1/engagements/nps%2F1")).await;
@@ -235,7 +235,7 @@ async fn a_withdraw_says_in_which_state_the_delivery_ended() {
 }
 
 #[actix_web::test]
-async fn a_forgotten_user_is_answered_204() {
+async fn erase_returns_204() {
     let node = node();
     node.users.will_answer(Ok(Reply::Done));
     let answer = send(&node, admin(Method::DELETE, "/v1/users/u1")).await;
@@ -243,9 +243,9 @@ async fn a_forgotten_user_is_answered_204() {
     assert!(matches!(&node.users.asked.lock().unwrap()[0], Command::Forget { user } if user.as_str() == "u1"));
 }
 
-/// Tokens say no more than the second in which they were made.
+/// A token's `iat` has a precision of one second.
 #[actix_web::test]
-async fn a_sign_out_in_the_midst_of_a_second_counts_to_its_end_and_says_so() {
+async fn sign_out_rounds_up_to_whole_second() {
     let node = node();
     for (said, counts) in [(1_700_000_000_000_u64, 1_700_000_000_u64), (1_700_000_000_001, 1_700_000_001)] {
         node.users.will_answer(Ok(Reply::Done));
@@ -257,7 +257,7 @@ async fn a_sign_out_in_the_midst_of_a_second_counts_to_its_end_and_says_so() {
 }
 
 #[actix_web::test]
-async fn where_nothing_need_be_said_an_empty_body_in_chunks_says_nothing() {
+async fn empty_chunked_body_counts_as_no_body() {
     for path in ["/v1/users/u1/sign-out", "/v1/users/u1/engagements/nps/reset"] {
         let node = node();
         node.users.will_answer(Ok(Reply::Done));

@@ -1,4 +1,4 @@
-//! Reading a user and the deliveries.
+//! Tests of reading users and deliveries.
 
 use actix_web::http::Method;
 use bytes::Bytes;
@@ -55,7 +55,7 @@ fn hold(node: &FakeNode, deliveries: Vec<DeliveryView>) {
 }
 
 #[actix_web::test]
-async fn a_user_is_shown_with_shard_owner_window_devices_and_buffer() {
+async fn user_includes_shard_owner_window_devices_and_buffer() {
     let node = node();
     let connection = ConnectionId { edge: EdgeId(2), number: 1 };
     let window = Window { id: "w1a".parse().unwrap(), opened_at: LedgerTime(5), closes_at: LedgerTime(9) };
@@ -73,10 +73,10 @@ async fn a_user_is_shown_with_shard_owner_window_devices_and_buffer() {
 }
 
 #[actix_web::test]
-async fn users_are_found_by_a_part_of_their_id() {
+async fn user_search_matches_substrings() {
     let node = node();
     let known = UserView { window: None, devices: Vec::new(), buffered_count: 0, buffered_bytes: 0 };
-    // Each of another shard.
+    // The IDs are spread over several shards.
     let names = ["Ann", "hanna", "joann", "bobby"].map(|name| UserId::parse(name).unwrap());
     node.read.change(|facts| facts.users.extend(names.map(|user| (user, known.clone()))));
     let found = async |query: &str| send(&node, admin(Method::GET, &format!("/v1/users?{query}"))).await;
@@ -89,7 +89,7 @@ async fn users_are_found_by_a_part_of_their_id() {
 }
 
 #[actix_web::test]
-async fn deliveries_are_listed_in_pages() {
+async fn deliveries_are_paginated() {
     let node = node();
     hold(&node, (1..=5).map(|sequence| open_delivery(sequence * 10, &format!("e{sequence}"))).collect());
     let mut after = String::new();
@@ -102,13 +102,13 @@ async fn deliveries_are_listed_in_pages() {
     }
     assert_eq!(seen, ["e1", "e2", "e3", "e4", "e5"]);
     let exact = send(&node, admin(Method::GET, "/v1/users/u1/engagements?limit=5")).await.json();
-    assert_eq!((exact["deliveries"].as_array().unwrap().len(), &exact["cursor"]), (5, &json!(null)), "the last page says so");
+    assert_eq!((exact["deliveries"].as_array().unwrap().len(), &exact["cursor"]), (5, &json!(null)), "the last page has no cursor");
     let none = send(&node, admin(Method::GET, "/v1/users/nobody/engagements")).await;
     assert_eq!((none.status.as_u16(), none.json()), (200, json!({"deliveries": [], "cursor": null})));
 }
 
 #[actix_web::test]
-async fn a_page_does_not_tear_the_devices_of_an_engagement_apart() {
+async fn page_keeps_devices_of_engagement_together() {
     let node = node();
     let of =
         |sequence: u64, name: &str| DeliveryView { scope: Scope::Device, device: Some(device(name)), ..open_delivery(sequence, "nps") };
@@ -120,7 +120,7 @@ async fn a_page_does_not_tear_the_devices_of_an_engagement_apart() {
 }
 
 #[actix_web::test]
-async fn a_delivery_is_shown_as_far_as_it_is_known() {
+async fn delivery_omits_unknown_fields() {
     let node = node();
     let settled = DeliveryView {
         open: None,
@@ -140,7 +140,7 @@ async fn a_delivery_is_shown_as_far_as_it_is_known() {
 }
 
 #[actix_web::test]
-async fn an_engagement_is_shown_with_its_timeline() {
+async fn engagement_includes_timeline() {
     let node = node();
     hold(&node, vec![open_delivery(1, "nps")]);
     node.read.happened("u1", "nps", 11);
@@ -152,18 +152,18 @@ async fn an_engagement_is_shown_with_its_timeline() {
 }
 
 #[actix_web::test]
-async fn an_engagement_for_each_device_is_shown_with_all_its_deliveries() {
+async fn device_scoped_engagement_lists_all_deliveries() {
     let node = node();
     let of = |name: &str| DeliveryView { scope: Scope::Device, device: Some(device(name)), ..open_delivery(1, "nps") };
     hold(&node, vec![of("d1"), of("d2")]);
     let answer = send(&node, admin(Method::GET, "/v1/users/u1/engagements/nps")).await.json();
     let devices: Vec<_> = answer["deliveries"].as_array().unwrap().iter().map(|delivery| delivery["device"].as_str().unwrap()).collect();
     assert_eq!(devices, ["d1", "d2"]);
-    assert_eq!(answer["deliveries"][0].get("targets"), None, "targets mean nothing with scope device");
+    assert_eq!(answer["deliveries"][0].get("targets"), None, "targets do not apply to device scope");
 }
 
 #[actix_web::test]
-async fn what_can_not_be_read_now_is_answered_503() {
+async fn failed_read_returns_503() {
     let node = node();
     node.read.change(|facts| facts.is_down = true);
     for path in ["/v1/users/u1", "/v1/users/u1/engagements", "/v1/users/u1/engagements/nps", "/v1/outcomes"] {
@@ -174,7 +174,7 @@ async fn what_can_not_be_read_now_is_answered_503() {
 }
 
 #[actix_web::test]
-async fn parameters_are_read_strictly() {
+async fn query_parameters_are_validated() {
     let node = node();
     for (query, code, field) in [
         ("limit=0", "bad_request", "limit"),

@@ -1,4 +1,4 @@
-//! Who and what is turned away before any handler decides.
+//! Tests of requests that are rejected for their key, route, size or format.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ fn path(template: &str) -> String {
 }
 
 #[actix_web::test]
-async fn without_a_known_key_every_route_but_the_open_ones_is_answered_401() {
+async fn protected_routes_return_401_without_valid_key() {
     let node = node();
     for entry in ROUTES.iter().filter(|entry| entry.access != Access::Anyone) {
         for authorization in ["", "Bearer", "Bearer wrong-key", "Basic admin-key", "admin-key"] {
@@ -35,7 +35,7 @@ async fn without_a_known_key_every_route_but_the_open_ones_is_answered_401() {
 }
 
 #[actix_web::test]
-async fn a_key_of_another_role_is_answered_403_with_the_roles_that_may() {
+async fn wrong_role_returns_403() {
     let node = node();
     let keys = [(Role::Publish, "publish-key"), (Role::Read, "read-key"), (Role::Admin, "admin-key")];
     for entry in ROUTES {
@@ -54,7 +54,7 @@ async fn a_key_of_another_role_is_answered_403_with_the_roles_that_may() {
 }
 
 #[actix_web::test]
-async fn what_each_role_may_do_is_as_the_documentation_says() {
+async fn role_permissions_match_documentation() {
     let may = |role: Role| {
         let routes = ROUTES.iter().filter(|entry| matches!(entry.access, Access::Roles(roles) if roles.contains(&role)));
         routes.map(|entry| format!("{} {}", entry.method, entry.path)).collect::<Vec<_>>()
@@ -97,9 +97,9 @@ async fn what_each_role_may_do_is_as_the_documentation_says() {
     );
 }
 
-/// A campaign that was to be tried went live to everybody.
+/// Regression test: a dry run of a campaign used to start the real campaign.
 #[actix_web::test]
-async fn what_is_only_to_be_tried_is_refused_where_nothing_can_be_tried() {
+async fn unsupported_dry_run_is_rejected() {
     let node = node();
     let document = send(&node, TestRequest::with_uri("/openapi.json")).await.json();
     for entry in ROUTES.iter().filter(|entry| entry.method != Method::GET) {
@@ -115,15 +115,15 @@ async fn what_is_only_to_be_tried_is_refused_where_nothing_can_be_tried() {
         }
     }
     assert!(node.users.asked.lock().unwrap().is_empty());
-    let wanted = json!({"engagement": {"payload": {}}, "audience": "everyone"});
-    let put = |query: &str| admin(Method::PUT, &format!("/v1/campaigns/nps?{query}")).set_json(&wanted);
+    let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
+    let put = |query: &str| admin(Method::PUT, &format!("/v1/campaigns/nps?{query}")).set_json(&spec);
     send(&node, put("dry_run")).await.problem(400, "unknown_field");
     send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.problem(404, "not_found");
-    assert_eq!(send(&node, put("dry_run=false")).await.status, 201, "it says what is done");
+    assert_eq!(send(&node, put("dry_run=false")).await.status, 201, "dry_run=false is accepted");
 }
 
 #[actix_web::test]
-async fn an_unknown_route_is_answered_404_and_a_wrong_method_405() {
+async fn unknown_route_returns_404_and_wrong_method_405() {
     let node = node();
     for path in ["/", "/v1", "/v1/users/", "/v1/users//engagements", "/v1/users/u1/engagements/a/b", "/v2/users/u1"] {
         send(&node, admin(Method::GET, path)).await.problem(404, "not_found");
@@ -136,9 +136,9 @@ async fn an_unknown_route_is_answered_404_and_a_wrong_method_405() {
     assert_eq!(answer.header(ALLOW.as_str()), "POST");
 }
 
-/// The `Allow` of a path comes from the routes that are served there, so this holds the document against them, method by method.
+/// `Allow` is built from the registered routes, so this compares the document with what is really served.
 #[actix_web::test]
-async fn every_path_of_the_document_takes_the_methods_that_it_describes_and_no_other() {
+async fn documented_methods_match_allow_header() {
     let node = node();
     let document = send(&node, TestRequest::with_uri("/openapi.json")).await.json();
     let paths = document["paths"].as_object().unwrap();
@@ -158,7 +158,7 @@ async fn every_path_of_the_document_takes_the_methods_that_it_describes_and_no_o
 }
 
 #[actix_web::test]
-async fn a_body_that_is_too_long_is_answered_413() {
+async fn oversized_body_returns_413() {
     let node = node_with(Bounds { body_max_bytes: 100, batch_max_bytes: 200, ..Bounds::default() });
     let long = |bytes: usize| json!({"id": "nps", "payload": "x".repeat(bytes)}).to_string();
     for path in ["/v1/users/u1/engagements", "/v1/engagements"] {
@@ -174,7 +174,7 @@ async fn a_body_that_is_too_long_is_answered_413() {
 }
 
 #[actix_web::test]
-async fn a_payload_that_is_too_long_is_answered_413() {
+async fn oversized_payload_returns_413() {
     let node = node();
     let body = json!({"id": "nps", "payload": "x".repeat(16 * 1024)});
     let problem = send(&node, admin(Method::POST, "/v1/users/u1/engagements").set_json(body)).await.problem(413, "too_large");
@@ -182,7 +182,7 @@ async fn a_payload_that_is_too_long_is_answered_413() {
 }
 
 #[actix_web::test]
-async fn a_body_that_says_it_is_not_json_is_answered_415() {
+async fn non_json_content_type_returns_415() {
     let node = node();
     let body = json!({"id": "nps", "payload": 1}).to_string();
     for kind in ["text/plain", "application/jsonp", "", "*/*"] {
@@ -199,7 +199,7 @@ async fn a_body_that_says_it_is_not_json_is_answered_415() {
 }
 
 #[actix_web::test]
-async fn json_that_is_broken_or_too_deep_is_answered_400() {
+async fn malformed_or_deep_json_returns_400() {
     let node = node();
     let deep = format!("{{\"id\":\"a\",\"payload\":{}{}}}", "[".repeat(5_000), "]".repeat(5_000));
     for body in ["", "{", "[]", "{\"id\":\"a\",\"payload\":1}x", "\u{0}", &deep] {
@@ -211,7 +211,7 @@ async fn json_that_is_broken_or_too_deep_is_answered_400() {
 }
 
 #[actix_web::test]
-async fn requests_under_way_are_bounded() {
+async fn concurrent_requests_are_limited() {
     let node = node_with(Bounds { requests_max: 0, ..Bounds::default() });
     let answer = send(&node, admin(Method::GET, "/v1/users/u1")).await;
     answer.problem(429, "rate_limited");
@@ -221,7 +221,7 @@ async fn requests_under_way_are_bounded() {
 }
 
 #[actix_web::test]
-async fn the_openapi_document_is_open_to_anyone() {
+async fn openapi_document_is_public() {
     let answer = send(&node(), TestRequest::with_uri("/openapi.json")).await;
     assert_eq!((answer.status.as_u16(), answer.header("content-type")), (200, "application/json"));
     assert_eq!(answer.json()["openapi"], "3.1.0");

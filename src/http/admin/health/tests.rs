@@ -1,4 +1,4 @@
-//! Tests of the health routes, with shards in every state that they can be in.
+//! Tests of the health routes.
 
 use actix_web::http::StatusCode;
 use actix_web::{App, test};
@@ -19,7 +19,7 @@ use crate::ports::members::{MembershipError, NodeState, NodeView};
 
 const THIS_NODE: u64 = 1;
 
-/// Shards that are as a test wants them; nothing of theirs is read here but the status.
+/// Fake shards that only support reading their status.
 struct Shards(Mutex<Vec<ShardStatus>>);
 
 #[async_trait]
@@ -111,7 +111,7 @@ fn elsewhere(shard: u16) -> ShardStatus {
     ShardStatus { is_owner: false, leader: Some(2), ..owned(shard) }
 }
 
-/// Members of which this node can't serve for these reasons.
+/// Fake members that report these reasons for not being ready.
 struct NotReady(Vec<&'static str>);
 
 #[async_trait]
@@ -175,14 +175,14 @@ async fn get(health: &web::Data<Health>, path: &str) -> (StatusCode, String) {
 }
 
 #[actix_web::test]
-async fn a_node_is_ready_when_nothing_speaks_against_it() {
+async fn healthy_node_is_ready() {
     let health = health(vec![owned(0), elsewhere(1)]);
     assert_eq!(get(&health, "/readyz").await.0, StatusCode::OK);
     assert_eq!(get(&health, "/healthz").await, (StatusCode::OK, "{\"status\":\"ok\"}".to_owned()));
 }
 
 #[actix_web::test]
-async fn a_node_that_can_not_serve_says_why_and_lives_all_the_same() {
+async fn unready_node_reports_reason_and_stays_live() {
     let failed = ShardStatus { is_fatal: true, ..owned(1) };
     for (status, reasons, said) in
         [(owned(1), vec!["shard 7 has no owner"], "shard 7 has no owner"), (failed, Vec::new(), "shard 1 has failed")]
@@ -196,7 +196,7 @@ async fn a_node_that_can_not_serve_says_why_and_lives_all_the_same() {
 }
 
 #[actix_web::test]
-async fn a_load_balancer_may_ask_for_most_shards_and_for_nothing_else() {
+async fn readyz_accepts_all_or_most_shards() {
     let health = health_for(vec![owned(0)], vec!["shard 7 has no owner"]);
     let status = async |path| get(&health, path).await.0;
     assert_eq!(status("/readyz?shards=most").await, StatusCode::OK);
@@ -206,7 +206,7 @@ async fn a_load_balancer_may_ask_for_most_shards_and_for_nothing_else() {
 }
 
 #[actix_web::test]
-async fn a_draining_node_is_not_ready() {
+async fn draining_node_is_not_ready() {
     let health = health(vec![owned(0)]);
     health.drain();
     let (status, body) = get(&health, "/readyz").await;
@@ -215,7 +215,7 @@ async fn a_draining_node_is_not_ready() {
 }
 
 #[actix_web::test]
-async fn each_reason_is_named_once() {
+async fn readyz_deduplicates_reasons() {
     let health = health_for(vec![owned(0)], vec!["the node is going away", "the node is draining"]);
     health.drain();
     let (_, body) = get(&health, "/readyz").await;
@@ -223,7 +223,7 @@ async fn each_reason_is_named_once() {
 }
 
 #[actix_web::test]
-async fn who_leads_a_shard_beyond_its_lease_counts_as_no_owner() {
+async fn leader_without_lease_is_not_owner() {
     let alone = ShardStatus { quorum_age_ms: Some(60_000), ..owned(3) };
     let (_, text) = get(&health(vec![owned(0), alone]), "/metrics").await;
     for line in ["engage_shard_owner{shard=\"0\"} 1", "engage_shard_owner{shard=\"3\"} 0", "engage_shard_quorum_age_ms{shard=\"3\"} 60000"]
@@ -233,7 +233,7 @@ async fn who_leads_a_shard_beyond_its_lease_counts_as_no_owner() {
 }
 
 #[actix_web::test]
-async fn whoever_scrapes_sees_what_runs_whether_it_is_ready_and_how_full_its_disk_is() {
+async fn metrics_include_build_readiness_and_disk() {
     let health = health(vec![owned(0)]);
     let (_, text) = get(&health, "/metrics").await;
     let value = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse::<u64>().ok());
@@ -246,7 +246,7 @@ async fn whoever_scrapes_sees_what_runs_whether_it_is_ready_and_how_full_its_dis
 }
 
 #[actix_web::test]
-async fn what_a_shard_holds_is_shown_by_its_owner_alone() {
+async fn only_owner_reports_shard_contents() {
     let health = health(vec![owned(0), owned(1), elsewhere(2)]);
     let (status, text) = get(&health, "/metrics").await;
     assert_eq!(status, StatusCode::OK);

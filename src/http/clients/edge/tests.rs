@@ -1,4 +1,4 @@
-//! The client routes over real sockets, in front of a ledger that agrees to everything.
+//! Tests of the client routes over real sockets, with a fake ledger that accepts every command.
 
 use actix_rt::Arbiter;
 use actix_web::dev::ServerHandle;
@@ -96,7 +96,7 @@ impl Node {
         socket
     }
 
-    /// The status of an upgrade with this header.
+    /// Attempts an upgrade with this header and returns the status.
     async fn refused(&self, name: &'static str, value: &str) -> u16 {
         let mut request = format!("ws://{}/v1/connect", self.address).into_client_request().unwrap();
         request.headers_mut().insert(name, value.parse().unwrap());
@@ -128,12 +128,12 @@ async fn say(socket: &mut Socket, message: &Value) {
 async fn next(socket: &mut Socket) -> Message {
     tokio::time::timeout(Duration::from_secs(30), socket.next())
         .await
-        .expect("something comes in time")
-        .expect("the connection lives")
+        .expect("a message arrives in time")
+        .expect("the connection is open")
         .unwrap()
 }
 
-/// The next frame that is not a ping.
+/// Returns the next frame that is not a ping.
 async fn hear(socket: &mut Socket) -> Value {
     loop {
         match next(socket).await {
@@ -144,7 +144,7 @@ async fn hear(socket: &mut Socket) -> Value {
     }
 }
 
-/// The last message and the close code.
+/// Reads until the connection closes, and returns the last message and the close code.
 async fn end(socket: &mut Socket) -> (Value, u16) {
     let mut last = Value::Null;
     loop {
@@ -159,8 +159,8 @@ async fn end(socket: &mut Socket) -> (Value, u16) {
     }
 }
 
-/// What becomes of a connection that sends this after its hello.
-async fn fate(node: &Node, messages: Vec<Message>) -> (String, u16) {
+/// Sends `messages` after a hello, and returns the resulting error code and close code.
+async fn close_after(node: &Node, messages: Vec<Message>) -> (String, u16) {
     let mut socket = node.hello("d1").await;
     for message in messages {
         socket.send(message).await.unwrap();
@@ -170,7 +170,7 @@ async fn fate(node: &Node, messages: Vec<Message>) -> (String, u16) {
 }
 
 #[actix_web::test]
-async fn a_client_says_hello_acks_pings_and_goes() {
+async fn websocket_handles_hello_ack_ping_and_close() {
     let node = agreeable();
     let mut socket = node.hello("d1").await;
     let messages =
@@ -178,7 +178,7 @@ async fn a_client_says_hello_acks_pings_and_goes() {
     say(&mut socket, &messages).await;
     let mut answers: Vec<Value> = Vec::new();
     while answers.len() < 3 {
-        // However they are put together to frames.
+        // The responses can be batched into frames in any way.
         match hear(&mut socket).await {
             Value::Array(list) => answers.extend(list),
             one => answers.push(one),
@@ -188,38 +188,38 @@ async fn a_client_says_hello_acks_pings_and_goes() {
     assert_eq!((&answers[0]["type"], &answers[0]["state"]), (&json!("confirm"), &json!("in_progress")));
     assert_eq!((&answers[1]["code"], &answers[2]["type"]), (&json!("bad_message"), &json!("pong")));
     socket.close(None).await.unwrap();
-    until("the ledger knows", || node.departures() == [Departure::Closed]).await;
-    until("it is gone", || node.connections.count() == 0).await;
+    until("the ledger records the detach", || node.departures() == [Departure::Closed]).await;
+    until("the connection is removed", || node.connections.count() == 0).await;
 }
 
 #[actix_web::test]
-async fn a_connection_that_breaks_is_lost_not_closed() {
+async fn broken_connection_counts_as_lost() {
     let node = agreeable();
     drop(node.hello("d1").await);
-    until("the ledger knows", || node.departures() == [Departure::Lost]).await;
+    until("the ledger records the detach", || node.departures() == [Departure::Lost]).await;
 }
 
 #[actix_web::test]
-async fn what_a_client_must_not_send_ends_its_connection_with_the_reason() {
+async fn protocol_violation_closes_connection() {
     // The node must not cut the socket while the test is still sending.
     let node = node(FakeLedger::agreeable(), Limits { close_timeout_ms: 60_000, ..Limits::default() });
     let text = |text: &str| vec![Message::text(text)];
-    assert_eq!(fate(&node, text("{")).await, ("bad_message".to_owned(), 4400));
-    assert_eq!(fate(&node, vec![Message::binary(vec![1, 2])]).await, ("bad_message".to_owned(), 4400));
-    assert_eq!(fate(&node, text(&format!("\"{}\"", "x".repeat(70_000)))).await, ("too_large".to_owned(), 4413));
-    assert_eq!(fate(&node, text(&format!("[{}]", vec!["1"; 300].join(",")))).await, ("too_large".to_owned(), 4413));
+    assert_eq!(close_after(&node, text("{")).await, ("bad_message".to_owned(), 4400));
+    assert_eq!(close_after(&node, vec![Message::binary(vec![1, 2])]).await, ("bad_message".to_owned(), 4400));
+    assert_eq!(close_after(&node, text(&format!("\"{}\"", "x".repeat(70_000)))).await, ("too_large".to_owned(), 4413));
+    assert_eq!(close_after(&node, text(&format!("[{}]", vec!["1"; 300].join(",")))).await, ("too_large".to_owned(), 4413));
     let invalid = Frame::message(vec![0xff], OpCode::Data(Data::Text), true);
-    assert_eq!(fate(&node, vec![Message::Frame(invalid)]).await, (String::new(), 1007));
+    assert_eq!(close_after(&node, vec![Message::Frame(invalid)]).await, (String::new(), 1007));
     let stray = Frame::message("x", OpCode::Data(Data::Continue), true);
-    assert_eq!(fate(&node, vec![Message::Frame(stray)]).await, (String::new(), 1002));
+    assert_eq!(close_after(&node, vec![Message::Frame(stray)]).await, (String::new(), 1002));
     let flood = vec![Message::text(r#"{"type":"ping"}"#); 1_000];
-    assert_eq!(fate(&node, flood).await, ("rate_limited".to_owned(), 4429));
-    // The node goes on.
+    assert_eq!(close_after(&node, flood).await, ("rate_limited".to_owned(), 4429));
+    // The node still accepts connections.
     node.hello("d1").await;
 }
 
 #[actix_web::test]
-async fn a_message_in_fragments_is_one_message() {
+async fn fragmented_message_is_reassembled() {
     let node = agreeable();
     let mut socket = node.hello("d1").await;
     let part = |text: &str, kind, is_final| Message::Frame(Frame::message(text.to_owned(), OpCode::Data(kind), is_final));
@@ -231,7 +231,7 @@ async fn a_message_in_fragments_is_one_message() {
 }
 
 #[actix_web::test]
-async fn a_hello_must_come_first_and_be_good() {
+async fn first_message_must_be_valid_hello() {
     let impatient = node(FakeLedger::agreeable(), Limits { hello_timeout_ms: 300, ..Limits::default() });
     let node = agreeable();
     let other_device = mint_hs256(SECRET, &user("u1"), Some(&DeviceId::parse("d2").unwrap()), clock::wall_ms() / 1000 + 60).unwrap();
@@ -258,19 +258,19 @@ async fn a_hello_must_come_first_and_be_good() {
     assert!(node.ledger.commands().is_empty() && impatient.ledger.commands().is_empty());
 }
 
-/// It was told that there is no such delivery, or no such step.
+/// Regression test: these clients used to get an error about an unknown delivery or step.
 #[actix_web::test]
-async fn who_begins_without_a_hello_is_told_so_whatever_else_is_wrong() {
+async fn missing_hello_is_reported_before_other_errors() {
     let node = agreeable();
     let ack = |window: &str, step: i32| json!({"type": "ack", "id": "x", "window": window, "step": step});
-    let missing = "a hello must come first";
+    let missing = "the first message must be a hello";
     let cases = [
         (ack("w1", 0), missing),
         (ack("w", 0), missing),
         (ack("w1", -1), missing),
         (json!([ack("w", 0)]), missing),
-        (json!({"type": "dance"}), "there is no message of this type"),
-        (json!({"type": "hello", "token": 7, "device": "d1"}), "token must be a text"),
+        (json!({"type": "dance"}), "unknown message type"),
+        (json!({"type": "hello", "token": 7, "device": "d1"}), "token must be a string"),
     ];
     for (message, text) in cases {
         let mut socket = node.open().await;
@@ -283,7 +283,7 @@ async fn who_begins_without_a_hello_is_told_so_whatever_else_is_wrong() {
 }
 
 #[actix_web::test]
-async fn a_token_is_renewed_in_time_or_ends_the_connection() {
+async fn connection_closes_unless_token_is_renewed() {
     let node = agreeable();
     let (mut renewed, mut expiring) = (node.open().await, node.open().await);
     // Token expiry follows the wall clock. This leaves at least 5 s for both hellos and the renewal.
@@ -303,7 +303,7 @@ async fn a_token_is_renewed_in_time_or_ends_the_connection() {
 }
 
 #[actix_web::test]
-async fn an_upgrade_is_checked_before_it_is_made() {
+async fn upgrade_is_validated() {
     let node = node(FakeLedger::agreeable(), Limits { connections_max: 3, ..Limits::default() });
     assert_eq!(node.refused("Origin", "https://evil.example.com").await, 403);
     assert_eq!(node.refused("Origin", "https://app.example.com.evil.com").await, 403);
@@ -315,7 +315,7 @@ async fn an_upgrade_is_checked_before_it_is_made() {
     assert_eq!(node.refused("Origin", &format!("http://{}", node.address)).await, 101);
     let mut request = format!("ws://{}/v1/connect", node.address).into_client_request().unwrap();
     request.headers_mut().insert("Authorization", format!("Bearer {}", token(60)).parse().unwrap());
-    until("there is room", || node.connections.count() == 0).await;
+    until("a connection slot is free", || node.connections.count() == 0).await;
     let (mut socket, _) = connect_async(request).await.unwrap();
     say(&mut socket, &json!({"type": "hello", "device": "d1"})).await;
     assert_eq!(hear(&mut socket).await["user"], "u1");
@@ -325,7 +325,7 @@ async fn an_upgrade_is_checked_before_it_is_made() {
 }
 
 #[actix_web::test]
-async fn a_stream_is_a_connection_without_a_websocket() {
+async fn stream_serves_connection_over_sse() {
     let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 100, ..Limits::default() });
     let mut answer = node.post("/v1/stream", &json!({"type": "hello", "token": token(60), "device": "d1"})).await;
     assert_eq!((answer.status().as_u16(), answer.headers()["content-type"].to_str().unwrap()), (200, "text/event-stream"));
@@ -339,7 +339,7 @@ async fn a_stream_is_a_connection_without_a_websocket() {
     let welcome: Value = serde_json::from_str(welcome.strip_prefix("data: ").unwrap()).unwrap();
     assert_eq!(welcome["type"], "welcome");
     drop(answer);
-    until("the ledger knows", || node.departures() == [Departure::Lost]).await;
+    until("the ledger records the detach", || node.departures() == [Departure::Lost]).await;
     for (body, status) in [(json!({"type": "ping"}), 400), (json!({"type": "hello", "device": "d"}), 401), (json!("x".repeat(70_000)), 413)]
     {
         assert_eq!(node.post("/v1/stream", &body).await.status().as_u16(), status);
@@ -347,7 +347,7 @@ async fn a_stream_is_a_connection_without_a_websocket() {
 }
 
 #[actix_web::test]
-async fn a_client_route_names_its_methods_to_whom_comes_with_another() {
+async fn wrong_method_returns_405_with_allow() {
     let node = agreeable();
     for (path, allow) in [("/v1/connect", "GET, HEAD"), ("/v1/stream", "POST, OPTIONS"), ("/v1/messages", "POST, OPTIONS")] {
         let answer = reqwest::Client::new().put(format!("http://{}{path}", node.address)).send().await.unwrap();
@@ -357,9 +357,9 @@ async fn a_client_route_names_its_methods_to_whom_comes_with_another() {
     }
 }
 
-/// It was carried out.
+/// Regression test: the dry run used to be executed.
 #[actix_web::test]
-async fn what_a_client_posts_can_not_be_tried() {
+async fn client_routes_reject_dry_run() {
     let node = agreeable();
     let ack = json!({"id": "a", "window": "w1", "step": 1});
     let hello = json!({"type": "hello", "token": token(60), "device": "d1", "acks": [ack]});
@@ -374,7 +374,7 @@ async fn what_a_client_posts_can_not_be_tried() {
 }
 
 #[actix_web::test]
-async fn messages_can_be_posted_and_are_answered_in_order() {
+async fn posted_messages_get_responses_in_order() {
     let node = agreeable();
     let messages = json!([
         {"type": "ack", "id": "a", "window": "w1", "step": 1, "ref": 1},
@@ -404,9 +404,9 @@ async fn messages_can_be_posted_and_are_answered_in_order() {
     }
 }
 
-/// It was answered as if it had been done.
+/// Regression test: these messages used to be reported as successful.
 #[actix_web::test]
-async fn what_is_posted_while_nobody_owns_the_person_is_to_be_sent_again() {
+async fn posts_without_owner_get_retryable_error() {
     let node = agreeable();
     node.owners.set(None);
     let messages = json!([{"type": "visible", "visible": false}, {"type": "token", "token": token(90)}, {"type": "ping", "ref": 1}]);
@@ -417,9 +417,8 @@ async fn what_is_posted_while_nobody_owns_the_person_is_to_be_sent_again() {
     assert_eq!(told, [("error", Some("unavailable"), Some(true)), ("error", Some("unavailable"), Some(true)), ("pong", None, None)]);
 }
 
-/// It was told `unavailable`, though there was a majority all the time.
 #[actix_web::test]
-async fn a_page_of_a_listed_origin_may_post_and_read_the_answer() {
+async fn allowed_origin_gets_cors_headers() {
     let node = agreeable();
     let ask = |origin: &'static str| {
         let request = reqwest::Client::new().request(reqwest::Method::OPTIONS, format!("http://{}/v1/messages", node.address));
@@ -437,10 +436,10 @@ async fn a_page_of_a_listed_origin_may_post_and_read_the_answer() {
 }
 
 #[actix_web::test]
-async fn a_client_that_never_reads_is_cut_and_freed() {
+async fn non_reading_client_is_disconnected() {
     let mut offers_count = 0;
     let ledger = FakeLedger::new(move |command| match command {
-        // Each ack brings a big offer; a client that does not read lets them pile up.
+        // Each ack triggers a large offer. The offers pile up because the client does not read.
         Command::Ack { .. } => {
             let mut action = offer("big", Scope::User, 15_000);
             offers_count += 1;
@@ -473,9 +472,9 @@ async fn a_client_that_never_reads_is_cut_and_freed() {
             break;
         }
     }
-    until("it is cut", || node.departures() == [Departure::Lost]).await;
-    until("its socket is freed", || node.connections.count() == 0).await;
-    until("its user leaves", || node.registry.actor_count() <= 1).await;
+    until("the client is disconnected", || node.departures() == [Departure::Lost]).await;
+    until("the socket is freed", || node.connections.count() == 0).await;
+    until("the user actor stops", || node.registry.actor_count() <= 1).await;
 }
 
 /// A text frame, masked with zeros.
@@ -486,7 +485,7 @@ fn frame(text: &str) -> Vec<u8> {
 }
 
 #[actix_web::test]
-async fn a_drain_says_goodbye_to_everybody() {
+async fn drain_sends_bye_to_all_clients() {
     let node = agreeable();
     let mut sockets = Vec::new();
     for at in 0..50 {
@@ -498,7 +497,7 @@ async fn a_drain_says_goodbye_to_everybody() {
         .map(|mut socket| {
             actix_rt::spawn(async move {
                 let (last, code) = end(&mut socket).await;
-                // The answer to the Close goes out with the next read.
+                // The next read sends the reply to the Close frame.
                 let _ = socket.next().await;
                 (last, code)
             })
@@ -512,21 +511,21 @@ async fn a_drain_says_goodbye_to_everybody() {
             (bye["type"].as_str(), bye["code"].as_str(), bye["reconnect"].as_bool(), code),
             (Some("bye"), Some("draining"), Some(true), 1012)
         );
-        assert_eq!(bye["after_ms"], 0, "they are few, and may come back at once");
+        assert_eq!(bye["after_ms"], 0, "a small number of clients can reconnect immediately");
     }
     assert!(stream.text().await.unwrap().contains("\"draining\""));
     assert_eq!(cut_count.await.unwrap(), 0);
     assert_eq!(node.refused("X-Any", "x").await, 503);
-    until("the ledger knows", || node.departures().len() == 51).await;
+    until("the ledger records all detaches", || node.departures().len() == 51).await;
     assert!(node.departures().iter().all(|departure| *departure == Departure::Lost));
 }
 
 #[actix_web::test]
-async fn a_silent_client_is_closed_and_one_that_answers_pings_is_not() {
+async fn heartbeat_closes_only_silent_clients() {
     // A client has one heartbeat interval to respond. The second ping is sent only if it responded to the first.
     let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });
     let mut answering = node.hello("d1").await;
-    // This one never reads, so it never answers a ping.
+    // This client never reads, so it never responds to a ping.
     let _silent = node.hello("d2").await;
     let reading = actix_rt::spawn(async move {
         let mut pings = 0;
@@ -537,7 +536,7 @@ async fn a_silent_client_is_closed_and_one_that_answers_pings_is_not() {
         }
         answering
     });
-    until("the silent one is gone", || node.departures() == [Departure::Lost]).await;
+    until("the silent client is disconnected", || node.departures() == [Departure::Lost]).await;
     let mut answering = reading.await.unwrap();
     say(&mut answering, &json!({"type": "ping"})).await;
     assert_eq!(hear(&mut answering).await["type"], "pong");

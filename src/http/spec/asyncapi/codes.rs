@@ -1,4 +1,4 @@
-//! The codes of the client protocol as the documents show them, made of the one table in `protocol::code`.
+//! Error and close codes of the client protocol, generated from the table in `protocol::code`.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use serde_json::{Value, json};
 
 use crate::protocol::code::{Code, Meaning};
 
-/// The codes that a client may meet in an `error` or a `bye`.
+/// Returns the schema of the codes that a client can receive in `error` or `bye`.
 pub(super) fn of_clients() -> Value {
     let names: Vec<&str> = Code::ALL.into_iter().filter(|code| is_of_clients(*code)).map(Code::name).collect();
-    json!({"type": "string", "enum": names, "description": "The stable word of an `error` or a `bye`."})
+    json!({"type": "string", "enum": names, "description": "Stable code of an `error` or `bye` message."})
 }
 
-/// Each close code of a WebSocket: the words that stand for it, and whether to come back.
+/// Lists each WebSocket close code with its error codes and whether the client should reconnect.
 pub(super) fn closes() -> Value {
     let mut closes: BTreeMap<u16, Vec<Meaning>> = BTreeMap::new();
     for meaning in Code::ALL.map(Code::meaning) {
@@ -27,7 +27,7 @@ pub(super) fn closes() -> Value {
     closes.iter().map(line).collect()
 }
 
-/// What ends a connection is told on it first; these two answer a message.
+/// Every code that closes a connection is first sent as a message. The other two codes reject a single message.
 fn is_of_clients(code: Code) -> bool {
     code.meaning().close.is_some() || matches!(code, Code::UnknownDelivery | Code::StepOutOfRange)
 }

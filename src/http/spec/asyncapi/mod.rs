@@ -1,5 +1,5 @@
-//! The AsyncAPI 3.0 document of the client protocol (CONTRACT §8): its three ways in, every message in both directions, and the close codes. It describes and decides
-//! nothing. `tests/browser/asyncapi.test.mjs` holds it against what real nodes say and take.
+//! The AsyncAPI 3.0 document of the client protocol: its three channels, all messages and the close codes.
+//! `tests/browser/asyncapi.test.mjs` checks it against running nodes.
 
 pub mod schemas;
 pub mod codes;
@@ -13,12 +13,15 @@ use serde_json::{Map, Value, json};
 
 use crate::http::clients::connect::SUBPROTOCOL;
 
-const ABOUT: &str = "What apps and nodes say to each other, so that the first confirmed showing wins, on every device, through every failover.\n\n\
-    A client opens `/v1/connect` as a WebSocket and says `hello`; or, where it can't hold one, posts its hello to `/v1/stream`, hears server-sent events, and talks by \
-    posts to `/v1/messages`. A text frame, and the data of an event, hold one message or a list of them. Clients ignore types and fields that they don't know. \
-    Every ack is answered by one `confirm` or `error`; until then a client keeps it, and says it again in its next hello. Times are ms since the epoch.";
+const ABOUT: &str = "The protocol between client apps and Engage nodes. Once a confirm settles a delivery, it is never offered \
+    again, on any device or after a failover.\n\n\
+    A client opens a WebSocket at `/v1/connect` and sends `hello`. A client that cannot use a WebSocket posts its hello to \
+    `/v1/stream`, receives server-sent events, and posts further messages to `/v1/messages`. Each text frame or event contains one \
+    message or an array of messages. Clients ignore unknown message types and fields.\n\n\
+    The server responds to every ack with one `confirm` or `error`. Until then, the client keeps the ack and resends it in its next \
+    hello. Timestamps are milliseconds since the Unix epoch.";
 
-/// The one thing that AsyncAPI has no word for.
+/// Extension for WebSocket close codes, which AsyncAPI cannot express.
 const CLOSES: &str = "x-close-codes";
 
 /// `GET /asyncapi.json`.
@@ -26,7 +29,7 @@ pub async fn serve() -> HttpResponse {
     HttpResponse::Ok().insert_header((CONTENT_TYPE, "application/json")).body(text().clone())
 }
 
-/// The document, as it is served.
+/// Returns the serialized document.
 fn text() -> &'static Bytes {
     static TEXT: OnceLock<Bytes> = OnceLock::new();
     TEXT.get_or_init(|| Bytes::from(document().to_string()))
@@ -36,7 +39,7 @@ fn document() -> Value {
     json!({
         "asyncapi": "3.0.0",
         "info": {
-            "title": "engage, client protocol",
+            "title": "Engage client protocol",
             "version": env!("CARGO_PKG_VERSION"),
             "description": ABOUT,
             "license": {"name": "Apache-2.0", "url": "https://www.apache.org/licenses/LICENSE-2.0"},
@@ -48,7 +51,7 @@ fn document() -> Value {
         "components": {
             "messages": all_messages(),
             "schemas": schemas::all(),
-            "securitySchemes": {"token": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT", "description": "A user's token; it may stand in the hello, or in the body of a post, instead. Never in the URL."}},
+            "securitySchemes": {"token": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT", "description": "A user token. It can also be sent in the hello or in the body of a POST, but never in the URL."}},
         },
     })
 }
@@ -64,10 +67,10 @@ fn servers() -> Value {
         })
     };
     json!({
-        "ws": server("ws", "A node without TLS of its own."),
-        "wss": server("wss", "A node with TLS, or behind a proxy that has it."),
-        "http": server("http", "The same node, for clients that can't hold a WebSocket."),
-        "https": server("https", "The same, with TLS."),
+        "ws": server("ws", "A node without TLS."),
+        "wss": server("wss", "A node with TLS, or behind a proxy that terminates TLS."),
+        "http": server("http", "A node without TLS, for clients that cannot use a WebSocket."),
+        "https": server("https", "A node with TLS, for clients that cannot use a WebSocket."),
     })
 }
 
@@ -77,14 +80,15 @@ fn connect() -> Value {
         "type": "object",
         "properties": {
             "Sec-WebSocket-Protocol": {"type": "string", "enum": [SUBPROTOCOL]},
-            "Authorization": {"type": "string", "description": "Bearer and the user's JWT, for clients that can set it."},
+            "Authorization": {"type": "string", "description": "`Bearer` followed by the user's JWT, for clients that can set headers."},
         },
     });
     json!({
         "address": "/v1/connect",
-        "title": "A WebSocket",
-        "description": "The first message is a `hello`, within 5 s. Then come `welcome`, a `withdraw` for each key in `open` that is settled or held elsewhere, the offers, and `caught_up`. \
-                        Closed with one of the codes in `x-close-codes`, after an `error` or a `bye` that says the same in words.",
+        "title": "WebSocket",
+        "description": "The client must send `hello` within 5 seconds. The server then sends `welcome`, a `withdraw` for each key in \
+            `open` that is settled or held by another device, the offers, and `caught_up`. Before the server closes the connection with \
+            a code from `x-close-codes`, it sends the reason in an `error` or `bye`.",
         "servers": [{"$ref": "#/servers/ws"}, {"$ref": "#/servers/wss"}],
         "messages": refer(names),
         "bindings": {"ws": {"method": "GET", "headers": headers, "bindingVersion": "0.1.0"}},
@@ -98,7 +102,7 @@ fn stream() -> Value {
     json!({
         "address": "/v1/stream",
         "title": "Server-sent events",
-        "description": "A hello as the body of a POST. The answer is `text/event-stream`: the data of each event is a `ServerFrame`.",
+        "description": "POST a hello. The response is a `text/event-stream` in which the data of each event is a `ServerFrame`.",
         "servers": over_http(),
         "messages": refer(names),
     })
@@ -108,7 +112,7 @@ fn messages() -> Value {
     json!({
         "address": "/v1/messages",
         "title": "Messages without a connection",
-        "description": "What clients of a stream talk by, and what a page sends as it unloads: of any content type, so that a beacon needs no preflight.",
+        "description": "Used by stream clients and by pages that are unloading. Any content type is accepted, so a beacon needs no CORS preflight.",
         "servers": over_http(),
         "messages": refer(["Post", "Answers"]),
     })
@@ -124,21 +128,21 @@ fn operations() -> Value {
     let post = || json!({"http": {"method": "POST", "bindingVersion": "0.3.0"}});
     let answered = json!({"channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Answers"])});
     json!({
-        "hear": {"action": "receive", "title": "What a client says", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", client())},
-        "say": {"action": "send", "title": "What a node says", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", server())},
-        "open": {"action": "receive", "title": "The hello of a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", ["Hello"]), "bindings": post()},
-        "stream": {"action": "send", "title": "What a node says on a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", server())},
-        "post": {"action": "receive", "title": "What a client posts", "channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Post"]), "reply": answered, "bindings": post()},
+        "hear": {"action": "receive", "title": "Client messages", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", client())},
+        "say": {"action": "send", "title": "Server messages", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", server())},
+        "open": {"action": "receive", "title": "Hello that opens a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", ["Hello"]), "bindings": post()},
+        "stream": {"action": "send", "title": "Server messages on a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", server())},
+        "post": {"action": "receive", "title": "Posted client messages", "channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Post"]), "reply": answered, "bindings": post()},
     })
 }
 
-/// The messages of a channel, by name.
+/// Builds a channel's message map.
 fn refer(names: impl IntoIterator<Item = &'static str>) -> Value {
     let line = |name: &str| (name.to_owned(), json!({"$ref": format!("#/components/messages/{name}")}));
     Value::Object(names.into_iter().map(line).collect())
 }
 
-/// The messages of an operation, which must be its channel's.
+/// Builds an operation's message list, which must refer to the messages of its channel.
 fn of_channel(channel: &str, names: impl IntoIterator<Item = &'static str>) -> Value {
     names.into_iter().map(|name| json!({"$ref": format!("#/channels/{channel}/messages/{name}")})).collect()
 }
@@ -157,7 +161,7 @@ mod tests {
     use crate::protocol::code::Code;
 
     #[test]
-    fn every_code_of_the_protocol_is_told_with_its_close_code() {
+    fn all_close_codes_are_documented() {
         let document = document();
         let closes = document["channels"]["connect"][CLOSES].as_array().unwrap();
         for code in Code::ALL {
@@ -171,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_refers_to_what_is_not_there() {
+    fn all_references_resolve() {
         let document = document();
         let text = document.to_string();
         let targets: Vec<&str> = text.split("{\"$ref\":\"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();

@@ -1,5 +1,6 @@
-//! The messages of the client protocol as JSON Schema: what `protocol` reads and writes, field for field. One source for both documents: `/asyncapi.json` and `/openapi.json`
-//! hold the same schemas under the same names. They leave out what readers must ignore anyway: fields that are not named may come.
+//! JSON Schemas of the client protocol messages, mirroring the types in `protocol`. `/asyncapi.json` and
+//! `/openapi.json` both include them under the same names. The schemas allow additional fields, which readers must
+//! ignore.
 
 use serde_json::{Map, Value, json};
 
@@ -9,10 +10,10 @@ use crate::ledger::model::engagement::STEPS_MAX;
 use crate::protocol::frame::FRAME_MESSAGES_MAX;
 use crate::protocol::hello::{HELLO_KEYS_MAX, MAX_IN_FLIGHT_DEFAULT, MAX_IN_FLIGHT_MAX};
 
-/// The largest number that every JSON reader holds exactly.
+/// The largest integer that every JSON parser represents exactly.
 const EXACT_MAX: u64 = (1 << 53) - 1;
 
-/// Where both documents keep schemas.
+/// Returns a reference to a schema. The path is the same in both documents.
 pub(super) fn reference(name: &str) -> Value {
     json!({"$ref": format!("#/components/schemas/{name}")})
 }
@@ -22,12 +23,12 @@ pub fn all() -> Map<String, Value> {
     let mut all: Map<String, Value> =
         from_client().into_iter().chain(from_server()).chain(parts()).map(|(name, schema)| (name.to_owned(), schema)).collect();
     all.extend(words::of_messages().into_iter().map(|(name, words)| (name.to_owned(), json!(words))));
-    all.insert("ClientMessage".to_owned(), one_of("One message of a client.", &from_client()));
-    all.insert("ServerMessage".to_owned(), one_of("One message of the server.", &from_server()));
+    all.insert("ClientMessage".to_owned(), one_of("A client message.", &from_client()));
+    all.insert("ServerMessage".to_owned(), one_of("A server message.", &from_server()));
     all
 }
 
-/// The messages of a client, in the order of the contract.
+/// Schemas of the client messages, in documentation order.
 pub fn from_client() -> Vec<(&'static str, Value)> {
     vec![
         ("Hello", hello()),
@@ -54,7 +55,7 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// The messages of the server, in the order of the contract.
+/// Schemas of the server messages, in documentation order.
 pub fn from_server() -> Vec<(&'static str, Value)> {
     let window = || reference("Window");
     vec![
@@ -94,20 +95,20 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// What messages are made of, and what carries them.
+/// Schemas of message components and envelopes.
 fn parts() -> Vec<(&'static str, Value)> {
     let key = || {
-        let revision = json!({"type": ["integer", "null"], "minimum": 0, "description": "Of the payload that the client has; none where it was given none."});
+        let revision = json!({"type": ["integer", "null"], "minimum": 0, "description": "Revision of the payload that the client has. Omit it if the client received no revision."});
         json!({"id": id(), "window": window_id(), "revision": revision})
     };
     let frame = |of: &str| {
         json!({
-            "description": "What one text frame, or one event of a stream, holds: a message, or a list of them.",
+            "description": "The content of one text frame or stream event: a message or an array of messages.",
             "oneOf": [reference(of), {"type": "array", "items": reference(of), "maxItems": FRAME_MESSAGES_MAX}],
         })
     };
     vec![
-        ("Key", object("A delivery, as a client names it.", &["id", "window"], key())),
+        ("Key", object("The key that identifies a delivery.", &["id", "window"], key())),
         ("HelloAck", hello_ack()),
         (
             "Window",
@@ -120,7 +121,7 @@ fn parts() -> Vec<(&'static str, Value)> {
         ("Post", post()),
         (
             "Answers",
-            json!({"description": "A confirm, an error or a pong for each message that has one coming, in order.", "type": "array", "items": answer(&["Confirm", "Error", "Pong"])}),
+            json!({"description": "One `confirm`, `error` or `pong` for each message that needs a response, in order.", "type": "array", "items": answer(&["Confirm", "Error", "Pong"])}),
         ),
         ("ClientFrame", frame("ClientMessage")),
         ("ServerFrame", frame("ServerMessage")),
@@ -132,42 +133,42 @@ fn parts() -> Vec<(&'static str, Value)> {
 fn hello() -> Value {
     let fields = json!({
         "token": optional(token()),
-        "device": about(words::device_id(), "Made and kept by the client."),
-        "visible": {"type": ["boolean", "null"], "description": "True when left out."},
-        "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("How many unsettled offers the connection holds at once; {MAX_IN_FLIGHT_DEFAULT} when left out.")},
-        "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have no confirm yet. One that can't be taken is answered in its place."},
-        "open": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("Key"), "description": "What the device has on its screen."},
-        "client": {"description": "The client's name and version, as a text. Nothing depends on it."},
+        "device": about(words::device_id(), "Device ID, generated and stored by the client."),
+        "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
+        "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
+        "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
+        "open": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("Key"), "description": "Deliveries that the device is currently showing."},
+        "client": {"description": "Client name and version as a string. Informational only."},
     });
     message("hello", &["device"], fields)
 }
 
 fn hello_ack() -> Value {
     let fields = json!({"id": id(), "window": window_id(), "step": ack_step(), "data": data(), "ref": optional(number_of_client())});
-    object("An ack of a hello.", &["id", "window", "step"], fields)
+    object("An ack sent in a hello.", &["id", "window", "step"], fields)
 }
 
 fn post() -> Value {
     let messages: Vec<Value> = from_client().iter().map(|(name, _)| *name).filter(|name| *name != "Hello").map(reference).collect();
     let fields = json!({
         "token": optional(token()),
-        "device": about(words::device_id(), "Made and kept by the client."),
-        "messages": {"type": "array", "maxItems": FRAME_MESSAGES_MAX, "items": {"oneOf": messages}, "description": "One that can't be taken is answered by an `error` in its place."},
+        "device": about(words::device_id(), "Device ID, generated and stored by the client."),
+        "messages": {"type": "array", "maxItems": FRAME_MESSAGES_MAX, "items": {"oneOf": messages}, "description": "A rejected message gets an `error` at its position in the response."},
     });
-    object("Messages of a client without an open connection.", &["device", "messages"], fields)
+    object("Client messages sent without a connection.", &["device", "messages"], fields)
 }
 
 fn welcome() -> Value {
     let fields = json!({
         "user": id(),
         "device": words::device_id(),
-        "connection": {"type": "string", "description": "The name of this connection, never used again."},
-        "node": {"type": "string", "description": "The node that holds it."},
+        "connection": {"type": "string", "description": "Connection ID. Never reused."},
+        "node": {"type": "string", "description": "The node that serves the connection."},
         "window": reference("Window"),
         "server_time": time(),
-        "heartbeat_ms": {"type": "integer", "minimum": 1, "description": "How often the server pings. A connection that is silent for two of them is closed."},
+        "heartbeat_ms": {"type": "integer", "minimum": 1, "description": "Interval between server pings. A connection that is silent for two intervals is closed."},
         "max_in_flight": {"type": "integer", "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX},
-        "acks": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One for each ack of the hello, in its order."},
+        "acks": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per ack in the hello, in order."},
     });
     message("welcome", &["user", "device", "connection", "node", "window", "server_time", "heartbeat_ms", "max_in_flight", "acks"], fields)
 }
@@ -177,14 +178,14 @@ fn offer() -> Value {
         "id": id(),
         "window": window_id(),
         "scope": reference("Scope"),
-        "offer": {"type": "integer", "minimum": 1, "description": "How often this key was offered, this time included."},
-        "step": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX, "description": "The step to show next; 1 when none is done."},
+        "offer": {"type": "integer", "minimum": 1, "description": "Number of times this delivery has been offered, including this offer."},
+        "step": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX, "description": "The next step to show. 1 if no step is done."},
         "steps": steps(),
         "settle_on": reference("SettleOn"),
         "data": data(),
         "payload": payload(),
         "priority": {"type": "integer", "minimum": -100, "maximum": 100},
-        "expires_in_ms": {"type": "integer", "minimum": 0, "description": "How long it is worth showing, by the server's clock."},
+        "expires_in_ms": {"type": "integer", "minimum": 0, "description": "Time until the delivery expires, measured by the server."},
         "at": time(),
         "revision": revision(),
     });
@@ -202,7 +203,7 @@ fn confirm() -> Value {
         "step": step(),
         "steps": steps(),
         "state": reference("State"),
-        "yours": {"type": "boolean", "description": "Whether this device's ack settled it."},
+        "yours": {"type": "boolean", "description": "Whether this device's ack settled the delivery."},
         "at": time(),
         "ref": number_of_client(),
     });
@@ -212,11 +213,11 @@ fn confirm() -> Value {
 fn error() -> Value {
     let fields = json!({
         "code": reference("ClientCode"),
-        "message": {"type": "string", "description": "For people."},
-        "retry": {"type": "boolean", "description": "Whether the same message may be sent again as it is."},
+        "message": {"type": "string", "description": "Human-readable description."},
+        "retry": {"type": "boolean", "description": "Whether the same message can be retried unchanged."},
         "ref": number_of_client(),
-        "id": {"type": "string", "description": "The delivery, as the client named it."},
-        "window": {"type": "string", "description": "Its window, as the client named it."},
+        "id": {"type": "string", "description": "The engagement ID from the client's message."},
+        "window": {"type": "string", "description": "The window ID from the client's message."},
     });
     message("error", &["code", "message", "retry"], fields)
 }
@@ -224,14 +225,14 @@ fn error() -> Value {
 fn bye() -> Value {
     let fields = json!({
         "code": reference("ClientCode"),
-        "reason": {"type": "string", "description": "For people."},
-        "reconnect": {"type": "boolean", "description": "Whether to come back."},
-        "after_ms": {"type": "integer", "minimum": 0, "description": "How long to wait before that, at least."},
+        "reason": {"type": "string", "description": "Human-readable reason."},
+        "reconnect": {"type": "boolean", "description": "Whether the client should reconnect."},
+        "after_ms": {"type": "integer", "minimum": 0, "description": "Minimum delay before reconnecting."},
     });
     message("bye", &["code", "reason", "reconnect", "after_ms"], fields)
 }
 
-/// A message with its type, the other fields that it must have, and all others that it may.
+/// Builds the schema of a message of type `kind`. `fields` has both the required and the optional fields.
 fn message(kind: &str, required: &[&str], mut fields: Value) -> Value {
     fields["type"] = json!({"type": "string", "const": kind});
     let required: Vec<&str> = ["type"].into_iter().chain(required.iter().copied()).collect();
@@ -242,14 +243,14 @@ fn object(description: &str, required: &[&str], fields: Value) -> Value {
     json!({"description": description, "type": "object", "required": required, "properties": fields})
 }
 
-/// Of a client's message: `null` counts as left out.
+/// Makes a field nullable. In client messages, `null` is the same as omitting the field.
 fn optional(mut schema: Value) -> Value {
     let kind = schema["type"].take();
     schema["type"] = json!([kind, "null"]);
     schema
 }
 
-/// Told apart by `type`, of which each knows one word.
+/// Builds a union of messages, discriminated by `type`.
 fn one_of(description: &str, messages: &[(&str, Value)]) -> Value {
     let all: Vec<Value> = messages.iter().map(|(name, _)| reference(name)).collect();
     json!({"description": description, "oneOf": all})
@@ -270,23 +271,23 @@ fn id() -> Value {
 }
 
 fn window_id() -> Value {
-    json!({"type": "string", "description": "A window's id, as the server gave it out."})
+    json!({"type": "string", "description": "A window ID issued by the server."})
 }
 
 fn token() -> Value {
-    json!({"type": "string", "description": "The user's JWT, unless it came in the `Authorization` header."})
+    json!({"type": "string", "description": "The user's JWT. Required unless it is sent in the `Authorization` header."})
 }
 
 fn data() -> Value {
-    json!({"description": "Any JSON, up to 4 KiB of text; null when none was confirmed."})
+    json!({"description": "Any JSON value, up to 4 KiB. `null` if no data has been confirmed."})
 }
 
 fn payload() -> Value {
-    json!({"description": "Any JSON, as it was published."})
+    json!({"description": "The published JSON value, unchanged."})
 }
 
 fn revision() -> Value {
-    json!({"type": "integer", "minimum": 1, "description": "Counts the edits of the payload."})
+    json!({"type": "integer", "minimum": 1, "description": "Increases when the payload is edited."})
 }
 
 fn steps() -> Value {
@@ -298,21 +299,21 @@ fn step() -> Value {
 }
 
 fn ack_step() -> Value {
-    json!({"type": "integer", "minimum": 0, "maximum": STEPS_MAX, "description": "0: it is shown. k: steps 1 to k are done."})
+    json!({"type": "integer", "minimum": 0, "maximum": STEPS_MAX, "description": "0 means shown. A value k means that steps 1 to k are done."})
 }
 
 fn time() -> Value {
-    json!({"type": "integer", "minimum": 0, "description": "Ledger time, ms since the epoch."})
+    json!({"type": "integer", "minimum": 0, "description": "Ledger time, in milliseconds since the Unix epoch."})
 }
 
 fn number_of_client() -> Value {
-    json!({"type": "integer", "minimum": -i64::try_from(EXACT_MAX).unwrap_or(i64::MAX), "maximum": EXACT_MAX, "description": "The client's own number for its message, echoed with the answer."})
+    json!({"type": "integer", "minimum": -i64::try_from(EXACT_MAX).unwrap_or(i64::MAX), "maximum": EXACT_MAX, "description": "A number chosen by the client and echoed in the response."})
 }
 
 fn withdraw_reason() -> Value {
     json!({
         "type": "string",
         "enum": ["moved", "done_elsewhere", "withdrawn", "expired"],
-        "description": "`moved`: another device has it, or may get it. `done_elsewhere`: it is settled by another device. `withdrawn`: the publisher took it back. `expired`: its time is over.",
+        "description": "`moved`: the delivery has moved, or may move, to another device. `done_elsewhere`: another device settled it. `withdrawn`: the publisher withdrew it. `expired`: it expired.",
     })
 }

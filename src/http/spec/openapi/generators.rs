@@ -1,4 +1,5 @@
-//! What generators of clients need and the types of the handlers can't say. They make no method of a route whose parts they can't put together, and none says so aloud.
+//! Adjusts the OpenAPI document for client generators, in ways that the handler types cannot express. Generators
+//! silently skip any route whose schemas they cannot handle.
 
 use std::collections::BTreeSet;
 
@@ -7,20 +8,21 @@ use utoipa::PartialSchema as _;
 
 use super::{schemas as described, words};
 
-/// Where a body is a row of documents: the schema of each. OpenAPI 3.2 has `itemSchema` for that, and 3.1 no word.
+/// Extension for the schema of each item in a streamed body. OpenAPI 3.2 has `itemSchema`, but 3.1 has no equivalent.
 pub const ITEM_SCHEMA: &str = "x-item-schema";
 
-/// Of these bodies the documents are read one after another. Generated clients hand a body on as it is where it is text, or bytes where its type is none that they know.
+/// Streamed media types and their string formats. Generated clients pass a body through unparsed if it is declared as
+/// text, or as binary for a media type that they do not know.
 const ROWS: [(&str, Option<&str>); 2] = [("application/x-ndjson", Some("binary")), ("text/event-stream", None)];
 
-/// Puts all of it into the document.
+/// Applies all adjustments.
 pub(super) fn finish(document: &mut Value) {
     if let Some(schemas) = document["components"]["schemas"].as_object_mut() {
         finish_schemas(schemas);
     }
     document["components"]["headers"] = json!({
-        "RequestId": {"description": "The caller's, if it sent one of up to 128 printable characters, else a new one.", "schema": {"type": "string"}},
-        "Warning": {"description": "Names the parameters of the query that the call doesn't have. They changed nothing.", "schema": {"type": "string"}},
+        "RequestId": {"description": "The caller's request ID if it has at most 128 printable characters, otherwise a generated ID.", "schema": {"type": "string"}},
+        "Warning": {"description": "Lists unknown query parameters, which were ignored.", "schema": {"type": "string"}},
     });
     let mut bodies = BTreeSet::new();
     for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {
@@ -33,11 +35,11 @@ pub(super) fn finish(document: &mut Value) {
     }
     for body in bodies {
         let Some(schema) = document.pointer_mut(body.trim_start_matches('#')) else { continue };
-        // Of a schema that is put together, the last part holds what is its own.
+        // In an `allOf` schema, the last part has the type's own fields.
         let own =
             if schema.get("allOf").is_some() { schema["allOf"].as_array_mut().and_then(|parts| parts.last_mut()) } else { Some(schema) };
         if let Some(properties) = own.and_then(|own| own.get_mut("properties")) {
-            properties["warnings"] = json!({"type": "array", "items": {"type": "string"}, "description": "As the header `Engage-Warning`; only where there are some."});
+            properties["warnings"] = json!({"type": "array", "items": {"type": "string"}, "description": "Warnings, including those in the `Engage-Warning` header. Omitted if there are none."});
         }
     }
 }
@@ -60,7 +62,7 @@ fn finish_response(status: &str, response: &mut Value) {
 
 fn finish_schemas(schemas: &mut Map<String, Value>) {
     schemas.extend(words::of_api().into_iter().map(|(name, words)| (name.to_owned(), json!(words))));
-    // An item is a publish with a user. An `allOf` of two objects that take no other fields takes none at all.
+    // An item is a publish plus a user. Copy the fields, because an `allOf` of two closed objects matches nothing.
     let mut item = schemas["Publish"].clone();
     let of_item = &schemas["Item"];
     item["description"] = of_item["description"].clone();
@@ -69,16 +71,16 @@ fn finish_schemas(schemas: &mut Map<String, Value>) {
         required.push("user".into());
     }
     schemas.insert("Item".to_owned(), item);
-    // A campaign's engagement is a publish, but for what the campaign says itself.
+    // A campaign's engagement is a publish without the fields that the campaign determines.
     let mut of_campaign = schemas["Publish"].clone();
-    of_campaign["description"] = "What each person of a campaign is delivered. `null` counts as left out, but for `payload`.".into();
+    of_campaign["description"] = "The engagement delivered to each user of a campaign. `null` is the same as omitting a field, except for `payload`.".into();
     if let Some(properties) = of_campaign["properties"].as_object_mut() {
         properties.retain(|name, _| !["id", "mode", "scope", "revision"].contains(&name.as_str()));
-        properties["not_before"]["description"] = "Counts as the campaign's `starts_at`, where that is not later.".into();
+        properties["not_before"]["description"] = "Used as the campaign's `starts_at`, unless `starts_at` is later.".into();
     }
     of_campaign["required"] = json!(["payload"]);
     schemas.insert("EngagementOfCampaign".to_owned(), of_campaign);
-    // One flat object: its parts overlap, and generators refuse an `allOf` with a `oneOf` in it.
+    // Use one flat object, because the variants overlap and generators reject a `oneOf` inside an `allOf`.
     schemas.insert("ItemResult".to_owned(), json!(described::ItemResult::schema()));
     schemas.remove("ItemOutcome");
 }

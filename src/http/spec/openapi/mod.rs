@@ -1,5 +1,5 @@
-//! The OpenAPI 3.1 document of the node: every route, what it takes, what it answers, and every problem. Made from the handlers and the answers, so that it can't say
-//! something else; a test holds it against the table of routes.
+//! The OpenAPI 3.1 document: every route with its requests, responses and errors. It is generated from the handlers and
+//! response types, and a test checks it against the route table.
 
 pub mod words;
 pub mod schemas;
@@ -28,8 +28,8 @@ use crate::http::problem;
 #[openapi(
     info(
         title = "engage",
-        description = "A clustered, in-memory delivery node for live engagements: the first confirmed showing wins, on every device, through every failover. \
-                       Durations are strings such as \"90s\"; times are ms since the epoch.",
+        description = "Engage is a clustered server that delivers surveys, tours and banners once per user, across devices and failovers. \
+                       Durations are strings such as \"90s\". Timestamps are milliseconds since the Unix epoch.",
         license(name = "Apache-2.0", identifier = "Apache-2.0"),
     ),
     paths(
@@ -82,16 +82,16 @@ use crate::http::problem;
     ),
     components(schemas(schemas::Problem, delivery_responses::OutcomeLine)),
     modifiers(&Keys, &Problems),
-    servers((url = "/", description = "The node that serves this document. Any node of its cluster takes any call.")),
+    servers((url = "/", description = "The node that serves this document. Any node in the cluster accepts any request.")),
     tags(
-        (name = "publish", description = "For publishers. A key of role `publish` or `admin`."),
-        (name = "users", description = "One user, or a search for one. A key of role `publish`, `read` or `admin`; searching needs `read`, forgetting `admin`."),
-        (name = "outcomes", description = "What became of deliveries. A key of role `read` or `admin`."),
-        (name = "campaigns", description = "One engagement for many people: begun, edited, counted and taken back with one call."),
-        (name = "webhooks", description = "Outcomes, sent to URLs. A key of role `admin`."),
-        (name = "cluster", description = "Nodes and shards. A key of role `admin`."),
-        (name = "clients", description = "The client protocol. A user's token."),
-        (name = "node", description = "The process itself. Open to anyone: it shows nothing of any user."),
+        (name = "publish", description = "Publish, withdraw and reset engagements. Requires role `publish` or `admin`."),
+        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read`, sign-out and merge require `publish`, and erasing requires `admin`. Role `admin` can use every route."),
+        (name = "outcomes", description = "Read the outcomes of deliveries. Requires role `read` or `admin`."),
+        (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request."),
+        (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`."),
+        (name = "cluster", description = "Inspect and manage nodes and shards. Requires role `admin`."),
+        (name = "clients", description = "The client protocol. Requires a user token."),
+        (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
     ),
 )]
 struct Document;
@@ -99,7 +99,8 @@ struct Document;
 /// The tags whose routes need an API key.
 const KEY_TAGS: [&str; 6] = ["publish", "campaigns", "users", "outcomes", "webhooks", "cluster"];
 
-/// What some routes never answer, by their operation: they take nothing that could be wrong, need no majority, are open to every role, or answer for each message or item.
+/// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
+/// or reports errors per item.
 const NEVER: [(&str, &[&str]); 12] = [
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
@@ -115,49 +116,49 @@ const NEVER: [(&str, &[&str]); 12] = [
     ("getCampaign", &["403"]),
 ];
 
-/// Says which routes need an API key, and what a route answers that refuses one.
+/// Adds the security requirements and common error responses to each operation.
 struct Keys;
 
 impl Modify for Keys {
     fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
         let bearer = |about: &str| SecurityScheme::Http(HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(about)).build());
         let components = document.components.get_or_insert_default();
-        components.add_security_scheme("api_key", bearer("A key of the configuration, `auth.api_keys`."));
-        components.add_security_scheme("token", bearer("A user's JWT; it may stand in the hello instead."));
+        components.add_security_scheme("api_key", bearer("An API key from `auth.api_keys` in the configuration."));
+        components.add_security_scheme("token", bearer("A user's JWT. It can also be sent in the hello."));
         for operation in operations(document) {
             let has_tag = |tag: &str| operation.tags.iter().flatten().any(|name| name == tag);
             let (needs_key, is_client) = (KEY_TAGS.iter().any(|tag| has_tag(tag)), has_tag("clients"));
             if !needs_key && !is_client {
-                // Said aloud: what says nothing is taken for a route that needs whatever others need.
+                // An explicit empty list marks the route as public. Otherwise tools assume the default requirements.
                 operation.security = Some(Vec::new());
             }
             if needs_key {
                 operation.security = Some(vec![SecurityRequirement::new("api_key", [] as [&str; 0])]);
-                add_problem(operation, "401", "`unauthorized`: there is no API key, or one that isn't known.");
-                add_problem(operation, "403", "`forbidden`: the key's role may not do this.");
+                add_problem(operation, "401", "`unauthorized`: the API key is missing or unknown.");
+                add_problem(operation, "403", "`forbidden`: the key's role does not allow this request.");
             }
             if is_client {
                 operation.security = Some(vec![SecurityRequirement::default(), SecurityRequirement::new("token", [] as [&str; 0])]);
                 add_problem(operation, "401", "`unauthorized` or `token_expired`.");
-                add_problem(operation, "403", "`forbidden`: the origin is not allowed, or the token is another device's.");
+                add_problem(operation, "403", "`forbidden`: the origin is not allowed, or the token is for another device.");
             }
             if needs_key || is_client {
-                add_problem(operation, "400", "`bad_request` or `unknown_field`, naming the field; `bad_message` of a client.");
+                add_problem(operation, "400", "`bad_request` or `unknown_field`, with the offending `field`. Client routes can also return `bad_message`.");
                 add_problem(
                     operation,
                     "503",
-                    "`unavailable`: no majority, no leader or no room in time. Safe to send again, after `Retry-After`.",
+                    "`unavailable`: there is no quorum, no leader or no free capacity. It is safe to retry after `Retry-After`.",
                 );
             }
             if needs_key {
-                add_problem(operation, "429", "`rate_limited`: too many at once. `Retry-After` says when to come again.");
+                add_problem(operation, "429", "`rate_limited`: too many requests. Retry after `Retry-After`.");
             }
             if operation.request_body.is_some() {
-                add_problem(operation, "413", "`too_large`: the body or the payload passes its bound.");
+                add_problem(operation, "413", "`too_large`: the body or payload exceeds its size limit.");
             }
-            // A client's body is taken whatever it says that it is: a beacon says `text/plain`.
+            // Client routes accept any content type, because beacons send `text/plain`.
             if operation.request_body.is_some() && needs_key {
-                add_problem(operation, "415", "`unsupported_media_type`: the body says that it is something else than JSON.");
+                add_problem(operation, "415", "`unsupported_media_type`: the content type is not JSON.");
             }
         }
     }
@@ -167,7 +168,7 @@ fn never(operation: &Operation) -> &'static [&'static str] {
     NEVER.iter().find(|(id, _)| operation.operation_id.as_deref() == Some(*id)).map_or(&[], |(_, statuses)| *statuses)
 }
 
-/// Gives every error the body of a problem document.
+/// Sets the problem document as the body of every error response.
 struct Problems;
 
 impl Modify for Problems {
@@ -203,15 +204,15 @@ fn operations(document: &mut utoipa::openapi::OpenApi) -> impl Iterator<Item = &
         .flatten()
 }
 
-/// The document, as it is served.
+/// Returns the serialized document.
 fn text() -> &'static Bytes {
     static TEXT: OnceLock<Bytes> = OnceLock::new();
     TEXT.get_or_init(|| Bytes::from(whole().to_string()))
 }
 
-/// With the messages of clients, which both documents share.
+/// Builds the complete document, including the client message schemas shared with AsyncAPI.
 fn whole() -> Value {
-    let mut document = serde_json::to_value(Document::openapi()).expect("the document is made of texts and numbers");
+    let mut document = serde_json::to_value(Document::openapi()).expect("strings and numbers always serialize");
     if let Some(schemas) = document["components"]["schemas"].as_object_mut() {
         schemas.extend(asyncapi::schemas::all());
     }
@@ -219,7 +220,7 @@ fn whole() -> Value {
     document
 }
 
-/// Every answer that is described: method, route and status.
+/// Returns the method, route and status of every documented response.
 pub fn answers() -> Vec<(&'static str, String, String)> {
     let paths = Document::openapi().paths.paths;
     let methods = paths.into_iter().flat_map(|(path, item)| {
@@ -242,7 +243,7 @@ mod tests {
     use crate::http::routes::{Access, ROUTES};
     use crate::protocol::api::publish::{FIELDS, ITEM_FIELDS};
 
-    /// The routes that other rooms serve: the client protocol and the node itself.
+    /// Routes outside `ROUTES`: the client protocol, health checks and static files.
     const OTHERS: [(&str, &str); 9] = [
         ("/v1/connect", "get"),
         ("/v1/stream", "post"),
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn every_route_is_described_and_nothing_else() {
+    fn document_matches_route_table() {
         let ours = ROUTES.iter().map(|entry| (entry.path.to_owned(), entry.method.as_str().to_lowercase()));
         let others = OTHERS.iter().map(|(path, method)| ((*path).to_owned(), (*method).to_owned()));
         let mut served: Vec<_> = ours.chain(others).collect();
@@ -277,9 +278,9 @@ mod tests {
     }
 
     #[test]
-    fn the_manual_names_every_route_that_is_open_to_everybody() {
-        let manual = include_str!("../../../../docs/security.md");
-        let row = manual.lines().find(|line| line.starts_with("| everybody who reaches the HTTP port |")).expect("it says who may do what");
+    fn security_page_lists_all_public_routes() {
+        let manual = include_str!("../../../../docs/operating/security.md");
+        let row = manual.lines().find(|line| line.starts_with('|') && line.contains("`/healthz`")).expect("the page has a roles table");
         let of_node = OTHERS.iter().map(|(path, _)| *path).filter(|path| !path.starts_with("/v1/"));
         let open = ROUTES.iter().filter(|entry| entry.access == Access::Anyone).map(|entry| entry.path).chain(of_node);
         let missing: Vec<&str> = open.filter(|path| !row.contains(&format!("`{path}`"))).collect();
@@ -287,12 +288,12 @@ mod tests {
     }
 
     #[test]
-    fn every_route_that_needs_a_key_says_so_and_describes_its_problems() {
+    fn protected_routes_document_security_and_errors() {
         let document = document();
         for entry in ROUTES {
             let operation = &document["paths"][entry.path][entry.method.as_str().to_lowercase()];
             assert_eq!(entry.access != Access::Anyone, operation["security"][0]["api_key"].is_array(), "{} {}", entry.method, entry.path);
-            assert!(operation["security"].is_array(), "{} {} leaves open who may call it", entry.method, entry.path);
+            assert!(operation["security"].is_array(), "{} {} has no security requirement", entry.method, entry.path);
             if entry.access != Access::Anyone {
                 let never = NEVER.iter().find(|(id, _)| operation["operationId"] == *id).map_or(&[] as &[&str], |(_, statuses)| *statuses);
                 for status in ["400", "401", "403", "429", "503"] {
@@ -305,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn every_part_of_a_path_is_a_parameter_that_must_be_there() {
+    fn path_parameters_are_required() {
         let document = document();
         for entry in ROUTES {
             let operation = &document["paths"][entry.path][entry.method.as_str().to_lowercase()];
@@ -319,7 +320,7 @@ mod tests {
     }
 
     #[test]
-    fn the_document_is_openapi_3_1_and_refers_to_nothing_that_is_missing() {
+    fn document_has_valid_references_and_unique_ids() {
         let document = document();
         assert_eq!(document["openapi"], "3.1.0");
         let text = document.to_string();
@@ -341,9 +342,9 @@ mod tests {
         assert_eq!(ids.len(), count, "operation ids are unique");
     }
 
-    /// schemathesis sent hellos that were described as good and are not, and met events that were described as the messages in them.
+    /// Regression test for mismatches that schemathesis found in the hello and stream event schemas.
     #[test]
-    fn a_hello_and_the_events_of_a_stream_are_described_as_they_are_read_and_sent() {
+    fn hello_and_event_schemas_match_protocol() {
         let document = document();
         let schemas = &document["components"]["schemas"];
         assert_eq!(schemas["Hello"]["properties"]["type"]["const"], "hello");
@@ -360,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn the_publish_and_the_item_that_are_described_have_the_fields_that_are_read() {
+    fn publish_schemas_match_parsed_fields() {
         let document = document();
         for (schema, fields) in [("Publish", FIELDS), ("Item", ITEM_FIELDS)] {
             let schema = &document["components"]["schemas"][schema];
@@ -374,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn what_every_answer_may_bear_is_described() {
+    fn common_headers_and_warnings_are_documented() {
         let document = document();
         let published = &document["paths"]["/v1/users/{user}/engagements"]["post"]["responses"];
         assert!(published["201"]["headers"]["Engage-Warning"].is_object() && published["400"]["headers"]["X-Request-Id"].is_object());
@@ -385,9 +386,9 @@ mod tests {
         assert!(schemas["Answers"].get("properties").is_none() && schemas["Answers"].get("allOf").is_none());
     }
 
-    /// Generators name a list of words that stands within an object after the object and its field, and make another type of it at each place.
+    /// Generators create a separate type for each inline enum, named after its object and field.
     #[test]
-    fn every_list_of_words_has_a_name() {
+    fn all_enums_are_named_schemas() {
         fn lists(value: &Value, path: &str, found: &mut Vec<String>) {
             if value.get("enum").is_some_and(Value::is_array) {
                 found.push(path.to_owned());

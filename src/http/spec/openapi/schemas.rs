@@ -1,22 +1,24 @@
-//! The request bodies of publishers, and errors, as the document describes them; the messages of clients are `asyncapi::schemas`. `protocol::api` reads them; these types are never made (they
-//! derive `Deserialize` because that is how the schema learns that it has no other fields).
-#![expect(dead_code, reason = "they describe, and are not made")]
+//! OpenAPI schemas of request bodies, path parameters and errors. Client messages are in `asyncapi::schemas`.
+//!
+//! These types are never constructed, because `protocol::api` does the parsing. They derive `Deserialize` only so that
+//! `deny_unknown_fields` reaches the schema.
+#![expect(dead_code, reason = "only used to generate the document")]
 
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
 use super::words;
 
-/// An engagement, and how it is to be delivered. `null` counts as left out, but for `payload`.
+/// An engagement and its delivery options. `null` is the same as omitting a field, except for `payload`.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Publish {
-    /// The publisher's name for it; 1 to 128 bytes.
+    /// Engagement ID chosen by the publisher, 1 to 128 bytes.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
     #[schema(schema_with = words::payload, required = true)]
     payload: String,
-    /// How many steps it has; 1 when left out.
+    /// Number of steps. Defaults to 1.
     #[schema(minimum = 1, maximum = 100)]
     steps: Option<u8>,
     #[schema(schema_with = words::settle_on_option)]
@@ -27,59 +29,60 @@ pub struct Publish {
     targets: Option<String>,
     #[schema(schema_with = words::mode_option)]
     mode: Option<String>,
-    /// How long it can be delivered, 1s to 366d, or `forever`; `window.length` when left out.
+    /// How long the engagement can be delivered: 1s to 366d, or `forever`. Defaults to `window.length`.
     #[schema(pattern = r"^((0|[1-9][0-9]*)(ms|s|m|h|d)|forever)$", examples("90s", "24h", "forever"))]
     window: Option<String>,
-    /// It expires that long after its publish; up to 366d.
+    /// Time after the publish at which the delivery expires, up to 366d.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("90s", "24h"))]
     ttl: Option<String>,
-    /// It is not offered earlier; ms since the epoch. 0, or left out: at once.
+    /// Earliest time to offer the engagement, in milliseconds since the Unix epoch. The default, 0, means immediately.
     #[schema(minimum = 0, maximum = 253_402_300_799_999_i64)]
     not_before: Option<i64>,
-    /// Higher is offered first; 0 when left out.
+    /// Engagements with a higher priority are offered first. Defaults to 0.
     #[schema(minimum = -100, maximum = 100)]
     priority: Option<i8>,
-    /// When it would be offered more often, it expires; 0, no limit, when left out.
+    /// Maximum number of offers, after which the delivery expires instead of being offered again. The default, 0, means
+    /// no limit.
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 4_294_967_295_i64)]
     max_offers: Option<u32>,
-    /// A dismiss puts it off for that long, up to 366d; it settles when left out.
+    /// How long a dismiss postpones the delivery, up to 366d. If omitted, a dismiss settles the delivery.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("90s", "24h"))]
     snooze: Option<String>,
-    /// Published again with a higher one, the payload takes the place of the one that is open.
+    /// Publishing again with a higher revision replaces the payload of the open delivery.
     #[schema(minimum = 1, maximum = 9_007_199_254_740_991_i64)]
     revision: Option<i64>,
-    /// One of a group is on a person's screens at a time.
+    /// A user sees only one engagement of a group at a time.
     #[schema(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     group: Option<String>,
-    /// It is not offered before so much time has passed since another of its group was shown; up to 90d.
+    /// Minimum time since another engagement of the same group was shown, up to 90d.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("7d"))]
     spacing: Option<String>,
-    /// When nobody was shown it so long after it could be offered, there is an outcome `unseen`.
+    /// Records an `unseen` outcome if the engagement has not been shown this long after it became eligible.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("5m"))]
     unseen_after: Option<String>,
 }
 
-/// A campaign, as it is wanted.
+/// Campaign settings.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Campaign {
-    /// What each of its people is delivered: as in a publish, without `id`. `window` is `forever` when left out.
+    /// The engagement delivered to each user: a publish without `id`. `window` defaults to `forever`.
     #[schema(schema_with = words::campaign_engagement)]
     engagement: String,
     #[schema(schema_with = words::audience)]
     audience: String,
-    /// Nobody is offered it before; ms since the epoch. 0: at once.
+    /// Start time, in milliseconds since the Unix epoch. 0 means immediately.
     #[schema(minimum = 0, maximum = 253_402_300_799_999_i64)]
     starts_at: Option<i64>,
-    /// Nobody new is offered it from then on; ms since the epoch.
+    /// Time after which the campaign is not offered to new users, in milliseconds since the Unix epoch.
     #[schema(minimum = 978_307_200_000_i64, maximum = 253_402_300_799_999_i64)]
     ends_at: Option<i64>,
     stop_after: Option<Goals>,
-    /// Those who have settled it are asked again.
+    /// Whether to offer the campaign again to users who have settled it.
     again: Option<bool>,
 }
 
-/// Nobody new is offered a campaign once one of these was reached.
+/// The campaign is not offered to new users once any of these counts is reached.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Goals {
@@ -100,7 +103,7 @@ pub struct CampaignPause {
     paused: bool,
 }
 
-/// People who are named for a campaign.
+/// Users to add to a campaign.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CampaignUsers {
@@ -108,43 +111,45 @@ pub struct CampaignUsers {
     users: Vec<String>,
 }
 
-/// From when on tokens count.
+/// Sign-out options.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignOut {
-    /// Tokens that were made before are refused; ms since the epoch, rounded up to a whole second. The end of this second when left out.
+    /// Tokens issued before this time are rejected. Milliseconds since the Unix epoch, rounded up to a whole second.
+    /// Defaults to the end of the current second.
     #[schema(minimum = 978_307_200, maximum = 253_402_300_799_999_i64)]
     before: Option<i64>,
 }
 
-/// Another id of the same person.
+/// The ID to merge into a user.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Merge {
-    /// As in a path, but not percent-encoded.
+    /// The user's previous ID, not percent-encoded.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$", example = "anon-17")]
     from: String,
 }
 
-/// The path to a campaign.
+/// Path parameters of a campaign route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct CampaignPath {
-    /// The campaign, whose id its deliveries bear: 1 to 128 bytes of UTF-8, percent-encoded.
+    /// Campaign ID, which is also the engagement ID of its deliveries. 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
 }
 
-/// How answers are told.
+/// Query parameters of the answer export.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct AnswersQuery {
-    /// Of a table: `questions` gives each question of a survey a column of its own, behind which all answers stand as JSON. `fields` when left out.
+    /// CSV layout. `questions` adds one column per survey question, followed by all answers as JSON. Defaults to
+    /// `fields`.
     #[param(pattern = "^(fields|questions)$")]
     columns: Option<String>,
 }
 
-/// An engagement for many users, or many items. Up to 10,000.
+/// One engagement for up to 10,000 users, or up to 10,000 separate items.
 #[derive(Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum PublishMany {
@@ -152,7 +157,7 @@ pub enum PublishMany {
     Items(PublishItems),
 }
 
-/// One engagement for each of these users.
+/// The same engagement for each listed user.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PublishToUsers {
@@ -161,7 +166,7 @@ pub struct PublishToUsers {
     engagement: Box<Publish>,
 }
 
-/// Items of one engagement for one user each.
+/// Separate items, each with one engagement for one user.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PublishItems {
@@ -169,23 +174,24 @@ pub struct PublishItems {
     items: Vec<Item>,
 }
 
-/// A publish that names its user. All other fields are those of a publish, and put in by `generators`.
+/// A bulk item. `generators` copies the remaining fields from `Publish`.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[schema(description = "A publish that names its user.")]
+#[schema(description = "A publish that includes its user ID.")]
 pub struct Item {
-    /// The person; 1 to 128 bytes.
+    /// User ID, 1 to 128 bytes.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
 }
 
-/// What became of one item of a publish to many: the answer or the error that it would have had by itself. What does not belong to its status is left out.
+/// Result of one item of a bulk publish: the result or error that a single publish would have had. Fields that do not
+/// apply to the status are omitted.
 #[derive(ToSchema)]
 pub struct ItemResult {
-    /// `null`, when the item's user can't be read.
+    /// `null` if the item's user ID is invalid.
     #[schema(required = true)]
     user: Option<String>,
-    /// `null`, when the item's id can't be read.
+    /// `null` if the item's engagement ID is invalid.
     #[schema(required = true)]
     id: Option<String>,
     #[schema(schema_with = words::item_status, required = true)]
@@ -193,73 +199,73 @@ pub struct ItemResult {
     window: Option<String>,
     #[schema(schema_with = words::state)]
     state: Option<String>,
-    /// The highest confirmed step, of a duplicate.
+    /// The highest confirmed step of the existing delivery.
     step: Option<u32>,
-    /// When its window closes, in ms since the epoch.
+    /// When the delivery's window closes, in milliseconds since the Unix epoch.
     closes_at: Option<u64>,
-    /// To how many devices a fire-and-forget publish was sent.
+    /// Number of devices that a fire-and-forget publish was sent to.
     devices: Option<u32>,
     #[schema(schema_with = words::code_option)]
     code: Option<String>,
-    /// Of an `error`: what is wrong.
+    /// For `error`: a human-readable description.
     detail: Option<String>,
-    /// Of an `error`: the field that it is about, by its path in the body.
+    /// For `error`: the path of the offending field in the request body.
     field: Option<String>,
-    /// Of an `error`: in how many seconds the item may be sent again as it is; only where that helps.
+    /// For `error`: seconds to wait before retrying. Present only if a retry can succeed.
     retry_after: Option<u64>,
-    /// What its publisher may have meant otherwise. It is published all the same.
+    /// Likely mistakes in the item. Warnings do not prevent the publish.
     warnings: Option<Vec<String>>,
 }
 
-/// The path to a user.
+/// Path parameters of a user route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct UserPath {
-    /// The person; 1 to 128 bytes of UTF-8, percent-encoded.
+    /// User ID: 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
 }
 
-/// The path to an engagement of a user.
+/// Path parameters of an engagement route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct EngagementPath {
-    /// The person; 1 to 128 bytes of UTF-8, percent-encoded.
+    /// User ID: 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     user: String,
-    /// The engagement; 1 to 128 bytes of UTF-8, percent-encoded.
+    /// Engagement ID: 1 to 128 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
 }
 
-/// The path to a named reader.
+/// Path parameters of a reader route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct ReaderPath {
-    /// What the reader calls itself: 1 to 64 bytes of UTF-8 without a slash, percent-encoded.
+    /// Reader name: 1 to 64 bytes of UTF-8 without a slash, percent-encoded.
     #[param(min_length = 1, max_length = 64, pattern = r"^[^\u0000-\u001f\u007f-\u009f/]+$")]
     name: String,
 }
 
-/// The path to a webhook.
+/// Path parameters of a webhook route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct WebhookPath {
-    /// What the webhook is called: 1 to 56 bytes of UTF-8, percent-encoded.
+    /// Webhook name: 1 to 56 bytes of UTF-8, percent-encoded.
     #[param(min_length = 1, max_length = 56, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     name: String,
 }
 
-/// How far a reader has read.
+/// A reader's position in the outcome feed.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReadTo {
-    /// Of the last outcome that it has dealt with.
+    /// Cursor of the last outcome that the reader has processed.
     #[schema(pattern = "^[0-9]+-[0-9]+[.][A-Za-z0-9_-]+$")]
     cursor: String,
 }
 
-/// From where a webhook sends again.
+/// The cursor after which a webhook resends outcomes.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReplayFrom {
@@ -267,42 +273,44 @@ pub struct ReplayFrom {
     after: String,
 }
 
-/// A webhook, as it is wanted.
+/// Webhook settings.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Webhook {
-    /// https; http only to loopback, while the node itself listens there.
+    /// Must use HTTPS. HTTP is allowed only for loopback addresses, and only if the node itself listens on loopback.
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
     url: String,
-    /// Those that are sent; all when left out.
+    /// Outcome types to send. Defaults to all.
     #[schema(schema_with = words::outcomes)]
     outcomes: Option<Vec<String>>,
-    /// Only of these; of all when left out. A campaign's deliveries bear its id.
+    /// Only send outcomes with these campaign or engagement IDs. By default there is no filter.
     #[schema(max_items = 100)]
     campaigns: Option<Vec<String>>,
-    /// Most outcomes of a message; 100 when left out.
+    /// Maximum number of outcomes per message. Defaults to 100.
     #[schema(minimum = 1, maximum = 1000)]
     batch: Option<u16>,
-    /// One of your own: `whsec_` and 24 to 64 bytes in base64. When left out, one is made, and a later PUT keeps it.
+    /// Signing secret: `whsec_` followed by 24 to 64 bytes in base64. If omitted, a new webhook gets a generated secret
+    /// and an existing webhook keeps its secret.
     #[schema(pattern = "^whsec_[A-Za-z0-9+/]+=*$")]
     secret: Option<String>,
 }
 
-/// Outcomes as CSV, after a line with the names of the columns. Cells that a spreadsheet would take for formulas begin with an apostrophe.
+/// Outcomes as CSV, with a header row. Cells that a spreadsheet would interpret as formulas are prefixed with an
+/// apostrophe.
 #[derive(ToSchema)]
 #[schema(value_type = String)]
 pub struct OutcomeTable(String);
 
-/// The path to a node.
+/// Path parameters of a node route.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct NodePath {
-    /// The node's name: 1 to 64 letters, digits, dots, hyphens, underscores.
+    /// Node name: 1 to 64 letters, digits, dots, hyphens or underscores.
     #[param(min_length = 1, max_length = 64, pattern = r"^[A-Za-z0-9._-]+$")]
     name: String,
 }
 
-/// Bytes that are no text.
+/// Binary data.
 #[derive(ToSchema)]
 #[schema(value_type = String, format = Binary)]
 pub struct Octets(Vec<u8>);
@@ -314,52 +322,53 @@ pub struct Problem {
     title: String,
     #[schema(minimum = 400, maximum = 599)]
     status: u16,
-    /// What is wrong here.
+    /// Human-readable description of the error.
     detail: String,
-    /// The stable word.
+    /// Stable error code.
     #[schema(schema_with = words::code, required = true)]
     code: String,
-    /// The field that it is about, by its path in the body.
+    /// Path of the offending field in the request body.
     field: Option<String>,
-    /// Of `different_engagement`: the delivery that stays, and its state.
+    /// For `different_engagement`: `user`, `id`, `window` and `state` describe the existing delivery.
     user: Option<String>,
     id: Option<String>,
     window: Option<String>,
     #[schema(schema_with = words::state)]
     state: Option<String>,
-    /// Of `buffer_full`: the key of the configuration that bounds it.
+    /// For `buffer_full`: the configuration key of the limit.
     bound: Option<String>,
-    /// Of `cursor_expired`: the cursor to go on from.
+    /// For `cursor_expired`: the cursor to resume from.
     oldest: Option<String>,
-    /// Of `cursor_expired`: how many outcomes are lost between the two; null where the cursor is not of this log.
+    /// For `cursor_expired`: the number of lost outcomes. `null` if the cursor is from another cluster or from before a
+    /// restore.
     gone: Option<u64>,
-    /// Of a node that is not ready: why.
+    /// For `/readyz`: why the node is not ready.
     reasons: Option<Vec<String>>,
-    /// `true`: a publish would have been answered so, see the parameter `dry_run`.
+    /// `true` if this error is the result of a dry run.
     dry_run: Option<bool>,
 }
 
-/// How the process is.
+/// Result of a health check.
 #[derive(ToSchema)]
 pub struct Health {
     #[schema(schema_with = words::health, required = true)]
     status: String,
 }
 
-/// An event of a connection over server-sent events.
+/// A server-sent event on a client connection.
 #[derive(ToSchema)]
 pub struct ClientEvent {
-    /// A `ServerFrame`: one message of the server, or a list of them.
+    /// A `ServerFrame`: one server message or an array of messages.
     #[schema(schema_with = words::json_text, required = true)]
     data: String,
 }
 
-/// An event of the feed of outcomes.
+/// A server-sent event in the outcome feed.
 #[derive(ToSchema)]
 pub struct OutcomeEvent {
     /// The cursor of the outcome, for `Last-Event-ID`.
     id: Option<String>,
-    /// `error` where the feed ends: then `data` is a problem.
+    /// `error` if the feed ends with an error. `data` is then a problem document.
     event: Option<String>,
     /// An outcome.
     #[schema(schema_with = words::json_text, required = true)]

@@ -1,5 +1,5 @@
-//! The words that fields may hold: a schema with a name for each list, so that generated clients have one type for it wherever it stands. The ledger's own types know
-//! nothing of OpenAPI, so the lists are made of them here.
+//! Named enum schemas and helpers for `schema_with`. Naming each enum gives generated clients a single type for it. The
+//! schemas are built here because the ledger's types do not depend on OpenAPI.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -25,205 +25,205 @@ const STATES: [State; 9] = [
     State::Dropped,
 ];
 
-/// An id as JSON Schema can say it; that its length counts in bytes it can't.
+/// Pattern for IDs. JSON Schema cannot express that the length limit is in bytes.
 pub const ID_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]+$";
 
-/// The lists that the messages of clients use too, by their names.
+/// Returns the enums that client messages also use, by name.
 pub fn of_messages() -> Vec<(&'static str, Object)> {
     vec![
         ("State", one_of("The state of a delivery.", &STATES)),
-        ("Scope", one_of("What a key counts for: the person, or each device.", &[Scope::User, Scope::Device])),
-        ("SettleOn", one_of("Which ack is the end of a delivery.", &[SettleOn::Shown, SettleOn::Completed])),
+        ("Scope", one_of("Whether an engagement is delivered once per user or once per device.", &[Scope::User, Scope::Device])),
+        ("SettleOn", one_of("The ack that settles a delivery.", &[SettleOn::Shown, SettleOn::Completed])),
     ]
 }
 
-/// All others.
+/// Returns the enums that only the HTTP API uses, by name.
 pub fn of_api() -> Vec<(&'static str, Object)> {
     let published = ["queued", "duplicate", "updated", "sent"];
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
     vec![
-        ("Reason", one_of("Why a delivery ended without the person's doing.", &Reason::ALL)),
-        ("Targets", one_of("Who is offered a delivery: one device at a time, or every connected one.", &[Targets::Active, Targets::All])),
+        ("Reason", one_of("Why a delivery ended without a user action.", &Reason::ALL)),
+        ("Targets", one_of("Whether a delivery is offered to one device at a time or to all connected devices.", &[Targets::Active, Targets::All])),
         ("Mode", one_of("How a publish is delivered.", &["standard", "fire_and_forget"])),
         (
             "PublishStatus",
             one_of(
-                "`queued`: it is committed. `duplicate`: it was before, and nothing changed. `updated`: its payload is another one now. `sent`: it was handed to connected devices.",
+                "`queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced. `sent`: passed to the connected devices.",
                 &published,
             ),
         ),
-        ("ItemStatus", one_of("As `PublishStatus`, or `error`: see `code`.", &of_item)),
-        ("Outcome", one_of("What happened to a delivery.", &OutcomeKind::ALL)),
-        ("WaitsFor", one_of("What a delivery waits for.", &["not_before", "snooze", "spacing", "group"])),
+        ("ItemStatus", one_of("A `PublishStatus`, or `error` (see `code`).", &of_item)),
+        ("Outcome", one_of("The type of an outcome.", &OutcomeKind::ALL)),
+        ("WaitsFor", one_of("Why a delivery is held back.", &["not_before", "snooze", "spacing", "group"])),
         (
             "CampaignState",
-            one_of("How a campaign is.", &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended]),
+            one_of("The state of a campaign.", &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended]),
         ),
-        ("AudienceWord", one_of("Whom a campaign is for, in a word.", &["everyone", "listed"])),
+        ("AudienceWord", one_of("A campaign audience that does not use tags.", &["everyone", "listed"])),
         (
             "ListedStatus",
             one_of(
-                "`listed`: the person is named. `duplicate`: that was so before. `error`: see `code`.",
+                "`listed`: the user was added. `duplicate`: the user was already listed. `error`: see `code`.",
                 &["listed", "duplicate", "error"],
             ),
         ),
-        ("NodeState", one_of("How a node is.", &NodeState::ALL)),
-        ("HealthStatus", one_of("How the process is.", &["ok", "ready"])),
-        ("Code", one_of("The stable word of an error.", &Code::ALL.map(Code::name))),
+        ("NodeState", one_of("The state of a node.", &NodeState::ALL)),
+        ("HealthStatus", one_of("The result of a health check.", &["ok", "ready"])),
+        ("Code", one_of("Stable error code.", &Code::ALL.map(Code::name))),
     ]
 }
 
 fn one_of<T: Serialize>(about: &str, words: &[T]) -> Object {
-    let words: Vec<Value> = words.iter().map(|word| serde_json::to_value(word).expect("a word is a text")).collect();
+    let words: Vec<Value> = words.iter().map(|word| serde_json::to_value(word).expect("enum values serialize as strings")).collect();
     ObjectBuilder::new().schema_type(Type::String).description(Some(about)).enum_values(Some(words)).build()
 }
 
-/// Of a field that may be `null`.
+/// Builds a nullable reference to a named schema.
 fn or_null(name: &str, about: &str) -> OneOfBuilder {
     let null = ObjectBuilder::new().schema_type(Type::Null);
     let about = (!about.is_empty()).then_some(about);
     OneOfBuilder::new().item(Ref::from_schema_name(name)).item(null).description(about)
 }
 
-/// An id.
+/// Schema of a user or engagement ID.
 pub fn id() -> Object {
     ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(128)).pattern(Some(ID_PATTERN)).build()
 }
 
-/// What each person of a campaign is delivered.
+/// Schema of a campaign's engagement.
 pub fn campaign_engagement() -> Ref {
     Ref::from_schema_name("EngagementOfCampaign")
 }
 
-/// What a delivery waits for.
+/// Schema of the reason why a delivery is held back.
 pub fn waits_for() -> Ref {
     Ref::from_schema_name("WaitsFor")
 }
 
-/// How a campaign is.
+/// Schema of a campaign's state.
 pub fn campaign_state() -> Ref {
     Ref::from_schema_name("CampaignState")
 }
 
-/// What became of naming a person.
+/// Schema of the result of adding a user to a campaign.
 pub fn listed_status() -> Ref {
     Ref::from_schema_name("ListedStatus")
 }
 
-/// Which ack is the end of a delivery.
+/// Schema of `settle_on` in a response.
 pub fn settle_on() -> Ref {
     Ref::from_schema_name("SettleOn")
 }
 
-/// Whom a campaign is for.
+/// Schema of a campaign's audience.
 pub fn audience() -> OneOfBuilder {
     let words = Ref::from_schema_name("AudienceWord");
-    // As tokens have them. A single one may stand by itself.
+    // Tag values have the same types as in tokens. A single value does not need an array.
     let value = || ObjectBuilder::new().schema_type(SchemaType::from_iter([Type::String, Type::Number, Type::Boolean]));
     let values = OneOfBuilder::new().item(value()).item(ArrayBuilder::new().items(value()).min_items(Some(1)));
     let of_key = ObjectBuilder::new().schema_type(Type::Object).additional_properties(Some(Schema::OneOf(values.build())));
     let tags = ObjectBuilder::new().schema_type(Type::Object).property("tags", of_key).required("tags");
-    let about = "`everyone` who is connected or connects; `listed`: who is named by POST …/users; or who has one of these values for each of these tags.";
+    let about = "`everyone`: all users who connect while the campaign runs. `listed`: users added with POST …/users. `tags`: users who have one of the given values for every given tag.";
     OneOfBuilder::new().item(words).item(tags).description(Some(about))
 }
 
-/// The states of a delivery.
+/// Schema of a delivery's state.
 pub fn state() -> Ref {
     Ref::from_schema_name("State")
 }
 
-/// How a node is.
+/// Schema of a node's state.
 pub fn node_state() -> Ref {
     Ref::from_schema_name("NodeState")
 }
 
-/// Why a delivery ended without the person's doing; `null` when it didn't.
+/// Schema of the reason why a delivery ended. `null` unless it ended without a user action.
 pub fn reason() -> OneOfBuilder {
     or_null("Reason", "")
 }
 
-/// What a key counts for.
+/// Schema of `scope` in a response.
 pub fn scope() -> Ref {
     Ref::from_schema_name("Scope")
 }
 
-/// Who is offered a delivery.
+/// Schema of `targets` in a response.
 pub fn targets() -> Ref {
     Ref::from_schema_name("Targets")
 }
 
-/// What a key counts for, in a publish.
+/// Schema of `scope` in a publish.
 pub fn scope_option() -> OneOfBuilder {
-    or_null("Scope", "One delivery for the person, or one for each device; `user` when left out.")
+    or_null("Scope", "Deliver once per user or once per device. Defaults to `user`.")
 }
 
-/// Who is offered it, in a publish.
+/// Schema of `targets` in a publish.
 pub fn targets_option() -> OneOfBuilder {
-    or_null("Targets", "One holder at a time, or every connected device; `active` when left out.")
+    or_null("Targets", "Offer to one device at a time or to all connected devices. Defaults to `active`.")
 }
 
-/// Which ack settles, in a publish.
+/// Schema of `settle_on` in a publish.
 pub fn settle_on_option() -> OneOfBuilder {
-    or_null("SettleOn", "Which ack is the end of it; `shown` with one step, `completed` with more, when left out.")
+    or_null("SettleOn", "The ack that settles the delivery. Defaults to `shown` for one step and to `completed` for several.")
 }
 
-/// How it is delivered, in a publish.
+/// Schema of `mode` in a publish.
 pub fn mode_option() -> OneOfBuilder {
-    or_null("Mode", "`standard` when left out. `fire_and_forget` takes `id`, `payload` and `targets` only.")
+    or_null("Mode", "Defaults to `standard`. `fire_and_forget` accepts only `id`, `payload` and `targets`.")
 }
 
-/// What happened.
+/// Schema of an outcome type.
 pub fn outcome() -> Ref {
     Ref::from_schema_name("Outcome")
 }
 
-/// A list of what became of deliveries.
+/// Schema of a list of outcome types.
 pub fn outcomes() -> Array {
     ArrayBuilder::new().items(outcome()).build()
 }
 
-/// What became of a publish.
+/// Schema of a publish status.
 pub fn publish_status() -> Ref {
     Ref::from_schema_name("PublishStatus")
 }
 
-/// What became of an item.
+/// Schema of a bulk item's status.
 pub fn item_status() -> Ref {
     Ref::from_schema_name("ItemStatus")
 }
 
-/// What `/healthz` and `/readyz` say.
+/// Schema of the status returned by `/healthz` and `/readyz`.
 pub fn health() -> Ref {
     Ref::from_schema_name("HealthStatus")
 }
 
-/// Any JSON.
+/// Schema of any JSON value.
 pub fn any_json() -> Object {
     ObjectBuilder::new().schema_type(SchemaType::AnyValue).build()
 }
 
-/// What is published.
+/// Schema of an engagement's payload.
 pub fn payload() -> Object {
-    let about = "Any JSON; up to 16 KiB of text. Handed to devices as it was sent.";
+    let about = "Any JSON value, up to 16 KiB. Devices receive it unchanged.";
     ObjectBuilder::new().schema_type(SchemaType::AnyValue).description(Some(about)).build()
 }
 
-/// JSON, as the text of an event.
+/// Schema of a string that contains JSON.
 pub fn json_text() -> Object {
     ObjectBuilder::new().schema_type(Type::String).content_media_type("application/json").build()
 }
 
-/// A device's id.
+/// Schema of a device ID.
 pub fn device_id() -> Object {
     ObjectBuilder::new().schema_type(Type::String).min_length(Some(1)).max_length(Some(64)).pattern(Some(ID_PATTERN)).build()
 }
 
-/// The codes of problems.
+/// Schema of an error code.
 pub fn code() -> Ref {
     Ref::from_schema_name("Code")
 }
 
-/// The code of an item that was refused.
+/// Schema of a rejected item's error code.
 pub fn code_option() -> OneOfBuilder {
-    or_null("Code", "Of an `error`: the stable word, as in a problem document.")
+    or_null("Code", "For `error`: the stable error code, as in a problem document.")
 }
