@@ -1,4 +1,4 @@
-//! Who may come in: a hello, judged by its token. Pure; the caller acts on it.
+//! Authenticates a hello by its token. Has no side effects.
 
 use crate::ledger::model::command::{Attach, Greeting};
 use crate::ledger::model::ids::{ConnectionId, UserId};
@@ -8,35 +8,35 @@ use crate::protocol::hello::{Hello, HelloAck};
 use crate::protocol::refusal::Refusal;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 
-/// A hello that may be taken to the ledger.
+/// An authenticated hello, ready to be attached.
 #[derive(Clone, Debug)]
 pub struct Admitted {
     pub user: UserId,
     pub attach: Attach,
     pub acks: HelloAcks,
-    /// When the token ends, ms since the epoch.
+    /// The token's expiry, in ms since the epoch.
     pub expires_at_ms: u64,
 }
 
-/// What is needed to answer the acks of a hello, beside what the ledger says to those that it was given.
+/// The data needed, besides the ledger's replies, to respond to a hello's acks.
 #[derive(Clone, Debug, Default)]
 pub struct HelloAcks {
-    /// The acks that can't be taken, each with its place among the hello's.
+    /// Invalid acks, each with its index in the hello.
     pub refused: Vec<(usize, Refusal)>,
-    /// The client's own number for each, to be echoed.
+    /// The `ref` of each ack, to be echoed.
     pub references: Vec<Option<i64>>,
 }
 
-/// Where a hello comes from.
+/// The connection and time at which a hello arrived.
 #[derive(Clone, Copy, Debug)]
 pub struct HelloOrigin<'a> {
     pub connection: ConnectionId,
-    /// What the upgrade's token said, if it brought one. A token in the hello goes before it.
+    /// Claims of the upgrade request's token, if any. A token in the hello takes precedence.
     pub bearer: Option<&'a Claims>,
     pub wall_ms: u64,
 }
 
-/// Judges a hello.
+/// Authenticates a hello.
 ///
 /// # Errors
 /// The [`Refusal`] to send before the connection is closed.
@@ -45,7 +45,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
         (Some(token), _) => verifier.verify(&token.0, arrival.wall_ms).map_err(refusal)?,
         (None, Some(claims)) if claims.expires_at_ms <= arrival.wall_ms => return Err(refusal(TokenError::Expired)),
         (None, Some(claims)) => claims.clone(),
-        (None, None) => return Err(Refusal::new(Code::Unauthorized, "there is no token; hint: put it into the hello")),
+        (None, None) => return Err(Refusal::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
     };
     if claims.device.as_ref().is_some_and(|device| *device != hello.device) {
         return Err(Refusal::new(Code::Forbidden, "the token is for another device"));
@@ -75,7 +75,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
     Ok(Admitted { user: claims.user, attach, acks: answers, expires_at_ms: claims.expires_at_ms })
 }
 
-/// A bad token, as an `error`.
+/// Converts a token error into a protocol `error`.
 #[must_use]
 pub fn refusal(error: TokenError) -> Refusal {
     let code = match error {

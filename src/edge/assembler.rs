@@ -1,31 +1,31 @@
-//! The frames of a WebSocket as messages: fragments put together under a bound on their total. Pure: reads no socket.
+//! Assembles WebSocket fragments into messages, with a limit on the total size. Does no I/O.
 
 use bytes::{Bytes, BytesMut};
 
 use super::wire::{Frame, FrameKind, Violation};
 
-/// What a client sent.
+/// A complete message or control frame from a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Incoming {
     Text(String),
-    /// Only where binary messages are taken.
+    /// Produced only if binary messages are enabled.
     Binary(Bytes),
     Ping(Bytes),
     Pong,
     /// A Close frame, with its code.
     Close(Option<u16>),
-    /// Something that ends the connection.
+    /// A violation that ends the connection.
     Bad(Violation),
 }
 
-/// What becomes of binary messages.
+/// Whether binary messages are accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Binary {
     Refused,
     Taken,
 }
 
-/// Puts fragments together.
+/// Assembles fragments into messages.
 pub struct Assembler {
     message_max_bytes: usize,
     binary: Binary,
@@ -39,26 +39,25 @@ struct Message {
 }
 
 impl Assembler {
-    /// Of messages of at most `message_max_bytes`. A binary one is a violation, by its first header.
+    /// Accepts text messages of up to `message_max_bytes`. The first frame of a binary message is a violation.
     pub fn new(message_max_bytes: usize) -> Assembler {
         Assembler { message_max_bytes, binary: Binary::Refused, message: None }
     }
 
-    /// The same, for one that takes binary messages too.
+    /// Also accepts binary messages.
     #[must_use]
     pub fn taking_binary(self) -> Assembler {
         Assembler { binary: Binary::Taken, ..self }
     }
 
-    /// Longest message.
     pub fn message_max_bytes(&self) -> usize {
         self.message_max_bytes
     }
 
-    /// What a frame brings; none, when more of its message is to come.
+    /// Adds a frame. Returns `None` if the message is still incomplete.
     ///
     /// # Errors
-    /// A [`Violation`]; nothing after it can be read.
+    /// A [`Violation`], after which no further input can be read.
     pub fn take(&mut self, frame: Frame) -> Result<Option<Incoming>, Violation> {
         match frame.kind {
             FrameKind::Ping => Ok(Some(Incoming::Ping(frame.payload.freeze()))),

@@ -1,5 +1,7 @@
-//! What a connection's writer, its user and the sweep share: the bounded queue of what goes out, and what is known of the other end. The writer (a WebSocket actor or
-//! an event stream) takes; everybody else puts, from any thread, and never waits.
+//! A connection's bounded output queue and liveness state, shared by its writer, its session and the sweep.
+//!
+//! The writer (a WebSocket actor or an event stream) is the only consumer. Producers may run on any thread and never
+//! wait.
 
 use bytestring::ByteString;
 use futures_util::task::AtomicWaker;
@@ -18,14 +20,14 @@ use crate::protocol::batch::Batch;
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 
-/// Batches are put together to frames of about this size.
+/// Batches are combined into frames of about this size.
 const FRAME_BYTES: usize = 32 * 1024;
-/// So long may a client take to say hello on a connection that is open. What comes later was held up on its way.
+/// Time that a client needs to send its hello after connecting. Any further time counts as transit delay.
 const GREETING_MS: u64 = 200;
-/// Heartbeats without a word from the client after which it counts as gone.
+/// Number of silent heartbeat intervals after which a client counts as gone.
 const SILENT_HEARTBEATS: u64 = 2;
 
-/// What carries a connection.
+/// A connection's transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     WebSocket,
@@ -33,7 +35,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The word in the metrics.
+    /// Returns the metric label.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -43,7 +45,7 @@ impl Kind {
     }
 }
 
-/// One connection, as all but its writer see it. Times are ms of monotonic time, but for `expires_at_ms`.
+/// The shared state of one connection. Times are monotonic ms, except `expires_at_ms`.
 pub struct ClientQueue {
     pub id: ConnectionId,
     pub kind: Kind,
@@ -54,7 +56,7 @@ pub struct ClientQueue {
     opened_at_ms: u64,
     heard_at_ms: AtomicU64,
     pinged_at_ms: AtomicU64,
-    /// By the wall clock; the end of time when nothing is known.
+    /// The token's expiry by the wall clock, or `u64::MAX` if unknown.
     expires_at_ms: AtomicU64,
     has_greeted: AtomicBool,
     is_cut: AtomicBool,
@@ -65,9 +67,9 @@ struct Queue {
     batches: VecDeque<Batch>,
     messages_count: usize,
     bytes: usize,
-    /// The hello is answered.
+    /// The response to the hello has been queued.
     is_welcomed: bool,
-    /// What the connection itself has to say meanwhile: nothing goes out before the answer to the hello.
+    /// Messages held back until then, because nothing may precede that response.
     held: Batch,
     ping_waits: bool,
     end: End,
@@ -77,23 +79,23 @@ struct Queue {
 enum End {
     #[default]
     Open,
-    /// To be sent when the queue is empty.
+    /// To be sent once the queue is empty. Includes the time at which closing began.
     Closing(Box<Ending>, u64),
-    /// Sent at this time.
+    /// The close was sent. Holds the time at which closing began.
     Sent(u64),
 }
 
-/// What a writer takes off the queue.
+/// The writer's next action.
 pub enum Outgoing {
     Frame(ByteString),
     Ping,
-    /// The last: end the connection in the way of its transport.
+    /// Close the connection as its transport requires. No frames follow.
     End(Box<Ending>),
-    /// Time for that is over: let go.
+    /// Drop the connection immediately.
     Cut,
 }
 
-/// What the sweep has to do about a connection.
+/// The action that the sweep must take for a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Due {
     Ping,
@@ -104,7 +106,6 @@ pub enum Due {
 }
 
 impl ClientQueue {
-    /// Of a connection that was opened now.
     #[must_use]
     pub fn new(id: ConnectionId, kind: Kind, handle: Option<Arc<SocketHandle>>, limits: Arc<Limits>) -> ClientQueue {
         let now_ms = clock::monotonic_ms();
@@ -124,7 +125,8 @@ impl ClientQueue {
         }
     }
 
-    /// How long a hello that comes now was under way, at least. A client that has left meanwhile may have connected anew, as long ago as a lease lasts.
+    /// Returns a lower bound on the transit delay of a hello that arrives now. If the client has already closed its
+    /// side, it may have reconnected up to a lease ago.
     #[must_use]
     pub fn hello_waited(&self, now_ms: u64) -> Millis {
         if self.handle.as_ref().is_some_and(|socket| socket.is_left()) {
@@ -133,23 +135,22 @@ impl ClientQueue {
         Millis(now_ms.saturating_sub(self.opened_at_ms).saturating_sub(GREETING_MS))
     }
 
-    /// The client said something.
+    /// Records activity from the client.
     pub fn heard(&self) {
         self.heard_at_ms.store(clock::monotonic_ms(), Relaxed);
     }
 
-    /// The client said a hello that is good, or may be: then the key of its token is being asked for.
+    /// Stops the hello timeout, because the hello is valid or its token's key is being fetched.
     pub fn greeted(&self) {
         self.has_greeted.store(true, Relaxed);
     }
 
-    /// Whether its end has been decided.
     #[must_use]
     pub fn is_closing(&self) -> bool {
         !matches!(self.queue().end, End::Open)
     }
 
-    /// What goes out next. One writer only.
+    /// Polls for the next output. Only one task may call this.
     pub fn poll_next(&self, task: &mut Context<'_>) -> Poll<Outgoing> {
         self.waker.register(task.waker());
         if self.is_cut.load(Relaxed) {
@@ -171,12 +172,12 @@ impl ClientQueue {
         }
     }
 
-    /// Lets the writer look again, once what has come is read.
+    /// Schedules the writer to run again after the available input has been read.
     pub fn wake(&self) {
         self.waker.wake();
     }
 
-    /// What is due at this time, if anything.
+    /// Returns the action that is due, if any.
     #[must_use]
     pub fn due(&self, now_ms: u64, wall_ms: u64) -> Option<Due> {
         let silent_ms = now_ms.saturating_sub(self.heard_at_ms.load(Relaxed));
@@ -193,7 +194,7 @@ impl ClientQueue {
         if self.expires_at_ms.load(Relaxed) <= wall_ms {
             return Some(Due::TokenExpired);
         }
-        // The client of a stream has no way to answer; the kernel tells when it is gone.
+        // A stream client cannot respond to pings. The kernel reports when it is gone.
         if self.kind == Kind::WebSocket && silent_ms >= SILENT_HEARTBEATS * self.limits.heartbeat_ms {
             return Some(Due::Silent);
         }
@@ -201,7 +202,7 @@ impl ClientQueue {
         (since_ping_ms >= self.limits.heartbeat_ms).then_some(Due::Ping)
     }
 
-    /// Does what is due.
+    /// Performs a due action.
     pub fn attend(&self, due: Due, now_ms: u64) {
         match due {
             Due::Ping => {
@@ -209,7 +210,7 @@ impl ClientQueue {
                 self.queue().ping_waits = true;
                 self.waker.wake();
             }
-            Due::HelloTimeout => self.close(Ending::refused(&Refusal::new(Code::HelloTimeout, "no hello came in time"))),
+            Due::HelloTimeout => self.close(Ending::refused(&Refusal::new(Code::HelloTimeout, "timed out waiting for a hello"))),
             Due::TokenExpired => {
                 self.close(Ending::refused(&Refusal::new(Code::TokenExpired, "the token has expired; hint: get a new one")))
             }
@@ -218,15 +219,15 @@ impl ClientQueue {
         }
     }
 
-    /// The client said that it closes too. Where that answers our farewell, nothing is left to wait for: left to itself the HTTP server would read on for a second, and a
-    /// browser tells its page of the end only after it.
+    /// Handles the client's Close frame. If the server's Close was already sent, drops the connection immediately.
+    /// Otherwise the HTTP server would keep reading for a second, and a browser would report the close that much later.
     pub fn closed_by_client(&self) {
         if matches!(self.queue().end, End::Sent(_)) {
             self.cut();
         }
     }
 
-    /// Ends it at once, whatever its task does.
+    /// Closes the connection immediately, even if its task is stalled.
     pub fn cut(&self) {
         self.is_cut.store(true, Relaxed);
         if let Some(handle) = &self.handle {
@@ -253,8 +254,8 @@ impl Outbox for ClientQueue {
         let bytes: usize = batches.iter().map(Batch::len_bytes).sum();
         let is_over =
             queue.messages_count + messages_count > self.limits.outbox_messages_max || queue.bytes + bytes > self.limits.outbox_bytes_max;
-        // A step alone always fits: it is bounded by what a hello may ask for and the ledger may hold of one user. Were it refused, the client would meet the same
-        // on every new connection.
+        // A single step always fits into an empty queue. Its size is limited by the hello and by the ledger's per-user
+        // limits. Rejecting it would fail the client again on every reconnect.
         if is_over && queue.messages_count > 0 {
             return Err(OutboxError::Full);
         }
@@ -310,15 +311,15 @@ impl Queue {
         self.batches.push_back(batch);
     }
 
-    /// The next batches as one frame.
+    /// Combines the next batches into one frame.
     fn take_frame(&mut self) -> Option<ByteString> {
         let mut frame = self.take_batch()?;
         while self.batches.front().is_some_and(|next| frame.len_bytes() + next.len_bytes() <= FRAME_BYTES) {
-            let next = self.take_batch().expect("there is a first batch");
+            let next = self.take_batch().expect("the queue is not empty");
             frame.append(&next);
         }
         if self.batches.is_empty() {
-            // An idle connection keeps no memory for its queue.
+            // Free the buffer so that an idle connection holds no memory for it.
             self.batches = VecDeque::new();
         }
         Some(frame.into_text())

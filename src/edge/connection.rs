@@ -1,4 +1,4 @@
-//! The actor of one WebSocket: hands what the client says to its conversation, and writes what that has to say, as [`socket`] does it. It keeps nothing of the user.
+//! The actor of one WebSocket. It connects a [`Conversation`] to the frame handling in [`socket`].
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, StreamHandler};
 use actix_web_actors::ws::{self, WebsocketContext};
@@ -11,15 +11,14 @@ use super::frames::{Frames, Incoming, Received};
 use super::socket::{self, Socket, Writer};
 use super::wire::Violation;
 
-/// See the head of the file.
+/// A client's WebSocket. Holds no user state.
 pub struct Connection {
     conversation: Conversation,
-    /// What the client sends; taken when the actor starts.
+    /// The incoming bytes, until the actor starts.
     received: Option<Received>,
 }
 
 impl Connection {
-    /// A connection that said nothing yet.
     #[must_use]
     pub fn new(conversation: Conversation, received: Received) -> Connection {
         Connection { conversation, received: Some(received) }
@@ -77,8 +76,8 @@ impl StreamHandler<Incoming> for Connection {
     }
 }
 
-/// The crate's own reader demands this. It gets an empty stream instead of the socket, because it hands out fragments unassembled, takes frames of any length, and
-/// repeats an error for ever: [`Frames`] reads in its place.
+/// Required by actix's built-in reader, which is given an empty stream. That reader does not assemble fragments,
+/// accepts frames of any length and repeats errors endlessly, so [`Frames`] reads the socket instead.
 impl StreamHandler<Result<ws::Message, ws::ProtocolError>> for Connection {
     fn handle(&mut self, _: Result<ws::Message, ws::ProtocolError>, _: &mut Self::Context) {}
 

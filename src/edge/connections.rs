@@ -1,4 +1,5 @@
-//! All connections of this node: counted, capped, and watched from outside by one sweep. It ends what is late, silent, expired or stuck, and drains the node.
+//! The table of this node's connections. It enforces the connection limit and drains the node. A periodic sweep closes
+//! connections that are late with their hello, silent, expired or stalled.
 
 use dashmap::DashMap;
 use metrics::{counter, gauge};
@@ -21,44 +22,43 @@ use crate::protocol::server_message::Bye;
 use crate::rng::rng;
 use crate::telemetry::names;
 
-/// How often the sweep looks; no timeout is kept more exactly than that.
+/// Interval between sweeps, and therefore the precision of all timeouts.
 const SWEEP_EVERY: Duration = Duration::from_millis(200);
-/// How often a drain sends some away, and looks whether all are gone.
+/// How often a drain closes a group of connections and checks whether all are gone.
 const DRAIN_POLL: Duration = Duration::from_millis(20);
-/// What lies between two who are sent away, where there are few: the nodes that they come to don't feel that.
+/// Gap between two closes when there are few connections. Other nodes easily absorb reconnects at this rate.
 const DRAIN_APART: Duration = Duration::from_millis(4);
 
-/// Why a connection is not taken.
+/// Why a new connection is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdmissionError {
-    /// The node holds as many as it may.
-    #[error("this node holds all the connections that it may; hint: raise limits.connections, or add a node")]
+    #[error("this node has reached its connection limit; hint: raise limits.connections, or add a node")]
     Full,
-    /// The node is going away.
-    #[error("this node is going away; hint: connect again, to another one")]
+    #[error("this node is draining; hint: connect to another node")]
     Draining,
 }
 
-/// How a drain sends its connections away. Who is sent away last is served the longest, and who may come back at once misses next to nothing.
+/// How a drain spreads reconnects. It prefers closing connections gradually to asking clients to wait, because a client
+/// that reconnects immediately misses almost nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct DrainSchedule {
-    /// The last of them is sent away then.
+    /// Time until the last connection is closed.
     over: Duration,
-    /// Each is asked to stay away for up to so long: where there are too many to be sent away one by one in time.
+    /// Maximum reconnect delay. Non-zero only if there are too many connections to close gradually in time.
     away_max: Duration,
 }
 
 impl DrainSchedule {
     fn plan(count: usize, spread: Duration, timeout: Duration) -> DrainSchedule {
         let needed = DRAIN_APART.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)).min(spread);
-        // The other half is for the last ones to go.
+        // Leave the other half of the timeout for the last connections to finish closing.
         let over = needed.min(timeout / 2);
         DrainSchedule { over, away_max: needed - over }
     }
 
     fn bye(&self) -> Bye {
         let away_max_ms = u64::try_from(self.away_max.as_millis()).unwrap_or(u64::MAX);
-        Bye { code: Code::Draining, reason: "the node is going away", after_ms: rng().random_range(0..=away_max_ms) }
+        Bye { code: Code::Draining, reason: "the node is draining", after_ms: rng().random_range(0..=away_max_ms) }
     }
 }
 
@@ -72,11 +72,11 @@ pub struct Connections {
     is_draining: AtomicBool,
 }
 
-/// A place in the table, given back when it is dropped.
+/// A slot in the table, released on drop.
 pub struct OpenConnection {
     pub queue: Arc<ClientQueue>,
     connections: Arc<Connections>,
-    /// How it ended, for the metrics.
+    /// The close reason, for metrics.
     pub ended: &'static str,
 }
 
@@ -89,17 +89,17 @@ impl Drop for OpenConnection {
     }
 }
 
-/// Who ended a connection first.
+/// Which side closed a connection first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Closing {
-    /// The client did: its Close is to be echoed.
+    /// The client closed first, so its Close frame must be echoed.
     Client,
-    /// This side did: the Close is the echo.
+    /// The server closed first, so the client's Close frame is the echo.
     Server,
 }
 
 impl OpenConnection {
-    /// Something came that ends the connection.
+    /// Closes the connection because of a protocol violation.
     pub fn bad(&self, violation: Violation, message_max_bytes: usize) {
         self.queue.heard();
         if self.queue.is_closing() {
@@ -108,13 +108,13 @@ impl OpenConnection {
         let refusal = match violation {
             Violation::Protocol => return self.queue.close(Ending::protocol(1002)),
             Violation::Utf8 => return self.queue.close(Ending::protocol(1007)),
-            Violation::TooLarge => Refusal::new(Code::TooLarge, format!("a message has at most {message_max_bytes} bytes")),
-            Violation::Binary => Refusal::new(Code::BadMessage, "there are no binary messages"),
+            Violation::TooLarge => Refusal::new(Code::TooLarge, format!("a message must not exceed {message_max_bytes} bytes")),
+            Violation::Binary => Refusal::new(Code::BadMessage, "binary messages are not supported"),
         };
         self.queue.close(Ending::refused(&refusal));
     }
 
-    /// A Close frame came.
+    /// Handles a Close frame.
     pub fn closed_by_client(&mut self) -> Closing {
         self.queue.heard();
         if self.queue.is_closing() {
@@ -125,7 +125,7 @@ impl OpenConnection {
         Closing::Client
     }
 
-    /// What goes out next.
+    /// Polls for the next output.
     pub fn poll_next(&mut self, task: &mut Context<'_>) -> Poll<Outgoing> {
         let next = self.queue.poll_next(task);
         if let Poll::Ready(Outgoing::End(ending)) = &next {
@@ -136,7 +136,7 @@ impl OpenConnection {
 }
 
 impl Connections {
-    /// An empty table for one run of this node.
+    /// Creates an empty table for this process.
     #[must_use]
     pub fn new(edge: EdgeId, limits: Arc<Limits>) -> Arc<Connections> {
         Arc::new(Connections {
@@ -149,7 +149,7 @@ impl Connections {
         })
     }
 
-    /// Takes a new connection in.
+    /// Registers a new connection.
     ///
     /// # Errors
     /// [`AdmissionError`].
@@ -169,19 +169,19 @@ impl Connections {
         Ok(OpenConnection { queue, connections: Arc::clone(self), ended: "lost" })
     }
 
-    /// How many there are.
     #[must_use]
     pub fn count(&self) -> usize {
         self.open_count.load(Relaxed)
     }
 
-    /// Looks at every connection once.
+    /// Checks the timeouts of every connection once.
     pub fn sweep_once(&self) {
         let (now_ms, wall_ms) = (clock::monotonic_ms(), clock::cluster_ms());
         let due_of = |queue: &Arc<ClientQueue>| queue.due(now_ms, wall_ms).map(|due| (Arc::clone(queue), due));
-        // Done outside of the map: to wake a connection may end it, which takes it out of the map.
+        // Act outside the map's locks: waking a connection may end it, which removes it from the map.
         let due: Vec<(Arc<ClientQueue>, Due)> = self.queues.iter().filter_map(|queue| due_of(&queue)).collect();
-        // In a drain all are closing at once, and who waits for its turn is not stuck: the drain has a time-out of its own.
+        // During a drain many connections close concurrently, so a slow close does not mean a stalled one. The drain
+        // has its own timeout.
         let is_draining = self.is_draining.load(Relaxed);
         for (queue, due) in due {
             if !(is_draining && due == Due::Cut) {
@@ -190,7 +190,8 @@ impl Connections {
         }
     }
 
-    /// Sweeps until the table is dropped. One task per node, on any runtime with timers, away from the connections.
+    /// Sweeps until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
+    /// connections.
     pub async fn sweep(connections: Weak<Connections>) {
         let mut ticks = tokio::time::interval(SWEEP_EVERY);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -203,24 +204,25 @@ impl Connections {
         }
     }
 
-    /// Says goodbye to everybody, to some at a time, so that they come back (elsewhere) spread over up to `spread`; takes nobody new from now on. Done when all are gone;
-    /// who is not gone after `timeout` is cut. Returns how many were cut.
+    /// Rejects new connections and closes existing ones gradually, so that reconnects are spread over up to `spread`.
+    ///
+    /// Waits until all are gone or `timeout` passes, then forcibly closes the rest and returns their number.
     pub async fn drain(&self, spread: Duration, timeout: Duration) -> usize {
         self.is_draining.store(true, Relaxed);
         let began = clock::monotonic();
-        let farewells = DrainSchedule::plan(self.count(), spread, timeout);
+        let schedule = DrainSchedule::plan(self.count(), spread, timeout);
         let mut staying = self.all();
         while self.count() > 0 && clock::monotonic() < began + timeout {
             if staying.is_empty() {
-                // Those who were on their way in when the flag was set.
+                // Pick up connections that were being opened when the flag was set.
                 staying = self.all();
                 staying.retain(|queue| !queue.is_closing());
             }
-            let left = farewells.over.saturating_sub(clock::monotonic() - began);
+            let left = schedule.over.saturating_sub(clock::monotonic() - began);
             let polls = usize::try_from(left.as_millis() / DRAIN_POLL.as_millis()).unwrap_or(usize::MAX).saturating_add(1);
             let staying_count = staying.len() - staying.len().div_ceil(polls);
             for queue in staying.drain(staying_count..).filter(|queue| !queue.is_closing()) {
-                queue.close(Ending::bye(farewells.bye()));
+                queue.close(Ending::bye(schedule.bye()));
             }
             tokio::time::sleep(DRAIN_POLL).await;
         }
@@ -229,7 +231,7 @@ impl Connections {
         late.len()
     }
 
-    /// A copy, so that no part of the table is locked while something is done with them.
+    /// Returns a copy, so that callers do not hold the table's locks.
     fn all(&self) -> Vec<Arc<ClientQueue>> {
         self.queues.iter().map(|queue| Arc::clone(&queue)).collect()
     }
@@ -244,14 +246,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn few_are_sent_away_one_after_the_other_and_may_come_back_at_once() {
+    fn drain_adds_reconnect_delay_only_for_many_connections() {
         let (spread, timeout) = (Duration::from_secs(5), Duration::from_millis(2_500));
         let plan = |count| DrainSchedule::plan(count, spread, timeout);
         assert_eq!(plan(300), DrainSchedule { over: Duration::from_millis(1_200), away_max: Duration::ZERO });
         assert_eq!(
             plan(10_000),
             DrainSchedule { over: Duration::from_millis(1_250), away_max: Duration::from_millis(3_750) },
-            "all are back within the spread"
+            "all clients reconnect within the spread"
         );
         assert_eq!(DrainSchedule::plan(300, Duration::ZERO, timeout), DrainSchedule { over: Duration::ZERO, away_max: Duration::ZERO });
     }

@@ -1,5 +1,6 @@
-//! What one client says, and what is made of it: the hello, acks, renewals, refusals, the end. It knows no socket: whoever carries the frames hands in what came and
-//! writes what goes out, be it the actor of a WebSocket or a simulation.
+//! Handles one client's messages: the hello, acks, token renewals, errors and closing.
+//!
+//! This module does no I/O. The WebSocket actor or a simulation passes frames in and writes the output.
 
 use metrics::counter;
 use std::sync::Arc;
@@ -31,84 +32,82 @@ use crate::telemetry::names;
 
 pub use super::connections::Closing;
 
-/// See the head of the file. Dropped, the connection is gone: lost, unless the client closed it.
+/// The protocol state of one connection. Dropping it detaches the connection as lost, unless the client closed it.
 pub struct Conversation {
     edge: Arc<Edge>,
     open: OpenConnection,
-    /// What the token of the upgrade said; until the hello, which is all it is for.
+    /// Claims of the upgrade request's token, kept until the hello.
     bearer: Option<Claims>,
-    /// A hello, and what came in one frame with it. It counts once nothing more is there to be read: from a node that stood still, a client may have gone to another long since, and
-    /// its old hello must not replace the new one.
+    /// A hello and the rest of its frame. It is processed only once no more input is ready. After this node stalls, the
+    /// client may have moved to another node, and its stale hello must not replace the new connection.
     greeting: Option<Greeting>,
     attached: Option<OpenSession>,
-    /// A newer token that waits for its key. A later one takes its place.
+    /// A renewed token whose key is being fetched. A later token replaces it.
     renewal: Option<Box<Renewal>>,
     bucket: Bucket,
 }
 
-/// See [`Conversation`].
+/// A hello that has not been processed yet.
 struct Greeting {
     hello: Hello,
     rest: Vec<Result<ClientMessage, Refusal>>,
-    /// The key of its token may be new, and is asked for. All that comes meanwhile waits too.
+    /// Set while the token's key is being fetched. Later messages wait in `rest`.
     key: Option<Answered>,
-    /// What has come so.
+    /// Size of the messages received while waiting.
     waiting_bytes: usize,
 }
 
-/// See [`Conversation`].
 struct Renewal {
     token: Token,
     key: Answered,
 }
 
 impl Conversation {
-    /// With a client that said nothing yet.
     #[must_use]
     pub fn new(edge: Arc<Edge>, open: OpenConnection, bearer: Option<Claims>) -> Conversation {
         let bucket = Bucket::new(Rate::of_messages(edge.limits.messages_per_second), clock::monotonic_ms());
         Conversation { edge, open, bearer, greeting: None, attached: None, renewal: None, bucket }
     }
 
-    /// The most bytes that a frame of a client may have.
+    /// Returns the maximum size of a client frame.
     #[must_use]
     pub fn frame_max_bytes(&self) -> usize {
         self.edge.limits.frame_max_bytes
     }
 
-    /// A sign of life that says nothing: a ping or a pong.
+    /// Records a ping or pong as activity.
     pub fn heard(&self) {
         self.queue().heard();
     }
 
-    /// Whether this side has ended it.
+    /// Whether the server has started to close the connection.
     #[must_use]
     pub fn is_closing(&self) -> bool {
         self.queue().is_closing()
     }
 
-    /// A text frame came.
+    /// Handles a text frame.
     pub fn text(&mut self, text: &str) {
         self.heard();
         if self.greeting.as_ref().is_some_and(|greeting| greeting.key.is_none()) {
             self.greet();
         }
-        if !self.is_deaf() {
+        if !self.ignores_input() {
             self.messages(text);
         }
     }
 
-    /// Until the client has heard of the end, what it says means nothing; but where the person got another id, its acks count for that one.
-    fn is_deaf(&self) -> bool {
+    /// Input is ignored once the connection is closing, except after a merge: acks then still apply to the new ID.
+    fn ignores_input(&self) -> bool {
         self.is_closing() && !self.attached.as_ref().is_some_and(|attached| attached.handle.is_led_on())
     }
 
-    /// Something came that ends the connection.
+    /// Closes the connection because of a protocol violation.
     pub fn bad(&self, violation: Violation) {
         self.open.bad(violation, self.frame_max_bytes());
     }
 
-    /// A Close frame came.
+    /// Handles a Close frame.
     pub fn closed_by_client(&mut self) -> Closing {
         let closing = self.open.closed_by_client();
         if let Some(attached) = self.attached.as_mut().filter(|_| closing == Closing::Client) {
@@ -117,7 +116,7 @@ impl Conversation {
         closing
     }
 
-    /// What goes out next.
+    /// Polls for the next output.
     pub fn poll_next(&mut self, task: &mut Context<'_>) -> Poll<Outgoing> {
         let key = self.greeting.as_mut().and_then(|greeting| greeting.key.as_mut());
         if key.is_none_or(|key| key.as_mut().poll(task).is_ready()) {
@@ -145,7 +144,7 @@ impl Conversation {
         if let Some(greeting) = &mut self.greeting {
             greeting.waiting_bytes += text.len();
             greeting.rest.extend(messages);
-            // Nobody knows yet who it is: no more is kept than a frame may hold.
+            // The client is not authenticated yet, so buffer at most one frame's worth.
             if greeting.waiting_bytes > self.edge.limits.frame_max_bytes || greeting.rest.len() > FRAME_MESSAGES_MAX {
                 self.refuse(&too_fast());
             }
@@ -163,18 +162,18 @@ impl Conversation {
                     self.queue().wake();
                     return;
                 }
-                // What else is wrong with an ack, say, would lead its author astray.
+                // If the hello is missing, report that. Another error in the message would mislead the client's author.
                 Some(Err(refusal)) if !frame::begins_without_hello(text) => {
                     return self.refuse(&Refusal { code: Code::BadMessage, ..refusal });
                 }
-                Some(_) => return self.refuse(&Refusal::new(Code::BadMessage, "a hello must come first")),
+                Some(_) => return self.refuse(&Refusal::new(Code::BadMessage, "the first message must be a hello")),
                 None => return,
             }
         }
         self.take(messages);
     }
 
-    /// Takes the hello up, if one waits.
+    /// Processes the waiting hello, if any.
     fn greet(&mut self) {
         let Some(Greeting { hello, rest, .. }) = self.greeting.take() else { return };
         if self.is_closing() {
@@ -188,7 +187,7 @@ impl Conversation {
         let mut answers = Batch::default();
         let mut heard = Vec::new();
         for message in messages {
-            if self.is_deaf() {
+            if self.ignores_input() {
                 return;
             }
             match self.limited(message).and_then(|message| self.message(message, &mut answers)) {
@@ -216,7 +215,7 @@ impl Conversation {
         self.attached = Some(OpenSession::attach(&self.edge.sessions, self.queue(), admitted));
     }
 
-    /// Whether a ping is answered: it counts as a message does. One that comes too fast is not.
+    /// Whether to respond to a ping. Pings count against the message rate limit.
     pub fn may_pong(&mut self) -> bool {
         match self.bucket.take(clock::monotonic_ms()) {
             Verdict::Taken => return true,
@@ -227,7 +226,7 @@ impl Conversation {
         false
     }
 
-    /// Lets a message pass, unless there are too many of them.
+    /// Applies the rate limit to a message.
     fn limited(&mut self, message: Result<ClientMessage, Refusal>) -> Result<ClientMessage, Refusal> {
         match self.bucket.take(clock::monotonic_ms()) {
             Verdict::Taken => return message,
@@ -239,11 +238,11 @@ impl Conversation {
         Err(Refusal { code: Code::RateLimited, message: too_fast().message, ..named })
     }
 
-    /// Does what the connection can do by itself; gives back what is for the owner.
+    /// Handles a message locally, or returns it if it must go to the owner.
     fn message(&mut self, message: ClientMessage, answers: &mut Batch) -> Result<Option<ClientRequest>, Refusal> {
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
         match message {
-            ClientMessage::Hello(_) => Err(Refusal::new(Code::BadMessage, "there was a hello already")),
+            ClientMessage::Hello(_) => Err(Refusal::new(Code::BadMessage, "hello was already sent on this connection")),
             ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
             ClientMessage::Dismiss { key, data, reference } => {
                 Ok(Some(ClientRequest { said: DeviceMessage::dismiss(key, data), reference }))

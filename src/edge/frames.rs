@@ -1,5 +1,7 @@
-//! The bytes of a WebSocket as messages: frames taken apart, fragments put together under a bound on their total. After what ends the connection, it reads on and
-//! throws away: a socket closed with unread bytes is reset, and the client would never see why.
+//! Decodes a WebSocket byte stream into messages, with a limit on message size.
+//!
+//! After a Close frame or a violation, the remaining input is read and discarded. Closing a socket with unread data
+//! resets it, and the client would never see the reason.
 
 use actix_web::error::PayloadError;
 use bytes::{Bytes, BytesMut};
@@ -12,25 +14,25 @@ pub use super::assembler::Incoming;
 use super::assembler::Assembler;
 use super::wire;
 
-/// The bytes of a client, as they come in.
+/// A client's incoming bytes.
 pub type Received = Pin<Box<dyn Stream<Item = Result<Bytes, PayloadError>>>>;
 
-/// A stream of [`Incoming`]; it ends where the bytes end.
+/// A stream of [`Incoming`] that ends with the underlying bytes.
 pub struct Frames<S> {
     bytes: S,
     assembler: Assembler,
     buffer: BytesMut,
-    /// After a Close or a violation.
+    /// Set after a Close frame or a violation.
     is_over: bool,
 }
 
 impl<S> Frames<S> {
-    /// Reads messages of at most `message_max_bytes`. A binary one is a violation, by its first header.
+    /// Accepts text messages of up to `message_max_bytes`. The first frame of a binary message is a violation.
     pub fn new(bytes: S, message_max_bytes: usize) -> Frames<S> {
         Frames { bytes, assembler: Assembler::new(message_max_bytes), buffer: BytesMut::new(), is_over: false }
     }
 
-    /// The same, of an actor that takes binary messages too.
+    /// Also accepts binary messages.
     #[must_use]
     pub fn taking_binary(mut self) -> Frames<S> {
         self.assembler = self.assembler.taking_binary();
@@ -51,7 +53,7 @@ impl<S> Frames<S> {
         };
         self.is_over = matches!(next, Some(Incoming::Bad(_) | Incoming::Close(_)));
         if self.is_over || self.buffer.is_empty() {
-            // An idle connection keeps no memory for it.
+            // Free the buffer so that an idle connection holds no memory for it.
             self.buffer = BytesMut::new();
         }
         next
@@ -71,7 +73,7 @@ impl<S: Stream<Item = Result<Bytes, PayloadError>> + Unpin> Stream for Frames<S>
             match ready!(Pin::new(&mut self.bytes).poll_next(task)) {
                 Some(Ok(_)) if self.is_over => {}
                 Some(Ok(chunk)) => self.buffer.extend_from_slice(&chunk),
-                // A broken connection ends like one that was closed without a word.
+                // Treat a read error like a disconnect without a Close frame.
                 Some(Err(_)) | None => return Poll::Ready(None),
             }
         }
@@ -85,11 +87,11 @@ mod tests {
     use crate::edge::wire::tests::masked;
     use futures_util::{FutureExt as _, StreamExt as _, stream};
 
-    /// What is read of these bytes, however they are cut into chunks.
+    /// Decodes `bytes`, and checks that the result does not depend on the chunk size.
     fn read(bytes: &[u8]) -> Vec<Incoming> {
         let in_chunks = |size: usize| {
             let chunks: Vec<Result<Bytes, PayloadError>> = bytes.chunks(size).map(|chunk| Ok(Bytes::copy_from_slice(chunk))).collect();
-            Frames::new(stream::iter(chunks), 1_000).collect::<Vec<_>>().now_or_never().expect("it never waits")
+            Frames::new(stream::iter(chunks), 1_000).collect::<Vec<_>>().now_or_never().expect("the stream is always ready")
         };
         let whole = in_chunks(bytes.len().max(1));
         for size in [1, 3, 7] {
@@ -103,16 +105,16 @@ mod tests {
     }
 
     #[test]
-    fn fragments_become_one_text_with_pings_between_them() {
+    fn fragments_are_assembled_around_pings() {
         let bytes = [masked(0x01, "ä".as_bytes()), masked(0x89, b"p"), masked(0x00, b"b"), masked(0x80, b"c"), masked(0x81, b"d")].concat();
         assert_eq!(read(&bytes), [Incoming::Ping(Bytes::from_static(b"p")), text("äbc"), text("d")]);
-        // A letter may be cut in two.
+        // A character may be split across fragments.
         assert_eq!(read(&[masked(0x01, &[0xc3]), masked(0x80, &[0xa4])].concat()), [text("ä")]);
         assert_eq!(read(&[masked(0x01, b""), masked(0x80, b"")].concat()), [text("")]);
     }
 
     #[test]
-    fn the_bound_holds_for_the_sum_of_the_fragments() {
+    fn limit_applies_to_total_of_fragments() {
         let bytes = [masked(0x01, &[b'a'; 600]), masked(0x00, &[b'a'; 400])].concat();
         assert_eq!(read(&bytes), []);
         assert_eq!(read(&[bytes, masked(0x80, b"a")].concat()), [Incoming::Bad(Violation::TooLarge)]);
@@ -120,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn binary_messages_come_whole_where_they_are_taken() {
+    fn binary_messages_are_assembled_if_enabled() {
         let bytes =
             [masked(0x02, &[0xff]), masked(0x89, b"p"), masked(0x80, &[0xfe]), masked(0x81, b"t"), masked(0x02, b"x"), masked(0x82, b"y")];
         let chunk: Result<Bytes, PayloadError> = Ok(Bytes::from(bytes.concat()));
@@ -131,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_read_after_what_ends_the_connection() {
+    fn input_after_close_or_violation_is_ignored() {
         let after = masked(0x81, b"more");
         let cases = [
             (masked(0x82, b"b"), Violation::Binary),

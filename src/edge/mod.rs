@@ -1,9 +1,16 @@
-//! The edge: the sockets of clients, and what is known of each. It hands on what clients say, and carries out what owners say. It decides nothing.
+//! The edge: client connections and their state. It forwards client messages to owners and carries out the owners'
+//! instructions. It makes no delivery decisions.
 //!
-//! A [`connection`] reads a socket and writes to it; its [`conversation`] takes what the client says, and gives what waits in its [`client_queue`]; its [`session`] knows
-//! what was told to it and what waits for an answer, makes messages of what the owner says, and attaches anew where the owner changes. A [`session_handle`] is how all
-//! others get at a session, and all of them are the [`sessions`]. [`connections`] watches all queues from outside, because a connection whose client doesn't read
-//! stands still, timers included.
+//! From the socket inwards:
+//!
+//! - [`connection`] reads and writes a WebSocket.
+//! - [`conversation`] handles the client's messages and drains the outgoing [`client_queue`].
+//! - [`session`] tracks held deliveries and pending requests, translates the owner's messages, and re-attaches when the
+//!   owner changes. Start reading here.
+//! - [`session_handle`] gives shared access to a session, and [`sessions`] is the table of all sessions.
+//!
+//! [`connections`] enforces timeouts from outside, because a connection whose client stops reading is not polled, and
+//! neither are its timers.
 
 #[cfg(test)]
 pub(crate) mod testing;
@@ -35,7 +42,7 @@ pub mod token_keys;
 #[path = "../../tests/fuzz/checks/edge.rs"]
 mod fuzz_checks;
 
-/// What every connection of this node shares.
+/// State shared by all connections of this node.
 pub struct Edge {
     pub sessions: Arc<sessions::Sessions>,
     pub connections: Arc<connections::Connections>,

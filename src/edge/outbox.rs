@@ -1,4 +1,4 @@
-//! The way to one client, whatever carries it. Bounded, never blocks, and can be closed from outside.
+//! The transport-independent output of one client. It has a size limit, never blocks, and can be closed from outside.
 
 use metrics::counter;
 
@@ -8,31 +8,31 @@ use crate::protocol::refusal::Refusal;
 use crate::protocol::server_message::{Bye, ServerMessage};
 use crate::telemetry::names;
 
-/// What a session knows of its client's connection.
+/// A session's interface to its client's connection.
 pub trait Outbox: Send + Sync {
-    /// Queues all messages of one step for the client, or none.
+    /// Queues all messages of one step, or none of them.
     ///
     /// # Errors
-    /// [`OutboxError`]; the messages are dropped, the ledger still has them.
+    /// [`OutboxError`]. The messages are dropped, but the ledger keeps their deliveries.
     fn try_send(&self, batches: Vec<Batch>) -> Result<(), OutboxError>;
 
-    /// Queues what is not for the time before the welcome: behind the answer to the hello, if that is still to come.
+    /// Queues messages that must not precede the welcome. They are held back until the welcome is queued.
     ///
     /// # Errors
-    /// [`OutboxError`]; the messages are dropped.
+    /// [`OutboxError`]. The messages are dropped.
     fn answer(&self, answers: Batch) -> Result<(), OutboxError>;
 
-    /// Ends the connection, as [`Ending`] says. Only the first call counts.
+    /// Closes the connection. Only the first call has an effect.
     fn close(&self, ending: Ending);
 
-    /// The client brought a token that is good until then (ms since the epoch, by the wall clock).
+    /// Sets the token's expiry, in wall-clock ms since the epoch.
     fn renew(&self, expires_at_ms: u64);
 }
 
-/// Why messages can't be queued.
+/// Why messages cannot be queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OutboxError {
-    /// The client doesn't read fast enough.
+    /// The client is not reading fast enough.
     #[error("the outbox is full")]
     Full,
     /// The connection is closing or gone.
@@ -47,23 +47,22 @@ pub struct Ending {
     pub last: Option<Batch>,
     /// The WebSocket close code.
     pub close: u16,
-    /// The reason of the Close frame, and the word in the metrics.
+    /// The Close frame's reason, also used as the metric label.
     pub word: &'static str,
-    /// What happens to what is queued.
     pub queued: Queued,
 }
 
-/// What happens to messages that were queued before the end.
+/// How messages queued before the close are handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Queued {
-    /// They go out first.
+    /// They are sent first.
     Sent,
-    /// They are dropped: the client does not read, or is gone.
+    /// They are dropped, because the client is gone or not reading.
     Dropped,
 }
 
 impl Ending {
-    /// With an `error`, and the close code of its code.
+    /// Sends an `error`, then closes with the matching close code.
     #[must_use]
     pub fn refused(refusal: &Refusal) -> Ending {
         let meaning = refusal.code.meaning();
@@ -71,7 +70,7 @@ impl Ending {
         Ending { last, close: meaning.close.unwrap_or(1011), word: meaning.name, queued: Queued::Sent }
     }
 
-    /// With a `bye`.
+    /// Sends a `bye`, then closes.
     #[must_use]
     pub fn bye(bye: Bye) -> Ending {
         let meaning = bye.code.meaning();
@@ -79,53 +78,53 @@ impl Ending {
         Ending { last, close: meaning.close.unwrap_or(1011), word: meaning.name, queued: Queued::Sent }
     }
 
-    /// Without a word: the client broke the WebSocket protocol.
+    /// Closes without a message, after a WebSocket protocol violation.
     #[must_use]
     pub fn protocol(close: u16) -> Ending {
         let word = if close == 1007 { "invalid_utf8" } else { "protocol_error" };
         Ending { last: None, close, word, queued: Queued::Sent }
     }
 
-    /// The client doesn't read.
+    /// Closes a client that is not reading.
     #[must_use]
     pub fn slow_consumer() -> Ending {
-        let refusal = Refusal::new(Code::SlowConsumer, "the client reads too slowly; hint: connect again, nothing is lost");
+        let refusal = Refusal::new(Code::SlowConsumer, "the client is reading too slowly; hint: reconnect, no deliveries are lost");
         Ending { queued: Queued::Dropped, ..Ending::refused(&refusal) }
     }
 
-    /// The client is not heard any more.
+    /// Closes a client that missed its heartbeats.
     #[must_use]
     pub fn silent() -> Ending {
         Ending { last: None, close: 1011, word: "lost", queued: Queued::Dropped }
     }
 
-    /// The shard gave no answer, or one that isn't known.
+    /// Closes because the shard did not respond or the result is unknown.
     #[must_use]
     pub fn unavailable() -> Ending {
-        Ending::refused(&Refusal::new(Code::Unavailable, "the user's shard can't be reached now; hint: connect again in a second"))
+        Ending::refused(&Refusal::new(Code::Unavailable, "the user's shard is unavailable; hint: reconnect in a second"))
     }
 
-    /// The user's actor is gone, which must not happen.
+    /// Closes because the user's actor is gone, which indicates a bug.
     #[must_use]
     pub fn internal() -> Ending {
-        Ending::refused(&Refusal::new(Code::Internal, "something went wrong in the server; hint: connect again"))
+        Ending::refused(&Refusal::new(Code::Internal, "internal server error; hint: reconnect"))
     }
 }
 
-/// A batch is not made longer than this by another message.
+/// A batch of this size accepts no further messages.
 const BATCH_BYTES: usize = 32 * 1024;
 
-/// See the head of the file.
+/// The output that one session step produces for its client.
 #[derive(Debug, Default)]
 pub struct Output {
     pub batches: Vec<Batch>,
     pub ending: Option<Ending>,
-    /// The client brought a token that is good until then.
+    /// The expiry of a renewed token.
     pub expires_at_ms: Option<u64>,
 }
 
 impl Output {
-    /// Adds a message; nothing follows an ending.
+    /// Adds a message, unless the connection is already ending.
     pub fn tell(&mut self, message: &ServerMessage<'_>) {
         if self.ending.is_some() {
             return;
@@ -134,7 +133,7 @@ impl Output {
         match self.batches.last_mut() {
             Some(batch) if batch.len_bytes() < BATCH_BYTES => batch.push(message),
             _ => {
-                // Most have one.
+                // Most steps produce one batch.
                 self.batches.reserve_exact(1);
                 self.batches.push(Batch::of(message));
             }

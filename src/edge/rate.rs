@@ -1,4 +1,4 @@
-//! How fast anybody may go on: a token bucket, checked by plain arithmetic on times that come in, so that the simulation's clock counts too.
+//! Token bucket rate limiting. The time is passed in, so the buckets also work with the simulation's clock.
 
 use dashmap::DashMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -7,28 +7,29 @@ use std::time::Duration;
 use crate::ledger::model::ids::UserId;
 use crate::protocol::frame::FRAME_MESSAGES_MAX;
 
-/// What becomes of one more.
+/// The result of taking one token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Taken,
-    /// Too fast: it is refused.
+    /// Over the rate, so the request is rejected.
     Refused,
-    /// Refused for as much as may be owed, and still at it: the connection ends.
+    /// The client kept sending after reaching the maximum debt, so the connection is closed.
     Ended,
 }
 
-/// How much there may be.
+/// A rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     pub per_second: u32,
-    /// At once, after a rest.
+    /// The bucket's capacity.
     pub burst: u32,
-    /// What is refused is owed, up to so much; 0: who is refused may try again for nothing.
+    /// Each rejection adds one token of debt, up to this limit. With 0, rejections cost nothing.
     pub owed_max: u32,
 }
 
 impl Rate {
-    /// Of a client's messages: two seconds' worth at once, or what one full frame holds; and no more than a second's worth of refused ones.
+    /// The limit for client messages. The burst is two seconds' worth or one full frame, whichever is larger. The
+    /// maximum debt is one second's worth.
     #[must_use]
     pub fn of_messages(per_second: u32) -> Rate {
         let frame = u32::try_from(FRAME_MESSAGES_MAX).unwrap_or(u32::MAX);
@@ -36,11 +37,11 @@ impl Rate {
     }
 }
 
-/// What is left of a rate.
+/// A token bucket.
 #[derive(Clone, Copy, Debug)]
 pub struct Bucket {
     rate: Rate,
-    /// In thousandths.
+    /// In thousandths of a token.
     level: i64,
     filled_at_ms: u64,
 }
@@ -48,13 +49,13 @@ pub struct Bucket {
 const ONE: i64 = 1000;
 
 impl Bucket {
-    /// A full one.
+    /// Creates a full bucket.
     #[must_use]
     pub fn new(rate: Rate, now_ms: u64) -> Bucket {
         Bucket { rate, level: ONE * i64::from(rate.burst), filled_at_ms: now_ms }
     }
 
-    /// Takes one at this time.
+    /// Takes one token.
     pub fn take(&mut self, now_ms: u64) -> Verdict {
         self.level = self.level_at(now_ms);
         self.filled_at_ms = now_ms;
@@ -72,7 +73,7 @@ impl Bucket {
         Verdict::Refused
     }
 
-    /// How long after the last look there is one again.
+    /// Returns the time from the last [`Bucket::take`] until a token is available.
     #[must_use]
     pub fn wait(&self) -> Duration {
         let missing = u64::try_from(ONE - self.level).unwrap_or(0);
@@ -90,14 +91,14 @@ impl Bucket {
     }
 }
 
-/// Users whose bucket is remembered before those that are full again are forgotten.
+/// Number of buckets above which full ones are evicted.
 const BUCKETS_KEPT: usize = 10_000;
-/// Most users who may post within the time in which a bucket fills up.
+/// Maximum number of buckets, and therefore of users who can post within one refill period.
 const BUCKETS_MAX: usize = 200_000;
-/// Between two looks for buckets that are full again.
+/// Minimum interval between evictions.
 const SWEEP_MS: u64 = 1_000;
 
-/// A bucket for each user who posts messages without a connection.
+/// Per-user buckets for messages posted outside a connection.
 #[derive(Debug)]
 pub struct Buckets {
     rate: Rate,
@@ -106,13 +107,12 @@ pub struct Buckets {
 }
 
 impl Buckets {
-    /// All full.
     #[must_use]
     pub fn new(per_second: u32) -> Buckets {
         Buckets { rate: Rate::of_messages(per_second), buckets: DashMap::new(), swept_at_ms: AtomicU64::new(0) }
     }
 
-    /// Takes one message of a user.
+    /// Takes one token from a user's bucket.
     pub fn take(&self, user: &UserId, now_ms: u64) -> Verdict {
         if let Some(mut bucket) = self.buckets.get_mut(user) {
             return bucket.take(now_ms);
@@ -126,7 +126,7 @@ impl Buckets {
         self.buckets.entry(user.clone()).or_insert_with(|| Bucket::new(self.rate, now_ms)).take(now_ms)
     }
 
-    /// A sweep looks at all of them: one caller does it, now and then.
+    /// A sweep scans all buckets, so only one caller runs it per interval.
     fn is_sweep_due(&self, now_ms: u64) -> bool {
         let swept_at_ms = self.swept_at_ms.load(Relaxed);
         now_ms.saturating_sub(swept_at_ms) >= SWEEP_MS && self.swept_at_ms.compare_exchange(swept_at_ms, now_ms, Relaxed, Relaxed).is_ok()
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_burst_is_taken_then_refused_then_ends_the_connection() {
+    fn burst_is_accepted_then_rejected_then_closed() {
         let mut bucket = Bucket::new(Rate::of_messages(200), 0);
         let verdicts: Vec<Verdict> = (0..700).map(|_| bucket.take(0)).collect();
         assert!(verdicts[..400].iter().all(|verdict| *verdict == Verdict::Taken));
@@ -147,20 +147,20 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_as_full_as_it_may_be_is_taken_at_any_rate() {
+    fn full_frame_is_accepted_at_any_rate() {
         let mut bucket = Bucket::new(Rate::of_messages(1), 0);
         assert!((0..FRAME_MESSAGES_MAX).all(|_| bucket.take(0) == Verdict::Taken));
         assert_eq!(bucket.take(0), Verdict::Refused);
     }
 
     #[test]
-    fn who_keeps_to_the_rate_is_never_refused() {
+    fn steady_rate_is_never_rejected() {
         let mut bucket = Bucket::new(Rate::of_messages(50), 0);
         assert!((0..1_000).all(|message| bucket.take(message * 20) == Verdict::Taken));
     }
 
     #[test]
-    fn who_waits_is_taken_again() {
+    fn bucket_refills_over_time() {
         let mut bucket = Bucket::new(Rate::of_messages(10), 0);
         for _ in 0..FRAME_MESSAGES_MAX + 5 {
             bucket.take(0);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn who_owes_nothing_is_told_when_to_come_again_and_taken_then() {
+    fn bucket_without_debt_reports_exact_wait() {
         let mut bucket = Bucket::new(Rate { per_second: 4, burst: 2, owed_max: 0 }, 0);
         let verdicts: Vec<Verdict> = (0..9).map(|_| bucket.take(0)).collect();
         assert_eq!((verdicts[1], &verdicts[2..]), (Verdict::Taken, &[Verdict::Refused; 7][..]));

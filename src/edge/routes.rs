@@ -1,5 +1,6 @@
-//! What all sessions of this node share: who owns whom, and the ways to owners, here and on other nodes. Keeps the farewells that could not be said yet, because a
-//! connection that is over and not told of would stay in the ledger.
+//! Routes session messages to local and remote owners.
+//!
+//! `Gone` messages that cannot be sent yet are retried, because the ledger would otherwise keep the connection.
 
 use bytes::Bytes;
 use metrics::counter;
@@ -20,7 +21,7 @@ use crate::ports::peers::{Lane, NodeId, Peers, Service};
 use crate::ports::session::{Item, ToOwner};
 use crate::telemetry::names;
 
-/// See the head of the file.
+/// Routing state shared by all sessions of this node.
 pub struct Routes {
     pub owners: Arc<dyn Owners>,
     pub peers: Arc<dyn Peers>,
@@ -31,97 +32,96 @@ pub struct Routes {
     me: NodeId,
     started_at: Instant,
     woken: Notify,
-    farewells: Mutex<VecDeque<Farewell>>,
+    pending_detaches: Mutex<VecDeque<PendingDetach>>,
 }
 
-struct Farewell {
+struct PendingDetach {
     shard: ShardId,
     owner: Owner,
     gone: ToOwner,
 }
 
 impl Routes {
-    /// The ways out of this node.
     #[must_use]
     pub fn new(owners: Arc<dyn Owners>, peers: Arc<dyn Peers>, registry: Arc<Registry>, node: String) -> Routes {
         let (me, limits) = (owners.me(), registry.limits());
-        let (started_at, woken, farewells) = (clock::monotonic(), Notify::new(), Mutex::default());
-        Routes { owners, peers, registry, limits, node, me, started_at, woken, farewells }
+        let (started_at, woken, pending_detaches) = (clock::monotonic(), Notify::new(), Mutex::default());
+        Routes { owners, peers, registry, limits, node, me, started_at, woken, pending_detaches }
     }
 
-    /// Says something to an owner. What is said to this node itself is said at once, on this thread.
+    /// Sends a message to an owner. A local owner is called directly on this thread.
     ///
     /// # Errors
-    /// What an owner that takes it not would say.
+    /// The items that an owner would return when rejecting the message.
     pub fn send(&self, to: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
         if to == self.me {
             return self.registry.take(self.me, sender, message);
         }
-        let version = self.peers.version_of(to);
-        // A neighbour of an earlier version would not understand it, and drop all of the message.
+        let version: Version = self.peers.version_of(to);
+        // An older node would drop a message that it cannot decode.
         let message = message.for_version(version);
-        let letter = if version >= Version::FIFTH && matches!(message, ToOwner::Attach { .. }) {
+        let envelope = if version.attach_has_send_time() && matches!(message, ToOwner::Attach { .. }) {
             SessionMessage::ToOwnerAt { sent_at_ms: clock::monotonic_ms(), message }
         } else {
             SessionMessage::ToOwner(message)
         };
-        self.peers.tell(to, Lane::Session, Service::Session, Bytes::from(letter.encode())).map_err(|_| vec![Item::NotNow])
+        self.peers.tell(to, Lane::Session, Service::Session, Bytes::from(envelope.encode())).map_err(|_| vec![Item::NotNow])
     }
 
-    /// Tells the owner that was asked last that a connection is over, now or as soon as it can be told. Another owner has no need to know: it has put the connection on
-    /// a lease.
+    /// Sends `Gone` to the owner that got the last attach, now or as soon as it is reachable. A newer owner does not
+    /// need the message, because its takeover started the connection's lease.
     pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
-        let farewell = Farewell { shard, owner, gone };
-        if let Some(farewell) = self.try_goodbye(farewell) {
-            self.keep(farewell);
+        let detach = PendingDetach { shard, owner, gone };
+        if let Some(detach) = self.try_detach(detach) {
+            self.keep(detach);
         }
     }
 
-    /// Says the farewells that wait.
+    /// Retries the pending `Gone` messages.
     pub fn say_goodbyes(&self) {
-        let waiting = std::mem::take(&mut *self.farewells.lock().unwrap_or_else(PoisonError::into_inner));
-        for farewell in waiting {
-            if let Some(farewell) = self.try_goodbye(farewell) {
-                self.keep(farewell);
+        let waiting = std::mem::take(&mut *self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner));
+        for detach in waiting {
+            if let Some(detach) = self.try_detach(detach) {
+                self.keep(detach);
             }
         }
     }
 
-    /// Gives it back, when it is to be tried again.
-    fn try_goodbye(&self, farewell: Farewell) -> Option<Farewell> {
-        let Farewell { shard, owner, gone } = farewell;
+    /// Returns the message if it must be retried.
+    fn try_detach(&self, detach: PendingDetach) -> Option<PendingDetach> {
+        let PendingDetach { shard, owner, gone } = detach;
         match self.owners.owner_of(shard) {
             Some(now) if now != owner => None,
             Some(_) => {
-                let sent = self.send(owner.node, &|| unreachable!("who goes leaves no sender"), gone.clone());
-                sent.err().map(|_| Farewell { shard, owner, gone })
+                let sent = self.send(owner.node, &|| unreachable!("a detach needs no sender"), gone.clone());
+                sent.err().map(|_| PendingDetach { shard, owner, gone })
             }
-            None => Some(Farewell { shard, owner, gone }),
+            None => Some(PendingDetach { shard, owner, gone }),
         }
     }
 
-    fn keep(&self, farewell: Farewell) {
-        let mut waiting = self.farewells.lock().unwrap_or_else(PoisonError::into_inner);
+    fn keep(&self, detach: PendingDetach) {
+        let mut waiting = self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= self.limits.connections_max {
-            // The ledger keeps that device as attached until it connects again, or its shard has another owner.
+            // The ledger keeps that device attached until it reconnects or the shard changes owner.
             waiting.pop_front();
             counter!(names::SESSION_DROPPED_TOTAL, "reason" => "gone").increment(1);
         }
-        waiting.push_back(farewell);
+        waiting.push_back(detach);
     }
 
-    /// Ms from the start of the routes to a moment.
+    /// Converts `moment` to ms since the routes were created.
     #[must_use]
     pub fn ms(&self, moment: Instant) -> u64 {
         u64::try_from(moment.saturating_duration_since(self.started_at).as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Wakes who tends the sessions: one is adrift.
+    /// Wakes the maintenance task because a session needs to attach.
     pub fn wake(&self) {
         self.woken.notify_one();
     }
 
-    /// Done when [`Routes::wake`] was called.
+    /// Waits for [`Routes::wake`].
     pub async fn woken(&self) {
         self.woken.notified().await;
     }

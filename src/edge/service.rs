@@ -1,4 +1,5 @@
-//! What other nodes say to this one about sessions: brought to the user actors here, or to the connections here. Runs on the link's task: neither waits.
+//! Dispatches session messages from other nodes to local user actors or connections. Runs on the link's task and never
+//! waits.
 
 use bytes::Bytes;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use crate::ports::owners::Owners;
 use crate::ports::peers::{NodeId, PeerAnswer, Peers, Serve};
 use crate::ports::session::{Attempt, ToEdge, ToOwner};
 
-/// What is held up for less counts as said when it comes: clocks that drift apart may err by half of it.
+/// Shorter transit delays are ignored, because clock drift can cause an error of half this value.
 const DELAY_MIN: Millis = Millis(100);
 
 /// Serves [`crate::ports::peers::Service::Session`].
@@ -30,13 +31,15 @@ impl SessionService {
         let (shard, term) = self.registry.reign_over(message.user());
         let sender = || Arc::new(LinkSender::new(Arc::clone(&self.peers), from)) as Arc<dyn EdgeSender>;
         if let (Err(items), Some(attempt)) = (self.registry.take(from, &sender, message), attempt) {
-            // Unheard, it is a link that is down or full. The edge asks anew when it is up, or when its attach was not answered for long.
+            // A failed send means that the link is down or full. The edge re-attaches when the link is back up or its
+            // attach times out.
             let _ = sender().deliver(ToEdge { attempt, shard, term: term.unwrap_or_default(), items });
         }
     }
 
-    /// The same, older by what it was held up: a hello that comes late may be of a client that has long connected anew elsewhere. A machine that stood still has a clock that seems to
-    /// be late, which must not keep a device out for longer than a lease.
+    /// Adds the transit delay to an attach, because the client of a delayed hello may have reconnected elsewhere. The
+    /// delay is capped at one lease: the clock of a suspended machine appears late, and that must not lock a device out
+    /// for longer.
     fn dated(&self, from: NodeId, sent_at_ms: u64, message: ToOwner) -> ToOwner {
         let ToOwner::Attach { attach, .. } = &message else { return message };
         let delay = self.owners.delay_of(from, attach.connection.edge, sent_at_ms).min(Millis(self.registry.limits().lease_ms));
@@ -49,14 +52,14 @@ impl Serve for SessionService {
         match SessionMessage::decode(&body) {
             Ok(SessionMessage::ToOwner(message)) => self.take(from, message),
             Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => self.take(from, self.dated(from, sent_at_ms, message)),
-            Ok(SessionMessage::ToEdge(words)) => self.sessions.take(words),
-            Err(error) => warn!(node = from.0, %error, "a session message was dropped"),
+            Ok(SessionMessage::ToEdge(to_edge)) => self.sessions.take(to_edge),
+            Err(error) => warn!(node = from.0, %error, "dropped an undecodable session message"),
         }
     }
 
     fn asked(&self, from: NodeId, body: Bytes, _: PeerAnswer) {
-        // Nothing here is asked: without an answer, the asker gives up in time.
-        warn!(node = from.0, bytes = body.len(), "a session was asked something");
+        // This service has no requests. The requester times out.
+        warn!(node = from.0, bytes = body.len(), "unexpected request to the session service");
     }
 }
 

@@ -1,8 +1,12 @@
-//! One greeted connection, as its edge knows it: what was written to it, what it waits for, and which owner speaks for it. Pure: time and owners come in, messages go
-//! out; nothing is sent here.
+//! The edge's state for one connection after its hello: held deliveries, pending requests and the current owner.
 //!
-//! [`held`] is what it was told, [`pending`] what it asked, [`told`] what becomes of an owner's words, [`tending`] what becomes of time and of owners that change,
-//! [`late`] what is left to say where the person got another id.
+//! A session does no I/O. It takes the time and the owner as arguments and returns the messages to send.
+//!
+//! - [`held`] tracks the deliveries that the client holds.
+//! - [`pending`] tracks the requests that await a response.
+//! - `told` handles messages from the owner.
+//! - `tending` handles timeouts and owner changes.
+//! - `late` handles requests left over after a merge.
 
 pub mod held;
 mod late;
@@ -30,44 +34,44 @@ use pending::Pending;
 pub use tending::ShardObservation;
 pub use told::TellContext;
 
-/// See the head of the file.
+/// The state machine of one connection.
 #[derive(Debug)]
 pub struct Session {
     user: UserId,
     device: DeviceId,
     connection: ConnectionId,
     max_in_flight: u16,
-    /// What the token of the hello says of the person, and when it was made.
+    /// The `tags` and `iat` claims of the latest token.
     tags: Tags,
     issued_at: u64,
-    /// What the device said of itself last.
+    /// The visibility that the device last reported.
     visibility: Visibility,
-    /// The hello, until it is answered.
+    /// The hello, until the owner responds to it.
     hello: Option<Box<Hello>>,
-    /// Counts the attaches. What an owner says to an earlier one means nothing.
+    /// Number of attaches so far. Messages for an earlier attempt are ignored.
     attempt: u32,
     stage: Stage,
-    /// Whom the last attach was asked of.
+    /// The owner that the last attach was sent to.
     asked: Option<Owner>,
-    /// The last owner that spoke for it.
+    /// The last owner that accepted an attach.
     vouched: Option<Owner>,
-    /// Attaches in a row that came to nothing.
+    /// Consecutive failed attaches.
     tries: u32,
-    /// When the client said hello, or a little later. It may have been long under way.
+    /// When the client sent its hello, or slightly later. This can be long before the hello arrived.
     opened_at: Instant,
-    /// No owner speaks for it.
-    is_astray: bool,
-    /// Until when the client keeps what it holds meanwhile.
+    /// No current owner has accepted the session.
+    is_ownerless: bool,
+    /// When the client loses its held deliveries if the session stays without an owner.
     kept_until: Option<Instant>,
     held: HeldDeliveries,
     pending: Pending,
-    /// What is told follows on a later attach.
+    /// The items being processed follow a re-attach.
     is_resuming: bool,
-    /// Ledger time, as it was last heard, and when that was.
+    /// The last ledger time received, and when it was received.
     heard_at: (LedgerTime, Instant),
 }
 
-/// What is kept of a hello.
+/// The parts of a hello that are needed to resend it and to respond to it.
 #[derive(Debug)]
 struct Hello {
     acks: Vec<Ack>,
@@ -77,22 +81,22 @@ struct Hello {
     came_at: Instant,
 }
 
-/// How the session stands with its owner.
+/// The session's relation to its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// No owner knows of it, or none that may be believed. To be attached then, or as soon as there is another owner.
-    Adrift { retry_at: Instant },
-    /// An owner was asked, and has not answered.
+    /// Not attached to a valid owner. Attaches at `retry_at`, or as soon as the owner changes.
+    Detached { retry_at: Instant },
+    /// An attach was sent and awaits a response.
     Attaching { owner: Owner, since: Instant },
-    /// This owner speaks for it.
+    /// The owner accepted the attach.
     Attached(Owner),
-    /// Over: nothing is said or heard any more.
+    /// Closed. No further messages are sent or accepted.
     Ended,
-    /// Over, because the person goes by another id: nothing is told any more, but what the client acks and dismisses counts.
-    LedOn,
+    /// Closed because the user was merged into another ID. Nothing more is sent, but acks and dismisses still apply.
+    Merged,
 }
 
-/// What a client says after its hello, with its own number for it.
+/// A client message after the hello, with the client's `ref`.
 #[derive(Debug)]
 pub struct ClientRequest {
     pub said: DeviceMessage,
@@ -105,17 +109,17 @@ impl From<DeviceMessage> for ClientRequest {
     }
 }
 
-/// What becomes of what a client said.
+/// The result of [`Session::say`].
 #[derive(Debug, Default)]
 pub struct RequestOutcome {
-    /// For this owner, now; where there is none, the next attach brings what needs an answer.
+    /// The message to send now. Without an owner, acks and dismisses wait for the next attach.
     pub to_owner: Option<(Owner, ToOwner)>,
-    /// To be answered at once.
+    /// Errors to send to the client immediately.
     pub refusals: Vec<Refusal>,
 }
 
 impl Session {
-    /// Of a hello that was admitted; to be attached at once.
+    /// Creates a session for an admitted hello. Its first attach is due immediately.
     #[must_use]
     pub fn new(admitted: Admitted, now: Instant) -> Session {
         let Admitted { user, attach, acks: answers, .. } = admitted;
@@ -130,12 +134,12 @@ impl Session {
             visibility,
             hello: Some(Box::new(Hello { acks, open, revisions, answers, came_at: now })),
             attempt: 0,
-            stage: Stage::Adrift { retry_at: now },
+            stage: Stage::Detached { retry_at: now },
             asked: None,
             vouched: None,
             tries: 0,
             opened_at: now.checked_sub(Duration::from_millis(waited.0)).unwrap_or(now),
-            is_astray: true,
+            is_ownerless: true,
             kept_until: None,
             held: HeldDeliveries::default(),
             pending: Pending::default(),
@@ -144,53 +148,53 @@ impl Session {
         }
     }
 
-    /// Whose it is.
     #[must_use]
     pub fn user(&self) -> &UserId {
         &self.user
     }
 
-    /// Whether the hello is answered: until then, nothing else may be told.
+    /// Whether the owner has responded to the hello. No other message may be sent to the client before that.
     #[must_use]
     pub fn is_welcomed(&self) -> bool {
         self.hello.is_none()
     }
 
-    /// Whether it waits for an owner.
+    /// Whether the session is waiting to attach.
     #[must_use]
     pub fn is_adrift(&self) -> bool {
-        matches!(self.stage, Stage::Adrift { .. })
+        matches!(self.stage, Stage::Detached { .. })
     }
 
-    /// The owner that is asked, or speaks for it.
+    /// Returns the owner that the session is attaching or attached to.
     fn owner(&self) -> Option<Owner> {
         match self.stage {
             Stage::Attaching { owner, .. } | Stage::Attached(owner) => Some(owner),
-            Stage::Adrift { .. } | Stage::Ended | Stage::LedOn => None,
+            Stage::Detached { .. } | Stage::Ended | Stage::Merged => None,
         }
     }
 
     fn is_over(&self) -> bool {
-        matches!(self.stage, Stage::Ended | Stage::LedOn)
+        matches!(self.stage, Stage::Ended | Stage::Merged)
     }
 
     fn attempt(&self) -> Attempt {
         Attempt { connection: self.connection, number: self.attempt }
     }
 
-    /// Whether what is said to this attempt is meant for it as it is now.
+    /// Whether messages for `attempt` apply to the session now.
     #[must_use]
     pub fn is_current(&self, attempt: Attempt) -> bool {
         attempt == self.attempt() && self.owner().is_some()
     }
 
-    /// Whether it is of this term that its owner must speak.
+    /// Whether the session's owner is in `term`.
     #[must_use]
     pub fn is_of_term(&self, term: u64) -> bool {
         self.owner().is_some_and(|owner| owner.term == term)
     }
 
-    /// Asks an owner: with the hello again while that is not answered; else with all that the client was told. What is not answered comes along.
+    /// Builds an attach for `owner`, including all pending requests. Before the welcome it repeats the hello. After the
+    /// welcome it reports the client's current state.
     pub fn attach(&mut self, owner: Owner, now: Instant) -> ToOwner {
         self.attempt += 1;
         self.stage = Stage::Attaching { owner, since: now };
@@ -214,11 +218,11 @@ impl Session {
         ToOwner::Attach { user: self.user.clone(), attempt: self.attempt(), attach: Box::new(attach), said: self.pending.said() }
     }
 
-    /// Takes what the client said. At most `pending_max` of its questions wait for an answer.
+    /// Handles client messages. At most `pending_max` requests may await a response.
     pub fn say(&mut self, heard: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
-        let mut spoken = RequestOutcome::default();
+        let mut outcome = RequestOutcome::default();
         if self.stage == Stage::Ended {
-            return spoken;
+            return outcome;
         }
         let mut said = Vec::with_capacity(heard.len());
         for ClientRequest { said: one, reference } in heard {
@@ -233,7 +237,7 @@ impl Session {
                 Ok(numbered) => said.push(numbered),
                 Err(refused) => {
                     let refusal = too_much_waits().with_reference(reference);
-                    spoken.refusals.push(match refused.key() {
+                    outcome.refusals.push(match refused.key() {
                         Some(key) => refusal.with_key(&key.id, key.window),
                         None => refusal,
                     });
@@ -241,12 +245,12 @@ impl Session {
             }
         }
         if let Some(owner) = self.owner().filter(|_| !said.is_empty()) {
-            spoken.to_owner = Some((owner, ToOwner::Said { user: self.user.clone(), attempt: self.attempt(), said }));
+            outcome.to_owner = Some((owner, ToOwner::Said { user: self.user.clone(), attempt: self.attempt(), said }));
         }
-        spoken
+        outcome
     }
 
-    /// The client has a newer token. What it says of the person, and when it was made, the owner learns by an attach.
+    /// Applies the claims of a renewed token. If they changed, the session re-attaches to pass them to the owner.
     pub fn renew(&mut self, (tags, issued_at): (Tags, u64), now: Instant) {
         if tags == self.tags && issued_at == self.issued_at {
             return;
@@ -257,7 +261,8 @@ impl Session {
         }
     }
 
-    /// The connection is over. Gives back whom to tell: the ledger may have it, as long as the owner that was asked last is the owner.
+    /// Closes the session. Returns the `Gone` message for the owner that got the last attach, whose ledger may still
+    /// have the connection.
     pub fn close(&mut self, departure: Departure) -> Option<(Owner, ToOwner)> {
         if self.is_over() {
             return None;
@@ -267,14 +272,14 @@ impl Session {
         self.asked.map(|owner| (owner, gone))
     }
 
-    /// The connection is over, and the owner knows.
+    /// Closes the session when the owner already knows that the connection ended.
     pub fn end(&mut self) {
         if !self.is_over() {
             self.stage = Stage::Ended;
         }
     }
 
-    /// About what the owner would call the time.
+    /// Estimates the current ledger time.
     fn ledger_time(&self, now: Instant) -> LedgerTime {
         let (at, heard_at) = self.heard_at;
         at.plus(Millis::from(now.saturating_duration_since(heard_at)))
@@ -282,7 +287,7 @@ impl Session {
 }
 
 fn too_much_waits() -> Refusal {
-    Refusal::new(Code::RateLimited, "too much waits for this user; hint: send it again in a second")
+    Refusal::new(Code::RateLimited, "too many pending requests for this user; hint: retry in a second")
 }
 
 // Type names of version 0.1.0.

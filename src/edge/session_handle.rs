@@ -1,5 +1,7 @@
-//! A session in its place: locked, with the way to its client and to its owner. All that happens to a session goes through here, one thing at a time: what is said by
-//! the client, told by the owner, and due by time. Under the lock nothing waits, and nobody who is called from here calls back.
+//! A session behind a lock, connected to its client's outbox and its owner.
+//!
+//! The lock serializes client messages, owner messages and timeouts. Code that runs under the lock never waits and
+//! never calls back into the handle.
 
 use metrics::counter;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -21,72 +23,72 @@ use crate::ports::session::{Item, ToEdge, ToOwner};
 use crate::protocol::refusal::Refusal;
 use crate::telemetry::names;
 
-/// See the head of the file.
+/// A shared handle to a [`Session`].
 pub struct SessionHandle {
     pub connection: ConnectionId,
     pub shard: ShardId,
     routes: Arc<Routes>,
     outbox: Arc<dyn Outbox>,
     session: Mutex<Session>,
-    /// When the session is to be looked at next, ms since the routes were made; the end of time, while nothing is due.
+    /// The next deadline, in ms since the routes were created, or `u64::MAX` if there is none.
     due_ms: AtomicU64,
-    /// For the task that says what is late.
+    /// Used by the task that forwards late requests.
     me: Weak<SessionHandle>,
 }
 
 impl SessionHandle {
-    /// For a hello that was admitted. It is asked for at an owner by the first [`SessionHandle::tend`].
+    /// Creates the handle for an admitted hello. The first [`SessionHandle::tend`] sends the attach.
     pub(super) fn new(routes: Arc<Routes>, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
         let (connection, shard) = (admitted.attach.connection, routes.owners.shard_of(&admitted.user));
         let session = Mutex::new(Session::new(admitted, clock::monotonic()));
         Arc::new_cyclic(|me| SessionHandle { connection, shard, routes, outbox, session, due_ms: AtomicU64::new(0), me: me.clone() })
     }
 
-    /// Takes what the client said, in one frame; gives back what it is to be told at once.
+    /// Handles the messages of one client frame. Returns the errors to send immediately.
     #[must_use]
     pub fn say(self: &Arc<Self>, heard: Vec<ClientRequest>) -> Vec<Refusal> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
-        let spoken = session.say(heard, now, self.routes.limits.user_queue_max);
-        match spoken.to_owner {
+        let outcome = session.say(heard, now, self.routes.limits.user_queue_max);
+        match outcome.to_owner {
             Some(to_owner) => self.send(&mut session, to_owner, now),
-            // Behind what was late before, it has its turn.
-            None if session.has_late() && !had_late => self.lead_on(),
+            // If late requests already existed, their task forwards the new ones too.
+            None if session.has_late() && !had_late => self.forward_late(),
             None => {}
         }
         self.note_due(&session);
-        spoken.refusals
+        outcome.refusals
     }
 
-    /// Whether the connection is over because the person goes by another id: acks count all the same.
+    /// Whether the connection ended because of a merge. Acks still apply in that case.
     #[must_use]
     pub fn is_led_on(&self) -> bool {
         self.session().is_led_on()
     }
 
-    /// Takes what a newer token of the client says.
+    /// Applies the `tags` and `iat` claims of a renewed token.
     pub fn renew(self: &Arc<Self>, said: (Tags, u64)) {
         self.session().renew(said, clock::monotonic());
         self.tend_now();
     }
 
-    /// Takes what an owner on another node says.
-    pub(super) fn take_letter(&self, words: ToEdge) {
-        let mut farewell = None;
-        self.take(words, |session| farewell = session.close(Departure::Lost));
-        self.say_goodbye(farewell);
+    /// Handles a message from an owner on another node.
+    pub(super) fn take_remote(&self, to_edge: ToEdge) {
+        let mut detach = None;
+        self.take(to_edge, |session| detach = session.close(Departure::Lost));
+        self.say_goodbye(detach);
     }
 
-    /// Takes what its owner says. A client that doesn't read is cut.
-    fn take(&self, words: ToEdge, cut: impl FnOnce(&mut Session)) {
+    /// Handles a message from the owner. Calls `cut` if the client is not reading.
+    fn take(&self, to_edge: ToEdge, cut: impl FnOnce(&mut Session)) {
         let now = clock::monotonic();
-        let ToEdge { attempt, shard, term, items } = words;
+        let ToEdge { attempt, shard, term, items } = to_edge;
         let mut session = self.session();
         if !session.is_current(attempt) {
             return dropped("attempt");
         }
-        // Who has nothing to say for a shard has no term either.
+        // Skip the term check, because a node that does not own the shard has no term.
         if items == [Item::NotNow] {
             session.back_off(now);
         } else if !(session.is_of_term(term) || mutant!(OldTermIsHeard))
@@ -100,36 +102,36 @@ impl SessionHandle {
         self.note_due(&session);
     }
 
-    /// Does what is due, with this owner in sight.
+    /// Handles timeouts and owner changes, given the shard's current owner.
     pub(super) fn tend(self: &Arc<Self>, owner: Option<Owner>) {
         let now = clock::monotonic();
         let mut session = self.session();
         let of = |vouched: Owner| self.routes.owners.lease_left(self.shard, vouched.term);
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(of).unwrap_or_default();
         let mut output = Output::default();
-        let sight = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
-        if let Some(to_owner) = session.tend(&sight, &mut output) {
+        let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
+        if let Some(to_owner) = session.tend(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
         }
-        if self.speak(&session, output) != ConnectionAction::Goes {
+        if self.send_output(&session, output) != ConnectionAction::Open {
             self.say_goodbye(session.close(Departure::Lost));
         }
         self.note_due(&session);
     }
 
-    /// Does what is due, with the owner of now.
+    /// Looks up the current owner and calls [`SessionHandle::tend`].
     pub(super) fn tend_now(self: &Arc<Self>) {
         self.tend(self.routes.owners.owner_of(self.shard));
     }
 
-    /// The connection is over.
+    /// Closes the session and notifies the owner.
     pub(super) fn close(&self, departure: Departure) {
-        let farewell = self.session().close(departure);
+        let detach = self.session().close(departure);
         self.due_ms.store(u64::MAX, Relaxed);
-        self.say_goodbye(farewell);
+        self.say_goodbye(detach);
     }
 
-    /// When it is to be looked at next, ms since the routes were made.
+    /// Returns the next deadline, in ms since the routes were created.
     pub(super) fn due_ms(&self) -> u64 {
         self.due_ms.load(Relaxed)
     }
@@ -137,14 +139,14 @@ impl SessionHandle {
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
         let sender = || Arc::clone(self) as Arc<dyn EdgeSender>;
         if let Err(items) = self.routes.send(owner.node, &sender, message)
-            && self.tell(session, items, now) != ConnectionAction::Goes
+            && self.tell(session, items, now) != ConnectionAction::Open
         {
             self.say_goodbye(session.close(Departure::Lost));
         }
     }
 
-    fn say_goodbye(&self, farewell: Option<(Owner, ToOwner)>) {
-        if let Some((owner, gone)) = farewell {
+    fn say_goodbye(&self, detach: Option<(Owner, ToOwner)>) {
+        if let Some((owner, gone)) = detach {
             self.routes.say_goodbye(self.shard, owner, gone);
         }
     }
@@ -153,28 +155,28 @@ impl SessionHandle {
         let mut output = Output::default();
         session.take(items, &TellContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
         if session.has_late() {
-            self.lead_on();
+            self.forward_late();
         }
-        self.speak(session, output)
+        self.send_output(session, output)
     }
 
-    /// Says what is late for the id that the person goes by now, one after the other, since a dismiss may follow an ack. Some of it the last owner may have led on
-    /// itself: said twice, it changes nothing.
-    fn lead_on(&self) {
+    /// Forwards late requests to the user's new ID, one at a time because a dismiss may follow an ack. The previous
+    /// owner may have forwarded some already, which is harmless because they are idempotent.
+    fn forward_late(&self) {
         let (Some(me), Some(everyone)) = (self.me.upgrade(), self.routes.registry.everyone()) else { return };
         tokio::spawn(async move {
             let mut done = None;
             loop {
                 let next = me.session().next_late(done, clock::monotonic(), &me.routes.limits);
                 let Some((number, command)) = next else { return };
-                // Nobody is there to be told what became of it.
+                // The connection has ended, so the result is discarded.
                 let _ = everyone.call(command).await;
                 done = Some(number);
             }
         });
     }
 
-    fn speak(&self, session: &Session, output: Output) -> ConnectionAction {
+    fn send_output(&self, session: &Session, output: Output) -> ConnectionAction {
         let Output { batches, ending, expires_at_ms } = output;
         if let Some(expires_at_ms) = expires_at_ms {
             self.outbox.renew(expires_at_ms);
@@ -192,9 +194,9 @@ impl SessionHandle {
         match ending {
             Some(ending) => {
                 self.outbox.close(ending);
-                ConnectionAction::Ends
+                ConnectionAction::Closed
             }
-            None => ConnectionAction::Goes,
+            None => ConnectionAction::Open,
         }
     }
 
@@ -212,10 +214,10 @@ impl SessionHandle {
 }
 
 impl EdgeSender for SessionHandle {
-    fn deliver(&self, words: ToEdge) -> Result<(), NotDelivered> {
+    fn deliver(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
         let mut delivered = Ok(());
-        self.take(words, |session| {
-            // The owner knows by this.
+        self.take(to_edge, |session| {
+            // The error tells the owner that the connection ended.
             session.end();
             delivered = Err(NotDelivered::Cut);
         });
@@ -223,11 +225,11 @@ impl EdgeSender for SessionHandle {
     }
 }
 
-/// What becomes of a connection that was told something.
+/// The state of a connection after output was queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ConnectionAction {
-    Goes,
-    Ends,
+    Open,
+    Closed,
     Slow,
 }
 

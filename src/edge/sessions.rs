@@ -1,4 +1,5 @@
-//! The sessions of this node: takes new ones in, brings owners' words to them, and has one task tend them: attach them anew when owners change, and do what is due.
+//! The table of this node's sessions. It routes owner messages to them. One background task re-attaches them when
+//! owners change and handles their timeouts.
 
 use dashmap::DashMap;
 use metrics::counter;
@@ -19,63 +20,64 @@ use crate::ports::owners::Owner;
 use crate::ports::session::{ToEdge, ToOwner};
 use crate::telemetry::names;
 
-/// How often all are looked at; what is due sooner is seen to sooner, but for this.
+/// Maximum and minimum interval between maintenance passes.
 const TEND_EVERY: Duration = Duration::from_millis(200);
 const TEND_AT_MOST_EVERY: Duration = Duration::from_millis(10);
-/// After so many, others get their turn on the thread.
+/// Number of sessions processed before yielding to other tasks.
 const CHUNK: usize = 128;
 
-/// See the head of the file.
+/// All sessions of this node.
 pub struct Sessions {
     routes: Arc<Routes>,
     handles: DashMap<ConnectionId, Arc<SessionHandle>>,
-    /// The owners of all shards, as they were when the sessions were tended last.
+    /// The owner of each shard during the last maintenance pass.
     seen: Mutex<Vec<Option<Owner>>>,
 }
 
 impl Sessions {
-    /// None yet. [`Sessions::tend`] must run.
+    /// Creates an empty table. The caller must run [`Sessions::tend`].
     #[must_use]
     pub fn new(routes: Routes, shard_count: u16) -> Arc<Sessions> {
         let seen = Mutex::new(vec![None; usize::from(shard_count)]);
         Arc::new(Sessions { routes: Arc::new(routes), handles: DashMap::new(), seen })
     }
 
-    /// Takes an admitted hello to its owner; where there is none now, as soon as there is.
+    /// Opens a session for an admitted hello, and attaches it as soon as its shard has an owner.
     pub fn open(&self, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
         let handle = SessionHandle::new(Arc::clone(&self.routes), outbox, admitted);
-        // Before its owner is looked up, so that who tends sees it if that changes.
+        // Insert before looking up the owner, so that the maintenance task sees the session if the owner changes.
         self.handles.insert(handle.connection, Arc::clone(&handle));
         handle.tend_now();
         handle
     }
 
-    /// A connection is over.
+    /// Removes the session of a connection that ended.
     pub fn close(&self, handle: &SessionHandle, departure: Departure) {
         self.handles.remove(&handle.connection);
         handle.close(departure);
     }
 
-    /// What a device said without its connection, for its owner.
+    /// Forwards a message that a device posted outside its connection to the owner.
     ///
     /// # Errors
-    /// [`CallError::Unavailable`]: there is no owner now that can be told.
+    /// [`CallError::Unavailable`] if no owner is reachable.
     pub fn post(&self, message: ToOwner) -> Result<(), CallError> {
         debug_assert!(matches!(message, ToOwner::Posted { .. } | ToOwner::NewToken { .. }));
         let owner = self.routes.owners.owner_of(self.routes.owners.shard_of(message.user())).ok_or(CallError::Unavailable)?;
-        let sent = self.routes.send(owner.node, &|| unreachable!("what is posted needs no sender"), message);
+        let sent = self.routes.send(owner.node, &|| unreachable!("posted messages need no sender"), message);
         sent.map_err(|_| CallError::Unavailable)
     }
 
-    /// Brings words of another node to their session. Who is gone hears nothing.
-    pub fn take(&self, words: ToEdge) {
-        let handle = self.handles.get(&words.attempt.connection).map(|handle| Arc::clone(&handle));
+    /// Routes a message from another node to its session. Drops it if the session is gone.
+    pub fn take(&self, to_edge: ToEdge) {
+        let handle = self.handles.get(&to_edge.attempt.connection).map(|handle| Arc::clone(&handle));
         if let Some(handle) = handle {
-            handle.take_letter(words);
+            handle.take_remote(to_edge);
         }
     }
 
-    /// Tends the sessions until the table is dropped. One task per node, on any runtime with timers, away from the connections.
+    /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
+    /// connections.
     pub async fn tend(sessions: Weak<Sessions>) {
         let Some(mut changed) = sessions.upgrade().map(|sessions| sessions.routes.owners.changed()) else { return };
         loop {
@@ -92,7 +94,7 @@ impl Sessions {
         }
     }
 
-    /// Looks at those whose owner has changed, and at those that are due. Tells when to look again.
+    /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
     pub async fn tend_once(&self) -> Duration {
         let now_ms = self.routes.ms(clock::monotonic());
         let (owners, has_changed) = self.look_at_owners();
@@ -117,46 +119,45 @@ impl Sessions {
         Duration::from_millis(next_ms.saturating_sub(now_ms)).min(TEND_EVERY)
     }
 
-    /// All owners of now, and for each shard whether it has another one than when that was asked last.
+    /// Returns each shard's owner, and whether it changed since the last call.
     fn look_at_owners(&self) -> (Vec<Option<Owner>>, Vec<bool>) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         let owners: Vec<Option<Owner>> = (0..seen.len())
-            .map(|shard| self.routes.owners.owner_of(ShardId(u16::try_from(shard).expect("shards are counted by a u16"))))
+            .map(|shard| self.routes.owners.owner_of(ShardId(u16::try_from(shard).expect("the shard count fits in a u16"))))
             .collect();
         let has_changed = owners.iter().zip(seen.iter()).map(|(now, before)| now != before).collect();
         seen.clone_from(&owners);
         (owners, has_changed)
     }
 
-    /// How many there are.
     #[must_use]
     pub fn count(&self) -> usize {
         self.handles.len()
     }
 }
 
-/// Never, where nobody can change owners any more.
+/// Waits for an owner change. Never completes if the sender is dropped.
 async fn owners_changed(changed: &mut watch::Receiver<u64>) {
     if changed.changed().await.is_err() {
         std::future::pending().await
     }
 }
 
-/// See the head of the file.
+/// A guard that closes its session when dropped.
 pub struct OpenSession {
     pub user: UserId,
     pub device: DeviceId,
-    /// How the connection ends, if it ends now.
+    /// The departure to report on drop.
     pub departure: Departure,
     pub handle: Arc<SessionHandle>,
     sessions: Arc<Sessions>,
 }
 
 impl OpenSession {
-    /// Takes an admitted hello to its owner.
+    /// Opens a session for an admitted hello.
     #[must_use]
     pub fn attach(sessions: &Arc<Sessions>, queue: &Arc<ClientQueue>, mut admitted: Admitted) -> OpenSession {
-        // Its client may have given up this connection, and opened another one, before the hello came.
+        // The client may have abandoned this connection and opened another before the hello arrived.
         admitted.attach.waited = queue.hello_waited(clock::monotonic_ms());
         queue.renew(admitted.expires_at_ms);
         queue.greeted();

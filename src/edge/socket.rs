@@ -1,5 +1,7 @@
-//! The WebSocket under an actor: what is the same whatever is said on it. It takes what was read, answers control frames, closes as the RFC wants it, and writes what
-//! the queue holds. It knows no message: an actor that echoes everything stands on it as well, and is how a WebSocket test suite gets at this part of the node.
+//! Generic WebSocket handling for an actor: dispatches input, responds to control frames, performs the closing
+//! handshake and writes queued output.
+//!
+//! It does not depend on the client protocol, so a WebSocket conformance suite can test it through an echo actor.
 
 use actix::{Actor, ActorContext as _, ActorFuture};
 use actix_web_actors::ws::{CloseCode, CloseReason, WebsocketContext};
@@ -12,41 +14,41 @@ use super::connections::Closing;
 use super::frames::Incoming;
 use super::wire::Violation;
 
-/// Bytes written at a time, before the transport is asked whether it can take more.
+/// Bytes to write before yielding to the transport for backpressure.
 const WRITE_BYTES: usize = 32 * 1024;
 
 /// An actor that has a WebSocket.
 pub trait Socket: Actor<Context = WebsocketContext<Self>> {
-    /// A sign of life that says nothing: a ping or a pong.
+    /// Records a ping or pong as activity.
     fn heard(&self);
 
-    /// Whether this side has ended it.
+    /// Whether the server has started to close the connection.
     fn is_closing(&self) -> bool;
 
-    /// A ping came: whether it is answered. A pong costs as much as an answer does, so a client may not have any number of them.
+    /// Whether to respond to a ping. A pong costs as much as any response, so pings may be rate limited.
     fn may_pong(&mut self) -> bool {
         true
     }
 
-    /// A text came.
+    /// Handles a text message.
     fn text(&mut self, text: String, context: &mut Self::Context);
 
-    /// A binary message came. The client protocol has none.
+    /// Handles a binary message, which is a violation by default.
     fn binary(&mut self, _: Bytes, _: &mut Self::Context) {
         self.bad(Violation::Binary);
     }
 
-    /// Something came that ends the connection.
+    /// Closes the connection because of a protocol violation.
     fn bad(&mut self, violation: Violation);
 
-    /// A Close frame came.
+    /// Handles a Close frame.
     fn closed_by_client(&mut self) -> Closing;
 
-    /// What goes out next.
+    /// Polls for the next output.
     fn poll_next(&mut self, task: &mut Context<'_>) -> Poll<Outgoing>;
 }
 
-/// Takes what was read.
+/// Dispatches one incoming message or control frame.
 pub fn take<S: Socket>(socket: &mut S, incoming: Incoming, context: &mut S::Context) {
     match incoming {
         Incoming::Close(code) => {
@@ -59,7 +61,7 @@ pub fn take<S: Socket>(socket: &mut S, incoming: Incoming, context: &mut S::Cont
         Incoming::Binary(bytes) => socket.binary(bytes, context),
         Incoming::Ping(bytes) => {
             socket.heard();
-            // After a Close frame of ours, nothing may follow.
+            // No frame may follow the server's Close frame.
             if !socket.is_closing() && socket.may_pong() {
                 context.pong(&bytes);
             }
@@ -69,7 +71,7 @@ pub fn take<S: Socket>(socket: &mut S, incoming: Incoming, context: &mut S::Cont
     }
 }
 
-/// Moves what the queue holds to the socket, a little at a time. An actor spawns one when it starts.
+/// Writes queued output to the socket in small portions. Each actor spawns one when it starts.
 pub struct Writer;
 
 impl<S: Socket> ActorFuture<S> for Writer {
@@ -94,7 +96,7 @@ impl<S: Socket> ActorFuture<S> for Writer {
                 }
             }
             if written_bytes >= WRITE_BYTES {
-                // The transport asks again when it has room.
+                // The transport polls again when it has capacity.
                 task.waker().wake_by_ref();
                 return Poll::Pending;
             }

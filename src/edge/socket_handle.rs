@@ -1,5 +1,7 @@
-//! A second handle on a connection's socket. It is the quick way to end a connection whose client doesn't read: its own task stands still then. Each takes a file
-//! descriptor, so only so many connections get one; a stuck one without it is ended by the kernel, when nothing could be delivered for the write time-out.
+//! A duplicate socket handle, used to close a connection whose task is stalled because the client is not reading.
+//!
+//! Each handle uses a file descriptor, so their number is limited. The kernel closes a stalled connection without a
+//! handle after the write timeout.
 
 use std::io;
 use std::net::Shutdown;
@@ -10,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{SockRef, Socket};
 
-/// Makes handles, up to a bound.
+/// Creates handles, up to a limit.
 #[derive(Clone, Debug)]
 pub struct SocketHandles {
     in_use: Arc<AtomicUsize>,
@@ -18,50 +20,50 @@ pub struct SocketHandles {
 }
 
 impl SocketHandles {
-    /// At most so many at a time.
+    /// Allows at most `most` handles at a time.
     #[must_use]
     pub fn new(most: usize) -> SocketHandles {
         SocketHandles { in_use: Arc::default(), most }
     }
 
-    /// A second handle on this socket; none, when as many are in use as may be.
+    /// Duplicates a socket. Returns `None` if the limit is reached.
     ///
     /// # Errors
-    /// What the system says, such as that there are no file descriptors left.
+    /// The OS error, for example if no file descriptors are left.
     pub fn second(&self, socket: &SockRef<'_>) -> io::Result<Option<SocketHandle>> {
         if self.in_use.fetch_add(1, Relaxed) >= self.most {
             self.in_use.fetch_sub(1, Relaxed);
             return Ok(None);
         }
-        // Made before the handle is, so that the place is given back if there is none.
-        let place = SocketState { in_use: Arc::clone(&self.in_use) };
-        Ok(Some(SocketHandle { socket: socket.try_clone()?, _place: place }))
+        // Create the guard first, so that the slot is released if cloning fails.
+        let slot = SocketState { in_use: Arc::clone(&self.in_use) };
+        Ok(Some(SocketHandle { socket: socket.try_clone()?, _slot: slot }))
     }
 }
 
-/// See the head of the file.
+/// A duplicate handle to a connection's socket.
 #[derive(Debug)]
 pub struct SocketHandle {
     socket: Socket,
-    _place: SocketState,
+    _slot: SocketState,
 }
 
 impl SocketHandle {
-    /// Ends the connection, for everybody who holds the socket.
+    /// Shuts the socket down for all of its handles.
     pub fn shut(&self) {
-        // It fails when the other end was faster, which is as good.
+        // This fails if the peer closed first, which is fine.
         let _ = self.socket.shutdown(Shutdown::Both);
     }
 
-    /// Whether the other end has said that nothing more comes from it, also where what came before is unread.
+    /// Whether the peer has closed its side, even if earlier data is still unread.
     #[cfg(target_os = "linux")]
     #[must_use]
     pub fn is_left(&self) -> bool {
-        let mut sight = [PollFd::new(&self.socket, PollFlags::RDHUP)];
-        poll(&mut sight, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok_and(|count| count > 0)
+        let mut fds = [PollFd::new(&self.socket, PollFlags::RDHUP)];
+        poll(&mut fds, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok_and(|count| count > 0)
     }
 
-    /// Other systems don't tell it without a read.
+    /// Always `false`, because other systems report this only through a read.
     #[cfg(not(target_os = "linux"))]
     #[must_use]
     pub fn is_left(&self) -> bool {
@@ -87,12 +89,12 @@ mod tests {
     use std::net::{TcpListener, TcpStream};
 
     #[test]
-    fn handles_are_bounded_and_given_back() {
+    fn handles_are_limited_and_released() {
         let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let handles = SocketHandles::new(1);
         let second = || handles.second(&SockRef::from(&stream)).unwrap();
-        let first = second().expect("there is one");
+        let first = second().expect("a handle is available");
         assert!(second().is_none());
         drop(first);
         assert!(second().is_some());
@@ -100,7 +102,7 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn who_has_left_is_known_with_their_last_words_unread() {
+    fn peer_close_is_detected_with_unread_data() {
         let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let socket = SocketHandles::new(1).second(&SockRef::from(&listener.accept().unwrap().0)).unwrap().unwrap();

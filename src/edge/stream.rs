@@ -1,4 +1,5 @@
-//! The body of `POST /v1/stream`: a connection as server-sent events, for clients that cannot hold a WebSocket. They talk back over `POST /v1/messages`.
+//! The response body of `POST /v1/stream`: server-sent events for clients that cannot use a WebSocket. These clients
+//! send their messages to `POST /v1/messages`.
 
 use bytes::Bytes;
 use futures_util::Stream;
@@ -10,15 +11,14 @@ use super::client_queue::Outgoing;
 use super::connections::OpenConnection;
 use super::sessions::OpenSession;
 
-/// A stream of events. Dropped by the server when the client is gone.
+/// An event stream. The HTTP server drops it when the client disconnects.
 pub struct Events {
     open: OpenConnection,
-    /// Dropped with the body, which tells the owner that the connection was lost.
+    /// Dropping this reports the connection to the owner as lost.
     _attached: OpenSession,
 }
 
 impl Events {
-    /// The events of a connection that said hello.
     #[must_use]
     pub fn new(open: OpenConnection, attached: OpenSession) -> Events {
         Events { open, _attached: attached }
@@ -42,7 +42,8 @@ impl Stream for Events {
     }
 }
 
-/// One event. A line break would end its line; in JSON text it can only stand between tokens, where a space means the same.
+/// Formats one event. Line breaks would end the `data` field, so they become spaces. In JSON they can occur only
+/// between tokens, where that is equivalent.
 fn event(text: &str) -> Bytes {
     let mut event = String::with_capacity(text.len() + 8);
     event.push_str("data: ");
@@ -56,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_is_one_line_whatever_a_payload_holds() {
+    fn event_is_always_one_line() {
         assert_eq!(&event("{\"a\":\r\n[1,\n2]}")[..], b"data: {\"a\":  [1, 2]}\n\n");
     }
 }

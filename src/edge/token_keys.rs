@@ -1,4 +1,5 @@
-//! The keys that clients' tokens are checked with. They may be replaced while the node runs; where they come from an address, those who have them are asked anew for one that nobody here knows.
+//! The keys that verify client tokens. They can be replaced at runtime. If they come from a JWKS URL, a token with an
+//! unknown key triggers a refresh.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,52 +12,52 @@ use tokio::sync::{Notify, watch};
 use crate::clock;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 
-/// Whoever brings an unknown key can have the others asked no more often.
+/// Minimum interval between refreshes triggered by unknown keys.
 pub const ASK_EVERY: Duration = Duration::from_secs(30);
-/// A client waits no longer for an answer about its key.
+/// Maximum time that a client waits for a refresh.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// See the head of the file.
+/// The current verifier and its refresh state.
 pub struct TokenKeys {
     verifier: ArcSwap<Verifier>,
-    asking: Option<Asking>,
+    refresh: Option<Refresh>,
 }
 
-/// How others are asked for keys.
-struct Asking {
-    wanted: Notify,
-    /// Counts the answers.
+/// State for on-demand key refreshes.
+struct Refresh {
+    requested: Notify,
+    /// Number of completed fetches.
     answered: watch::Sender<u64>,
-    /// When they were last asked for somebody's key, in monotonic ms; 0: never.
+    /// When an unknown key last triggered a refresh, in monotonic ms, or 0 if never.
     asked_ms: AtomicU64,
-    /// Somebody's key is asked for, and there was no answer yet.
+    /// A triggered refresh is in flight.
     is_open: AtomicBool,
 }
 
-/// Resolves when an answer has come, or will not.
+/// Resolves when a refresh completes or times out.
 pub type Answered = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 impl TokenKeys {
-    /// Keys of the configuration.
+    /// Uses keys from the configuration.
     #[must_use]
     pub fn new(verifier: Verifier) -> TokenKeys {
-        TokenKeys { verifier: ArcSwap::from_pointee(verifier), asking: None }
+        TokenKeys { verifier: ArcSwap::from_pointee(verifier), refresh: None }
     }
 
-    /// Keys of an address; `verifier` has what was known before. Whoever asks there waits for [`TokenKeys::wanted`], and says when there was an answer.
+    /// Uses keys from a URL, starting with those in `verifier`. The fetching task waits on [`TokenKeys::wanted`] and
+    /// calls [`TokenKeys::answered`] after each fetch.
     #[must_use]
     pub fn of_address(verifier: Verifier) -> TokenKeys {
-        let asking =
-            Asking { wanted: Notify::new(), answered: watch::Sender::new(0), asked_ms: AtomicU64::new(0), is_open: AtomicBool::new(false) };
-        TokenKeys { asking: Some(asking), ..TokenKeys::new(verifier) }
+        let refresh =
+            Refresh { requested: Notify::new(), answered: watch::Sender::new(0), asked_ms: AtomicU64::new(0), is_open: AtomicBool::new(false) };
+        TokenKeys { refresh: Some(refresh), ..TokenKeys::new(verifier) }
     }
 
-    /// Other keys from now on.
     pub fn replace(&self, verifier: Verifier) {
         self.verifier.store(Arc::new(verifier));
     }
 
-    /// The keys as they are now.
+    /// Returns the current verifier.
     #[must_use]
     pub fn now(&self) -> Arc<Verifier> {
         self.verifier.load_full()
@@ -70,38 +71,38 @@ impl TokenKeys {
         self.verifier.load().verify(token, now_wall_ms)
     }
 
-    /// Where the token's key is not known and may be new: what to wait for before the token is judged.
+    /// If the token's key is unknown and a refresh may supply it, returns a future to await before verifying the token.
     #[must_use]
     pub fn until_known(&self, token: &str) -> Option<Answered> {
-        let asking = self.asking.as_ref().filter(|_| !self.verifier.load().knows_key_of(token))?;
-        let mut answered = asking.answered.subscribe();
-        let is_under_way = *answered.borrow() == 0 || asking.is_open.load(Ordering::Acquire);
-        if !is_under_way {
-            let (asked_ms, now_ms) = (asking.asked_ms.load(Ordering::Acquire), clock::monotonic_ms().max(1));
+        let refresh = self.refresh.as_ref().filter(|_| !self.verifier.load().knows_key_of(token))?;
+        let mut answered = refresh.answered.subscribe();
+        let is_in_flight = *answered.borrow() == 0 || refresh.is_open.load(Ordering::Acquire);
+        if !is_in_flight {
+            let (asked_ms, now_ms) = (refresh.asked_ms.load(Ordering::Acquire), clock::monotonic_ms().max(1));
             if asked_ms > 0 && now_ms.saturating_sub(asked_ms) < ASK_EVERY.as_millis() as u64 {
                 return None;
             }
-            asking.asked_ms.store(now_ms, Ordering::Release);
-            asking.is_open.store(true, Ordering::Release);
-            asking.wanted.notify_one();
+            refresh.asked_ms.store(now_ms, Ordering::Release);
+            refresh.is_open.store(true, Ordering::Release);
+            refresh.requested.notify_one();
         }
-        // Without an answer the token is judged by the keys that there are.
+        // After the timeout, the token is verified with the existing keys.
         Some(Box::pin(async move { drop(tokio::time::timeout(ANSWER_TIMEOUT, answered.changed()).await) }))
     }
 
-    /// Waits until somebody brings an unknown key.
+    /// Waits until a token with an unknown key triggers a refresh.
     pub async fn wanted(&self) {
-        match &self.asking {
-            Some(asking) => asking.wanted.notified().await,
+        match &self.refresh {
+            Some(refresh) => refresh.requested.notified().await,
             None => std::future::pending().await,
         }
     }
 
-    /// There was an answer, or there is none to be had: whoever waits goes on.
+    /// Reports that a fetch succeeded or failed, and releases the waiting clients.
     pub fn answered(&self) {
-        if let Some(asking) = &self.asking {
-            asking.is_open.store(false, Ordering::Release);
-            asking.answered.send_modify(|count| *count += 1);
+        if let Some(refresh) = &self.refresh {
+            refresh.is_open.store(false, Ordering::Release);
+            refresh.answered.send_modify(|count| *count += 1);
         }
     }
 }

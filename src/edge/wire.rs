@@ -1,22 +1,23 @@
-//! One WebSocket frame of a client, taken off a buffer (RFC 6455 §5). A length over the bound is refused by its header, before a byte of the frame is kept: the
-//! parser of the HTTP crate waits for the whole frame first, so that a client could make it buffer any amount.
+//! Parses a client's WebSocket frames (RFC 6455 §5).
+//!
+//! An oversized frame is rejected from its header, before its payload is buffered. The HTTP crate's parser waits for
+//! the whole frame, which would let a client use unlimited memory.
 
 use bytes::{Buf, BytesMut};
 
-/// What a client must not send. Each ends the connection.
+/// Invalid input that ends the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Violation {
-    /// Against the RFC.
+    /// Violates the RFC.
     Protocol,
-    /// A text that is not UTF-8.
+    /// Text that is not UTF-8.
     Utf8,
-    /// Longer than the bound.
+    /// Exceeds the size limit.
     TooLarge,
-    /// A binary message; the client protocol has none.
+    /// A binary message, which the client protocol does not use.
     Binary,
 }
 
-/// The kinds of frames.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameKind {
     Continuation,
@@ -45,10 +46,10 @@ struct Header {
 
 const CONTROL_MAX_BYTES: usize = 125;
 
-/// Takes the next frame off the buffer; none, when more bytes are needed.
+/// Removes the next frame from the buffer. Returns `None` if more bytes are needed.
 ///
 /// # Errors
-/// A [`Violation`]; nothing after it can be read.
+/// A [`Violation`], after which no further input can be read.
 pub fn take_frame(buffer: &mut BytesMut, payload_max_bytes: usize) -> Result<Option<Frame>, Violation> {
     let Some(header) = read_header(buffer)? else { return Ok(None) };
     if header.payload_bytes > payload_max_bytes {
@@ -69,7 +70,7 @@ pub fn take_frame(buffer: &mut BytesMut, payload_max_bytes: usize) -> Result<Opt
 
 fn read_header(bytes: &[u8]) -> Result<Option<Header>, Violation> {
     let (Some(&first), Some(&second)) = (bytes.first(), bytes.get(1)) else { return Ok(None) };
-    // No extension was agreed on, and a client masks all that it sends.
+    // No extension is negotiated, and clients must mask every frame.
     if first & 0x70 != 0 || second & 0x80 == 0 {
         return Err(Violation::Protocol);
     }
@@ -85,7 +86,7 @@ fn read_header(bytes: &[u8]) -> Result<Option<Header>, Violation> {
     };
     let (length_bytes, payload_bytes) = match second & 0x7f {
         126 => (2, bytes.get(2..4).map(|length| u64::from(u16::from_be_bytes([length[0], length[1]])))),
-        127 => (8, bytes.get(2..10).map(|length| u64::from_be_bytes(length.try_into().expect("it has 8 bytes")))),
+        127 => (8, bytes.get(2..10).map(|length| u64::from_be_bytes(length.try_into().expect("the slice has 8 bytes")))),
         short => (0, Some(u64::from(short))),
     };
     let Some(payload_bytes) = payload_bytes else { return Ok(None) };
@@ -96,7 +97,7 @@ fn read_header(bytes: &[u8]) -> Result<Option<Header>, Violation> {
     }
     let mask_at = 2 + length_bytes;
     let Some(mask) = bytes.get(mask_at..mask_at + 4) else { return Ok(None) };
-    let mask = mask.try_into().expect("it has 4 bytes");
+    let mask = mask.try_into().expect("the slice has 4 bytes");
     Ok(Some(Header { is_final, kind, header_bytes: mask_at + 4, payload_bytes, mask }))
 }
 
@@ -104,7 +105,7 @@ fn read_header(bytes: &[u8]) -> Result<Option<Header>, Violation> {
 pub(super) mod tests {
     use super::*;
 
-    /// A frame as a client sends it: `head` is its first byte.
+    /// Builds a client frame whose first byte is `head`.
     pub fn masked(head: u8, payload: &[u8]) -> Vec<u8> {
         let mut bytes = vec![head];
         match payload.len() {
@@ -129,11 +130,11 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_frame_of_any_length_is_read_whole_or_not_yet() {
+    fn frame_is_parsed_only_when_complete() {
         for length in [0, 1, 125, 126, 65_535, 65_536, 70_000] {
             let payload: Vec<u8> = (0..length).map(|at| at as u8).collect();
             let bytes = masked(0x81, &payload);
-            let frame = take(&bytes).unwrap().expect("it is whole");
+            let frame = take(&bytes).unwrap().expect("the frame is complete");
             assert_eq!((frame.is_final, frame.kind, &frame.payload[..]), (true, FrameKind::Text, &payload[..]));
             for cut in [0, 1, 2, 5, bytes.len() - 1] {
                 assert_eq!(take(&bytes[..cut.min(bytes.len() - 1)]), Ok(None));
@@ -142,14 +143,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_frame_that_is_too_long_is_refused_by_its_header() {
+    fn oversized_frame_is_rejected_from_header() {
         let bytes = masked(0x81, &vec![0; 70_001]);
         assert_eq!(take(&bytes[..14]), Err(Violation::TooLarge));
         assert_eq!(take(&[0x81, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4]), Err(Violation::TooLarge));
     }
 
     #[test]
-    fn what_the_rfc_forbids_is_a_violation() {
+    fn invalid_frames_are_protocol_violations() {
         let unmasked = [0x81, 0x01, b'a'];
         let long_ping = masked(0x89, &[0; 126]);
         for bytes in [&unmasked[..], &masked(0xc1, b"a"), &masked(0x83, b"a"), &masked(0x8b, b"a"), &masked(0x09, b"a"), &long_ping] {

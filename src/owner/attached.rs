@@ -1,4 +1,4 @@
-//! The attached connections of one user, as its actor knows them, on whichever nodes. Small: a user has a handful of devices.
+//! A user actor's attached connections, on any node. Searches are linear because a user has few devices.
 
 use std::sync::Arc;
 
@@ -10,33 +10,34 @@ use crate::ledger::model::ids::{ConnectionId, DeviceId, ShardId};
 use crate::ports::peers::NodeId;
 use crate::ports::session::{Attempt, Item, ToEdge};
 
-/// A connection that an edge asked to attach. Dropped without having been let go of, it tells its edge to ask anew: its actor died.
+/// A connection that an edge asked to attach. If it is dropped without being released, its actor has died, and the drop
+/// asks the edge to re-attach.
 pub struct AttachedConnection {
     pub connection: ConnectionId,
     pub device: DeviceId,
-    /// The node that holds it.
+    /// The node that holds the socket.
     pub node: NodeId,
-    /// Which attach of it this is.
     attempt: u32,
     shard: ShardId,
     term: u64,
     sender: Arc<dyn EdgeSender>,
     has_left: bool,
-    /// The ledger has taken this attach. Before, its effects for the connection mean nothing: it tells them again with the attach.
+    /// The ledger has accepted this attach. Earlier effects are ignored, because the ledger repeats them with the
+    /// attach.
     pub is_attached: bool,
-    /// When the token of this attach was made, in seconds since the epoch; 0: it does not say.
+    /// The `iat` of this attach's token in seconds since the epoch, or 0 if absent.
     issued_at: u64,
-    /// What the device said last.
+    /// The visibility that the device last reported.
     pub visibility: Visibility,
-    /// A `Visible` command is on its way.
+    /// A `Visible` command is in flight.
     pub is_telling: bool,
-    /// Counts up over the user's connections: when it became visible, and when it connected.
+    /// Per-user sequence numbers that order when connections became visible and when they connected.
     visible_order: u64,
     connect_order: u64,
 }
 
 impl AttachedConnection {
-    /// A connection whose attach goes to the ledger now.
+    /// Creates the entry for an attach that is about to be proposed.
     pub fn new(shard: ShardId, arrival: &AttachRequest) -> AttachedConnection {
         let AttachRequest { node, sender, term, attempt, attach, .. } = arrival;
         AttachedConnection {
@@ -57,19 +58,19 @@ impl AttachedConnection {
         }
     }
 
-    /// Which attach of which connection it is.
     pub fn attempt(&self) -> Attempt {
         Attempt { connection: self.connection, number: self.attempt }
     }
 
-    /// Who acks and dismisses on it. The ledger judges a token by its attach, and until that is taken, with each ack.
+    /// Returns the author of this connection's acks and dismisses. The ledger checks the token for sign-out on attach,
+    /// and on each ack until the attach is accepted.
     pub fn by(&self) -> By {
-        // 1: made before any second that a sign-out can name, as far as is known.
+        // A token without `iat` gets 1, which predates every sign-out.
         let issued_at = if self.is_attached { 0 } else { self.issued_at.max(1) };
         By { device: self.device.clone(), connection: Some(self.connection), issued_at }
     }
 
-    /// Tells its edge something.
+    /// Sends items to the connection's edge.
     ///
     /// # Errors
     /// [`NotDelivered`].
@@ -77,15 +78,15 @@ impl AttachedConnection {
         self.sender.deliver(ToEdge { attempt: self.attempt(), shard: self.shard, term: self.term, items })
     }
 
-    /// Drops it without a word.
+    /// Drops the connection without notifying its edge.
     pub fn leave(mut self) {
         self.has_left = true;
     }
 
-    /// Drops it and tells its edge to ask anew. Gives the way back, where that was not heard.
+    /// Drops the connection and asks its edge to re-attach. Returns a handle for retrying if the request was not sent.
     pub fn send_back(mut self) -> Option<SentBack> {
         self.has_left = true;
-        let back = SentBack { sender: Arc::clone(&self.sender), words: not_now(self.attempt(), self.shard, self.term), tries: 0 };
+        let back = SentBack { sender: Arc::clone(&self.sender), to_edge: not_now(self.attempt(), self.shard, self.term), tries: 0 };
         back.tell()
     }
 }
@@ -99,40 +100,40 @@ impl std::fmt::Debug for AttachedConnection {
 impl Drop for AttachedConnection {
     fn drop(&mut self) {
         if !self.has_left {
-            // Unheard, it is a link that is down: the edge asks anew when it is up.
+            // A failed send means that the link is down. The edge re-attaches when it is back up.
             let _ = self.tell(vec![Item::NotNow]);
         }
     }
 }
 
-/// The way to an edge that must be told to ask anew, and could not be told yet.
+/// A re-attach request that could not be sent to an edge yet.
 pub struct SentBack {
     sender: Arc<dyn EdgeSender>,
-    words: ToEdge,
+    to_edge: ToEdge,
     tries: u32,
 }
 
 impl SentBack {
-    /// How often it was tried in vain.
+    /// Returns the number of failed sends.
     pub fn tries(&self) -> u32 {
         self.tries
     }
 
-    /// Tells it; gives it back, when it was not heard.
+    /// Sends the request. Returns it if it must be retried.
     pub fn tell(self) -> Option<SentBack> {
-        match self.sender.deliver(self.words.clone()) {
+        match self.sender.deliver(self.to_edge.clone()) {
             Err(NotDelivered::NotSent) => Some(SentBack { tries: self.tries + 1, ..self }),
             Ok(()) | Err(NotDelivered::Cut) => None,
         }
     }
 }
 
-/// The word to an edge that it must ask anew.
+/// Builds the message that asks an edge to re-attach.
 pub fn not_now(attempt: Attempt, shard: ShardId, term: u64) -> ToEdge {
     ToEdge { attempt, shard, term, items: vec![Item::NotNow] }
 }
 
-/// All of them.
+/// All connections of one user.
 #[derive(Debug, Default)]
 pub struct AttachedConnections {
     all: Vec<AttachedConnection>,
@@ -140,7 +141,7 @@ pub struct AttachedConnections {
 }
 
 impl AttachedConnections {
-    /// Adds a connection; in the place of an earlier attach of it. False: there is a later one already.
+    /// Adds a connection, replacing an earlier attempt of it. Returns `false` if a later attempt already exists.
     pub fn add(&mut self, mut attached: AttachedConnection) -> bool {
         self.order += 1;
         (attached.connect_order, attached.visible_order) = (self.order, self.order);
@@ -150,12 +151,12 @@ impl AttachedConnections {
                 return false;
             }
             Some(at) => {
-                // The device is where it was.
+                // A re-attach keeps the device's position in both orders.
                 (attached.connect_order, attached.visible_order) = (self.all[at].connect_order, self.all[at].visible_order);
                 std::mem::replace(&mut self.all[at], attached).leave();
             }
             None => {
-                // Most users have one device: no room is made for more ahead of time.
+                // Most users have one device, so avoid over-allocating.
                 self.all.reserve_exact(1);
                 self.all.push(attached);
             }
@@ -163,43 +164,40 @@ impl AttachedConnections {
         true
     }
 
-    /// Takes one out.
     pub fn remove(&mut self, connection: ConnectionId) -> Option<AttachedConnection> {
         let at = self.all.iter().position(|attached| attached.connection == connection)?;
         Some(self.all.swap_remove(at))
     }
 
-    /// Takes all out.
+    /// Removes and returns all connections.
     pub fn take(&mut self) -> Vec<AttachedConnection> {
         std::mem::take(&mut self.all)
     }
 
-    /// Takes those of one node out.
+    /// Removes and returns the connections on `node`.
     pub fn take_of(&mut self, node: NodeId) -> Vec<AttachedConnection> {
         self.all.extract_if(.., |attached| attached.node == node).collect()
     }
 
-    /// Finds one.
     pub fn get(&self, connection: ConnectionId) -> Option<&AttachedConnection> {
         self.all.iter().find(|attached| attached.connection == connection)
     }
 
-    /// Finds one, to change it.
     pub fn get_mut(&mut self, connection: ConnectionId) -> Option<&mut AttachedConnection> {
         self.all.iter_mut().find(|attached| attached.connection == connection)
     }
 
-    /// Finds one, if this attach of it is the last.
+    /// Returns the connection if `attempt` is its latest attempt.
     pub fn of_attempt(&self, attempt: Attempt) -> Option<&AttachedConnection> {
         self.get(attempt.connection).filter(|attached| attached.attempt == attempt.number)
     }
 
-    /// The newest connection of a device.
+    /// Returns the newest connection of a device.
     pub fn of_device(&self, device: &DeviceId) -> Option<&AttachedConnection> {
         self.all.iter().filter(|attached| attached.device == *device).max_by_key(|attached| attached.connect_order)
     }
 
-    /// Notes what a device said of itself. Returns whether the ledger must be told now.
+    /// Records a device's visibility. Returns whether a `Visible` command must be proposed now.
     pub fn show(&mut self, connection: ConnectionId, visibility: Visibility) -> bool {
         let order = self.order + 1;
         let Some(attached) = self.get_mut(connection) else { return false };
@@ -208,13 +206,14 @@ impl AttachedConnections {
         if became_visible {
             attached.visible_order = order;
         }
-        // One at a time: when it is answered, what the device said last is told if it differs.
+        // Only one command is in flight. When it completes, another follows if the visibility has changed again.
         let tell = !std::mem::replace(&mut attached.is_telling, true);
         self.order = order;
         tell
     }
 
-    /// Who gets a notice: with `active` the visible device that became visible last, or, where none is visible, the one that connected last.
+    /// Returns the recipients of a notice. For `active`, that is the device that most recently became visible or, if
+    /// none is visible, the one that most recently connected.
     pub fn targets(&self, targets: Targets) -> Vec<ConnectionId> {
         let attached = || self.all.iter().filter(|attached| attached.is_attached);
         match targets {
@@ -228,7 +227,6 @@ impl AttachedConnections {
         }
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.all.is_empty()
     }

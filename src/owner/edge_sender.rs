@@ -1,4 +1,4 @@
-//! Where an owner hands in what it has to say to a connection: at the connection itself, where this node is its edge; else at the link to its edge. Never blocks.
+//! Sends an owner's messages to a connection: directly if this node is its edge, otherwise over a link.
 
 use bytes::Bytes;
 use std::sync::Arc;
@@ -9,51 +9,50 @@ use crate::ledger::model::version::Version;
 use crate::ports::peers::{Lane, NodeId, Peers, Service};
 use crate::ports::session::{Item, ToEdge};
 
-/// About as much goes over the link in one message; a single item is never cut.
+/// Approximate maximum size of one link message. A single item is never split.
 const MESSAGE_BYTES: usize = 128 * 1024;
-/// About what an item takes besides payloads and data.
+/// Approximate size of an item, excluding payload and data.
 const ITEM_BYTES: usize = 256;
 
-/// See the head of the file.
+/// The path from an owner to a connection's edge.
 pub trait EdgeSender: Send + Sync {
-    /// Hands words in.
+    /// Delivers a message. Never blocks.
     ///
     /// # Errors
-    /// [`NotDelivered`]; the connection is lost for its owner.
-    fn deliver(&self, words: ToEdge) -> Result<(), NotDelivered>;
+    /// [`NotDelivered`]. The owner must treat the connection as lost.
+    fn deliver(&self, to_edge: ToEdge) -> Result<(), NotDelivered>;
 }
 
-/// Why words did not get to a connection.
+/// Why a message did not reach a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotDelivered {
-    /// It was cut: its client doesn't read.
+    /// The connection was closed because its client is not reading.
     Cut,
-    /// The way to its edge is broken or full: the edge does not know that it misses something.
+    /// The link to the edge is down or full. The edge does not know that it missed a message.
     NotSent,
 }
 
-/// The way to the connections of another node.
+/// Sends to the connections on another node.
 pub struct LinkSender {
     peers: Arc<dyn Peers>,
     node: NodeId,
 }
 
 impl LinkSender {
-    /// To that node.
     #[must_use]
     pub fn new(peers: Arc<dyn Peers>, node: NodeId) -> LinkSender {
         LinkSender { peers, node }
     }
 
-    fn tell(&self, words: ToEdge) -> Result<(), NotDelivered> {
-        let body = Bytes::from(SessionMessage::ToEdge(words).encode());
+    fn tell(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
+        let body = Bytes::from(SessionMessage::ToEdge(to_edge).encode());
         self.peers.tell(self.node, Lane::Session, Service::Session, body).map_err(|_| NotDelivered::NotSent)
     }
 }
 
 impl EdgeSender for LinkSender {
-    fn deliver(&self, words: ToEdge) -> Result<(), NotDelivered> {
-        let ToEdge { attempt, shard, term, items } = words;
+    fn deliver(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
+        let ToEdge { attempt, shard, term, items } = to_edge;
         let mut part = Vec::with_capacity(items.len());
         let mut part_bytes = 0;
         for item in items {
@@ -70,16 +69,17 @@ impl EdgeSender for LinkSender {
     }
 }
 
-/// The same for a neighbour of this version, which would not understand newer words, and drop all of the message: the nearest that it knows, if there is anything near.
+/// Downgrades an item for an older node, which would drop the whole message if it contained an unknown item. Returns
+/// `None` if there is no older equivalent.
 fn for_version(item: Item, version: Version) -> Option<Item> {
     match item {
-        Item::NewToken(token) if version < Version::FOURTH => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
-        Item::Visible(_) if version < Version::FIFTH => None,
+        Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
+        Item::Visible(_) if !version.edge_accepts_visibility() => None,
         item => Some(item),
     }
 }
 
-/// About how long an item is on the link.
+/// Estimates the encoded size of an item.
 fn size(item: &Item) -> usize {
     let own = match item {
         Item::Welcome { acks, .. } | Item::Refused { acks, .. } => acks.len() * ITEM_BYTES,

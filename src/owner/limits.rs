@@ -1,39 +1,41 @@
-//! The bounds of the room, as plain numbers. Their names in the configuration and how they relate are the configuration's business.
+//! Limits for the edge and the owner, as plain numbers. The `config` module names and validates them.
 
-/// What bounds connections and user actors.
+/// Limits on connections and user actors.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The longest message of a client over WebSocket, and the longest body of a stream's hello or of posted messages.
+    /// Maximum size of a client's WebSocket message, a stream's hello or a body of posted messages.
     pub frame_max_bytes: usize,
-    /// Most connections of this node.
+    /// Maximum number of connections on this node.
     pub connections_max: usize,
-    /// Messages that a client may send per second, on average; twice as many at once.
+    /// Average number of messages that a client may send per second. Bursts may be twice as large.
     pub messages_per_second: u32,
-    /// How often the server pings. A connection silent for twice as long is closed.
+    /// Interval between server pings. A connection that is silent for two intervals is closed.
     pub heartbeat_ms: u64,
-    /// How long a new connection may take for its hello.
+    /// Time allowed for a new connection to send its hello.
     pub hello_timeout_ms: u64,
-    /// Most messages that wait for one client to read them. Past it, the client is cut as a slow consumer; the ledger still has what it misses.
+    /// Maximum number of messages queued for one client. Above it, the client is disconnected as a slow consumer. The
+    /// ledger keeps the deliveries that the client missed.
     pub outbox_messages_max: usize,
-    /// Most bytes of them. What one step says, such as the answer to a hello, always fits into an empty outbox.
+    /// Maximum size of those messages. The output of one step, such as a welcome, always fits into an empty outbox.
     pub outbox_bytes_max: usize,
-    /// Most commands that wait in a user actor, and most messages in its mailbox; past it they are refused as `rate_limited`.
+    /// Maximum number of commands queued in a user actor, and of messages in its mailbox. Further ones are rejected as
+    /// `rate_limited`.
     pub user_queue_max: usize,
-    /// Most commands of one user that are proposed and not answered.
+    /// Maximum number of proposed commands per user that await a result.
     pub user_in_flight_max: usize,
-    /// Most user actors; past it, calls and connections of further users are refused.
+    /// Maximum number of user actors. Above it, calls and connections for other users are rejected.
     pub actors_max: usize,
-    /// How long a user actor with nothing to do stays.
+    /// Time after which an idle user actor stops.
     pub actor_idle_ms: u64,
-    /// How long a closing connection may take to send what waits and to hear the client's Close.
+    /// Time allowed for a closing connection to flush its queue and receive the client's Close frame.
     pub close_timeout_ms: u64,
-    /// How long the kernel keeps trying to deliver to a client that doesn't read or is gone.
+    /// How long the kernel retries writes to a client that is gone or not reading.
     pub write_timeout_ms: u64,
     /// How long an ack waits for its confirm, and a hello for its welcome.
     pub request_timeout_ms: u64,
-    /// How long a device keeps what it holds while no owner speaks for it.
+    /// How long a device keeps its deliveries while it has no owner.
     pub lease_ms: u64,
-    /// The kernel's send buffer of a connection; small, so that a client that doesn't read shows early.
+    /// Kernel send buffer per connection. Kept small so that a client that stops reading is detected early.
     pub send_buffer_bytes: usize,
 }
 

@@ -1,5 +1,7 @@
-//! The way into a user's actor: its address, and a count of the messages that wait behind it. The count is what bounds the mailbox, exactly and over all senders
-//! (actix's own bound grows with each clone of an address), and what tells whether the actor may leave.
+//! A user actor's address and the number of messages waiting for it.
+//!
+//! The count enforces an exact limit across all senders, whereas actix's own limit grows with each clone of an address.
+//! It also shows whether the actor may stop.
 
 use actix::Addr;
 use actix::prelude::SendError;
@@ -10,33 +12,32 @@ use super::work::ToUser;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
-/// The mailbox of one actor, shared by everybody who talks to it.
+/// The mailbox of one actor, shared by all senders.
 pub struct Mailbox {
-    /// The shard of the user.
     pub shard: ShardId,
     addr: Addr<User>,
     waiting_count: AtomicUsize,
     waiting_max: usize,
-    /// A bit for each node (by its number modulo 64) that has had connections of this user.
+    /// One bit per node (its ID modulo 64) that has had connections of this user.
     edges: AtomicU64,
 }
 
-/// A message that was not sent.
+/// A failed send. Each variant returns the message.
 #[derive(Debug)]
 pub enum NotSent {
-    /// As many wait as may; here is the message.
+    /// The mailbox is full.
     Full(ToUser),
-    /// The actor is gone; here is the message.
+    /// The actor has stopped.
     Gone(ToUser),
 }
 
 impl Mailbox {
-    /// `addr` must lead to a mailbox without a bound of its own.
+    /// `addr` must have an unbounded mailbox.
     pub fn new(shard: ShardId, addr: Addr<User>, waiting_max: usize) -> Mailbox {
         Mailbox { shard, addr, waiting_count: AtomicUsize::new(0), waiting_max, edges: AtomicU64::new(0) }
     }
 
-    /// Sends from outside: a call, an attach, a client's messages.
+    /// Sends an external message, such as a call, an attach or a client message, subject to the limit.
     ///
     /// # Errors
     /// [`NotSent`].
@@ -48,13 +49,15 @@ impl Mailbox {
         self.put(message)
     }
 
-    /// Sends what must not be refused: results, effects, the end of a connection. Their number is bounded by the commands in flight, by what is in the ledger, and by
-    /// the connections. To an actor that is gone, they mean nothing.
+    /// Sends a message that must not be rejected: a result, effects or the end of a connection.
+    ///
+    /// Their number is already limited by the commands in flight, the ledger's size and the number of connections. The
+    /// message is dropped if the actor has stopped.
     pub fn send(&self, message: ToUser) {
         let _ = self.insist(message);
     }
 
-    /// The same; gives the message back, when the actor is gone.
+    /// Like [`Mailbox::send`], but returns the message if the actor has stopped.
     ///
     /// # Errors
     /// [`NotSent::Gone`].
@@ -81,12 +84,12 @@ impl Mailbox {
         })
     }
 
-    /// The actor has taken a message.
+    /// Records that a message has left the mailbox.
     pub fn entered(&self) {
         self.waiting_count.fetch_sub(1, Ordering::AcqRel);
     }
 
-    /// Whether nothing waits. Only under the registry's lock does that stay true.
+    /// Whether the mailbox is empty. The result is stable only under the registry's lock.
     pub fn nobody_waits(&self) -> bool {
         self.waiting_count.load(Ordering::Acquire) == 0
     }

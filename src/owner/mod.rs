@@ -1,10 +1,10 @@
-//! The owner's side of a user: it speaks for the ledger, and decides nothing.
+//! The owner's side of a user: connects the ledger to the user's connections. The ledger makes all delivery decisions.
 //!
-//! The [`user`] actor is the only one who proposes commands for that user, and the only one who speaks to that user's connections, on whichever nodes they are. The
-//! [`registry`] finds users, starts them, and lets the idle ones go; each has a [`mailbox`]. What a connection is told goes through an [`edge_sender`]: the edge
-//! implements it for its own connections, and a [`session_message`] carries it over a link.
+//! Start with the [`user`] actor. It alone proposes a user's commands and sends to that user's connections, on any
+//! node. The [`registry`] finds and starts actors and removes idle ones. Each actor has a [`mailbox`]. Messages to a
+//! connection go through an [`edge_sender`], either directly to the local edge or as a [`session_message`] over a link.
 //!
-//! Nothing here knows a socket, or imports anything of the edge.
+//! This module does not use sockets or import from `edge`.
 
 pub mod limits;
 pub mod session_message;

@@ -1,5 +1,6 @@
-//! Short memories of a user's actor: what was confirmed as settled, to catch the ledger breaking the promise, and which notices wait for their `seen`, so that each is counted once.
-//! They decide nothing.
+//! A user actor's record of recent events, used only for monitoring.
+//!
+//! Settled keys reveal a redelivery by the ledger. Pending notices ensure that each `seen` is counted once.
 
 use std::collections::VecDeque;
 
@@ -8,17 +9,17 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::Confirm;
 
-/// Keys, and notices.
+/// Maximum length of each list.
 const REMEMBERED_MAX: usize = 64;
 
-/// The last keys that were confirmed as settled, and the device whose ack was answered.
+/// The keys most recently confirmed as settled, each with the device that got the confirm.
 #[derive(Debug, Default)]
 pub struct RecentlySettled {
     keys: VecDeque<(WindowId, EngagementId, DeviceId)>,
 }
 
 impl RecentlySettled {
-    /// Notes a confirm that was sent to a device.
+    /// Records a confirm that was sent to a device.
     pub fn confirmed(&mut self, confirm: &Confirm, device: &DeviceId) {
         if !confirm.state.is_settled() {
             return;
@@ -29,21 +30,21 @@ impl RecentlySettled {
         self.keys.push_back((confirm.window, confirm.id.clone(), device.clone()));
     }
 
-    /// Whether an offer to a device is of a key that was confirmed as settled.
+    /// Whether `offer` would redeliver a key that was confirmed as settled.
     pub fn forbids(&self, offer: &Offer, device: &DeviceId) -> bool {
         let is_same = |settled_on: &DeviceId| offer.scope == Scope::User || settled_on == device;
         self.keys.iter().any(|(window, id, settled_on)| *window == offer.window && *id == offer.id && is_same(settled_on))
     }
 }
 
-/// The last notices that wait for their `seen`.
+/// The most recent notices that await a `seen`.
 #[derive(Debug, Default)]
 pub struct UnseenNotices {
     unseen: VecDeque<(EngagementId, DeviceId)>,
 }
 
 impl UnseenNotices {
-    /// Notes that one was sent. The same id sent again is one more to be seen.
+    /// Records a sent notice. Sending the same ID again adds another entry.
     pub fn sent(&mut self, id: EngagementId, device: DeviceId) {
         if self.unseen.len() >= REMEMBERED_MAX {
             self.unseen.pop_front();
@@ -51,7 +52,7 @@ impl UnseenNotices {
         self.unseen.push_back((id, device));
     }
 
-    /// Whether this is the first word of it.
+    /// Removes a pending notice. Returns `false` if there was none.
     pub fn seen(&mut self, id: &EngagementId, device: &DeviceId) -> bool {
         match self.unseen.iter().position(|(unseen, sent_to)| unseen == id && sent_to == device) {
             Some(at) => self.unseen.remove(at).is_some(),
@@ -65,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_notice_is_seen_once_per_device() {
+    fn notice_is_seen_once_per_device() {
         let (id, phone, laptop) =
             (EngagementId::parse("flash").unwrap(), DeviceId::parse("phone").unwrap(), DeviceId::parse("laptop").unwrap());
         let mut notices = UnseenNotices::default();

@@ -1,5 +1,6 @@
-//! Finds the actor of a user, starts it where there is none, and lets it go when it is idle: without ever losing a message or having two of them. No
-//! guard of the map leaves this file.
+//! Finds a user's actor, starts it on demand and removes it when it is idle.
+//!
+//! No message is lost, and a user never has two actors. Map guards never leave this file.
 
 use actix::dev::channel::channel;
 use actix::{Addr, Context};
@@ -32,35 +33,35 @@ use crate::ports::session::{DeviceMessage, Item, ToOwner};
 use crate::ports::{CarryOut, Propose, Read};
 use crate::telemetry::names;
 
-/// How often a message is sent to a new actor, when the last one died under it.
+/// How many times a message is tried if actors keep dying before they receive it.
 const ATTEMPTS_MAX: usize = 4;
 
-/// What all user actors share.
+/// State shared by all user actors.
 pub struct Shared {
     pub propose: Arc<dyn Propose>,
     /// The ledgers that this node owns.
     pub read: Arc<dyn Read>,
-    /// Asked for the shards of users only.
+    /// Used only to map users to shards.
     pub owners: Arc<dyn Owners>,
     pub limits: Arc<Limits>,
-    /// What this node owns.
     pub terms: OwnedShards,
-    /// The way to all users, whoever owns them: for what is led on to another id.
+    /// Forwards commands for a merged ID to the user that it was merged into.
     pub everyone: ClusterUsers,
 }
 
-/// The way to the users of the whole cluster. It is made after the actors; weak, since it leads to them too.
+/// A handle to the users of the whole cluster. It is set after the registry is built, and is weak because it refers
+/// back to the registry.
 #[derive(Default)]
 pub struct ClusterUsers(OnceLock<Weak<dyn Users>>);
 
 impl ClusterUsers {
-    /// From now on it is this one.
+    /// Sets the handle.
     pub fn lead_to(&self, users: &Arc<dyn Users>) {
-        // A second one would be the same.
+        // Later calls would pass the same value.
         self.0.get_or_init(|| Arc::downgrade(users));
     }
 
-    /// None before there is one, and when the node ends.
+    /// Returns `None` before the handle is set and during shutdown.
     #[must_use]
     pub fn users(&self) -> Option<Arc<dyn Users>> {
         self.0.get()?.upgrade()
@@ -72,53 +73,55 @@ pub struct Registry {
     shared: Arc<Shared>,
     mailboxes: DashMap<UserId, Arc<Mailbox>>,
     count: AtomicUsize,
-    /// Where actors are put: the threads of the HTTP workers.
-    places: RwLock<Vec<(ThreadId, Arc<dyn ActorThread>)>>,
+    /// The threads that run actors: those of the HTTP workers.
+    threads: RwLock<Vec<(ThreadId, Arc<dyn ActorThread>)>>,
     me: Weak<Registry>,
 }
 
 impl Registry {
-    /// An empty one.
     #[must_use]
     pub fn new(shared: Shared) -> Arc<Registry> {
         Arc::new_cyclic(|me| Registry {
             shared: Arc::new(shared),
             mailboxes: DashMap::new(),
             count: AtomicUsize::new(0),
-            places: RwLock::default(),
+            threads: RwLock::default(),
             me: me.clone(),
         })
     }
 
-    /// Puts actors on this thread too. Called by each HTTP worker as it starts, from its application factory, with `Arbiter::current()`. Without any, an actor
-    /// starts on the thread that needs it.
+    /// Registers the current thread for running actors.
+    ///
+    /// Each HTTP worker calls this from its application factory with `Arbiter::current()`. If no thread is registered,
+    /// an actor starts on the thread that first needs it.
     pub fn place(&self, place: impl ActorThread + 'static) {
-        self.places.write().unwrap_or_else(PoisonError::into_inner).push((thread::current().id(), Arc::new(place)));
+        self.threads.write().unwrap_or_else(PoisonError::into_inner).push((thread::current().id(), Arc::new(place)));
     }
 
-    /// Where what is said to a merged id is led on.
+    /// Sets where commands for merged IDs are forwarded.
     pub fn lead_to(&self, everyone: &Arc<dyn Users>) {
         self.shared.everyone.lead_to(everyone);
     }
 
-    /// The way to all users, whoever owns them; see [`ClusterUsers::users`].
+    /// Returns the users of the whole cluster. See [`ClusterUsers::users`].
     #[must_use]
     pub fn everyone(&self) -> Option<Arc<dyn Users>> {
         self.shared.everyone.users()
     }
 
-    /// How many actors live.
+    /// Returns the number of live actors.
     #[must_use]
     pub fn actor_count(&self) -> usize {
         self.count.load(Relaxed)
     }
 
-    /// Takes what an edge says. `sender` leads back to a connection that is to be attached.
+    /// Handles a message from an edge. `sender` supplies the return path for an attach.
     ///
     /// # Errors
-    /// What to say to the connection, when it can't be taken. (Not said here: the edge may be this thread.)
+    /// The items to send to the connection if the message is rejected. They are returned instead of sent because the
+    /// edge may be running on this thread.
     pub fn take(&self, node: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
-        let Some(term) = self.reign_over(message.user()).1 else { return void(&message) };
+        let Some(term) = self.reign_over(message.user()).1 else { return not_owned(&message) };
         match message {
             ToOwner::Attach { user, attempt, attach, said } => {
                 let arrival = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said };
@@ -141,38 +144,38 @@ impl Registry {
         }
     }
 
-    /// The link to a node broke: all that it holds is on a lease, until it attaches it anew. Looks at every actor: not for a thread that must not be held up.
+    /// Starts the lease of every connection on `node` after its link broke. The lease runs until the connection
+    /// re-attaches. Scans all actors, so do not call this on a latency-sensitive thread.
     pub fn edge_lost(&self, node: NodeId) {
         for mailbox in self.mailboxes.iter().filter(|mailbox| mailbox.may_have_edge(node) && !mutant!(LostEdgeKeepsAll)) {
             mailbox.send(ToUser::EdgeLost(node));
         }
     }
 
-    /// The shard of a user, and the term in which it is owned here, if it is.
+    /// Returns a user's shard and, if this node owns it, the term.
     #[must_use]
     pub fn reign_over(&self, user: &UserId) -> (ShardId, Option<u64>) {
         let shard = self.shared.owners.shard_of(user);
         (shard, self.shared.terms.of(shard))
     }
 
-    /// The bounds of the room.
     #[must_use]
     pub fn limits(&self) -> Arc<Limits> {
         Arc::clone(&self.shared.limits)
     }
 
-    /// Whether all that was sent to a user's actor has been taken.
+    /// Whether the user's mailbox is empty.
     #[cfg(test)]
     pub fn nobody_waits_for(&self, user: &UserId) -> bool {
         self.mailboxes.get(user).is_none_or(|mailbox| mailbox.nobody_waits())
     }
 
-    /// Takes an idle actor out, unless something waits for it. Only then may it stop.
-    pub(super) fn let_go(&self, user: &UserId, mailbox: &Arc<Mailbox>) -> bool {
+    /// Removes an idle actor if its mailbox is empty. The actor may stop only if this returns `true`.
+    pub(super) fn remove_idle(&self, user: &UserId, mailbox: &Arc<Mailbox>) -> bool {
         self.remove_if(user, |entry| Arc::ptr_eq(entry, mailbox) && mailbox.nobody_waits())
     }
 
-    /// Without an actor, there is nothing that it could change.
+    /// Sends to an existing actor. Without an actor the message would have no effect.
     fn try_tell(&self, user: &UserId, message: ToUser) -> Result<(), Vec<Item>> {
         match self.if_live(user, message, Mailbox::try_send) {
             Ok(()) | Err(NotSent::Gone(_)) => Ok(()),
@@ -180,11 +183,11 @@ impl Registry {
         }
     }
 
-    /// Whether the last owner knew devices of a user that are not attached here yet: their edges hear of the new owner when everybody does. Who has not come after a while,
-    /// has gone.
+    /// Whether devices known to the previous owner have yet to re-attach here. All edges learn of a new owner at about
+    /// the same time, so a device that has not re-attached after a short while is gone.
     async fn waits_for_devices_of(&self, user: &UserId) -> Result<bool, CallError> {
         let owned_for_ms = self.shared.terms.age_ms(self.shared.owners.shard_of(user)).ok_or(CallError::Unavailable)?;
-        // Half of what a call may take: so there is an answer in time, whoever comes.
+        // Wait for at most half the request timeout, so that the caller always gets a response in time.
         if owned_for_ms >= self.shared.limits.request_timeout_ms / 2 {
             return Ok(false);
         }
@@ -196,7 +199,7 @@ impl Registry {
         self.start_and(user, message, Mailbox::try_send)
     }
 
-    /// Sends what must not be refused.
+    /// Sends a message that must not be rejected.
     fn insist(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
         self.start_and(user, message, Mailbox::insist)
     }
@@ -209,19 +212,20 @@ impl Registry {
                 Err(NotSent::Full(_)) => return Err(CallError::Overloaded),
                 Err(NotSent::Gone(back)) => message = back,
             }
-            // Beside its first connection, offers, acks and confirms wake no further thread. Connections are dealt out evenly; calls may all come over one.
+            // Run the actor on the thread of its first connection, so that offers, acks and confirms wake no other
+            // thread. Connections are spread evenly over threads, but all calls may arrive on one connection.
             let beside = matches!(message, ToUser::Attach(_)).then(|| thread::current().id());
             self.start(user, beside)?;
         }
         Err(CallError::Unavailable)
     }
 
-    /// Counts the message under the guard of the entry, so that the actor cannot leave in between.
+    /// Sends while holding the entry's guard, so that the actor cannot be removed in between.
     fn if_live(&self, user: &UserId, message: ToUser, how: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), NotSent> {
         let Some(mailbox) = self.mailboxes.get(user) else { return Err(NotSent::Gone(message)) };
         match how(&mailbox, message) {
             Err(NotSent::Gone(back)) => {
-                // It died (a panic, or its thread is gone) without leaving.
+                // The actor died without deregistering: it panicked or its thread exited.
                 let dead = Arc::clone(&mailbox);
                 drop(mailbox);
                 self.remove_if(user, |entry| Arc::ptr_eq(entry, &dead));
@@ -244,9 +248,9 @@ impl Registry {
         if self.count.load(Relaxed) >= self.shared.limits.actors_max {
             return Err(CallError::Overloaded);
         }
-        let place = self.place_of(user, beside).ok_or(CallError::Unavailable)?;
+        let place = self.thread_for(user, beside).ok_or(CallError::Unavailable)?;
         if let Entry::Vacant(vacant) = self.mailboxes.entry(user.clone()) {
-            // 0: no bound by actix: [`Mailbox`] has one.
+            // 0 disables actix's limit. `Mailbox` enforces its own.
             let (sender, receiver) = channel::<User>(0);
             let shard = self.shared.owners.shard_of(user);
             let mailbox = Arc::new(Mailbox::new(shard, Addr::new(sender), self.shared.limits.user_queue_max));
@@ -262,10 +266,10 @@ impl Registry {
         Ok(())
     }
 
-    /// The thread `beside`, if it takes actors; else one by the hash of the user.
-    fn place_of(&self, user: &UserId, beside: Option<ThreadId>) -> Option<Arc<dyn ActorThread>> {
-        let places = self.places.read().unwrap_or_else(PoisonError::into_inner);
-        let alive: Vec<_> = places.iter().filter(|(_, place)| place.is_alive()).collect();
+    /// Returns the thread `beside` if it is registered, otherwise a thread chosen by the hash of the user.
+    fn thread_for(&self, user: &UserId, beside: Option<ThreadId>) -> Option<Arc<dyn ActorThread>> {
+        let threads = self.threads.read().unwrap_or_else(PoisonError::into_inner);
+        let alive: Vec<_> = threads.iter().filter(|(_, place)| place.is_alive()).collect();
         if alive.is_empty() {
             return Arbiter::try_current().map(|here| Arc::new(here) as Arc<dyn ActorThread>);
         }
@@ -278,7 +282,7 @@ impl Registry {
 #[async_trait]
 impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        // The shard's own commands are not for callers.
+        // Shard commands must use `call_shard`.
         let Some(user) = command.user().cloned() else { return Err(CallError::Unavailable) };
         let (answer, answered) = oneshot::channel();
         self.send(&user, ToUser::Call(Box::new(Call { command, answer })))?;
@@ -287,12 +291,12 @@ impl Users for Registry {
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
         let (answer, answered) = oneshot::channel();
-        // Whoever asked may have gone.
+        // The caller may be gone.
         self.shared.propose.propose_to(shard, command, Box::new(|result| drop(answer.send(result))));
         answered.await.map_or(Err(CallError::Unknown), |result| result.map_err(CallError::from))
     }
 
-    /// A user without an actor has no devices, unless the shard was taken over just now.
+    /// A user without an actor has no connected devices, except just after a takeover.
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
         if self.waits_for_devices_of(&user).await? {
             return Err(CallError::Unavailable);
@@ -332,12 +336,12 @@ impl CarryOut for Registry {
     }
 }
 
-/// What to say where the shard is not owned. That a connection has gone means nothing here; all else is for the next owner.
-fn void(message: &ToOwner) -> Result<(), Vec<Item>> {
+/// The response when this node does not own the shard. `Gone` is ignored. Other messages must go to the next owner.
+fn not_owned(message: &ToOwner) -> Result<(), Vec<Item>> {
     if matches!(message, ToOwner::Gone { .. }) { Ok(()) } else { Err(vec![Item::NotNow]) }
 }
 
-/// What to say where too much waits. Whether a device can be seen must not get lost: then its edge tells all anew.
+/// The response when the mailbox is full. A visibility change must not be lost, so it triggers a re-attach.
 fn not_taken(said: &[DeviceMessage]) -> Vec<Item> {
     let mut items = Vec::new();
     for said in said {
@@ -349,17 +353,16 @@ fn not_taken(said: &[DeviceMessage]) -> Vec<Item> {
     items
 }
 
-/// A thread that takes actors.
+/// A thread that runs actors.
 pub trait ActorThread: Send + Sync {
-    /// Runs `start` there soon, on an executor for local tasks; drops it where the thread is gone.
+    /// Schedules `start` on the thread's local executor, or drops it if the thread has exited.
     fn start(&self, start: Box<dyn FnOnce() + Send>);
-    /// Whether the thread is still there.
     fn is_alive(&self) -> bool;
 }
 
 impl ActorThread for ArbiterHandle {
     fn start(&self, start: Box<dyn FnOnce() + Send>) {
-        // Where the thread is gone, the actor's mailbox is dropped with what it captured, and who sends to it starts another.
+        // If the thread has exited, dropping the closure closes the mailbox, and the next sender starts a new actor.
         let _ = self.spawn_fn(start);
     }
 
@@ -368,31 +371,31 @@ impl ActorThread for ArbiterHandle {
     }
 }
 
-/// See the head of the file.
+/// The shards that this node owns, with their terms.
 #[derive(Debug)]
 pub struct OwnedShards {
-    /// By shard; 0: not owned here. Terms of owners begin at 1.
+    /// Indexed by shard. 0 means not owned, since an owner's term is at least 1.
     terms: Box<[AtomicU64]>,
-    /// Since when, in monotonic ms.
+    /// When ownership began, in monotonic ms.
     since_ms: Box<[AtomicU64]>,
 }
 
 impl OwnedShards {
-    /// Of so many shards, none of them owned.
+    /// Creates the table with no shard owned.
     #[must_use]
     pub fn new(shard_count: u16) -> OwnedShards {
         let zeros = || (0..shard_count).map(|_| AtomicU64::new(0)).collect();
         OwnedShards { terms: zeros(), since_ms: zeros() }
     }
 
-    /// The term in which this node owns the shard, if it does.
+    /// Returns the term in which this node owns the shard, if it does.
     #[must_use]
     pub fn of(&self, shard: ShardId) -> Option<u64> {
         let term = self.terms.get(usize::from(shard.0))?.load(Ordering::Acquire);
         (term > 0).then_some(term)
     }
 
-    /// For how long this node has owned the shard, if it does.
+    /// Returns how long this node has owned the shard, if it does.
     #[must_use]
     pub fn age_ms(&self, shard: ShardId) -> Option<u64> {
         self.of(shard)?;
@@ -400,7 +403,6 @@ impl OwnedShards {
         Some(clock::monotonic_ms().saturating_sub(since_ms))
     }
 
-    /// This node owns the shard.
     pub fn own(&self, shard: ShardId, term: u64) {
         if let Some(since_ms) = self.since_ms.get(usize::from(shard.0)) {
             since_ms.store(clock::monotonic_ms(), Ordering::Relaxed);
@@ -408,7 +410,6 @@ impl OwnedShards {
         self.set(shard, term);
     }
 
-    /// It does not any more.
     pub fn disown(&self, shard: ShardId) {
         self.set(shard, 0);
     }

@@ -1,10 +1,10 @@
-//! What edges and owners say to each other, as bytes on a link: a version, then the words. Knows nothing of links.
+//! Wire encoding of the messages between edges and owners: a version byte followed by a postcard body.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ports::session::{ToEdge, ToOwner};
 
-/// The first byte of every message. A node refuses a version that it does not know.
+/// The first byte of every message. A node rejects unknown versions.
 const VERSION: u8 = 1;
 
 /// One message between an edge and an owner.
@@ -12,36 +12,36 @@ const VERSION: u8 = 1;
 pub enum SessionMessage {
     ToOwner(ToOwner),
     ToEdge(ToEdge),
-    /// The same as the first, with the time at which it was sent, by the monotonic clock of the sender: what the words say of time is older by what they were held up on their way.
+    /// `ToOwner` with the sender's monotonic send time, so that the receiver can add the transit delay to the age of a
+    /// hello.
     ToOwnerAt {
         sent_at_ms: u64,
         message: ToOwner,
     },
 }
 
-/// Why bytes are no session message.
+/// Why a session message could not be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotReadable {
-    #[error("a session message of version {0} can't be read; hint: bring all nodes to one release")]
+    #[error("unsupported session message version {0}; hint: run the same release on all nodes")]
     Version(u8),
-    #[error("a session message is damaged")]
+    #[error("malformed session message")]
     Damaged,
 }
 
 impl SessionMessage {
-    /// As bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![VERSION]).expect("invariant: words have a form in bytes")
+        postcard::to_extend(self, vec![VERSION]).expect("invariant: session messages are serializable")
     }
 
-    /// Reads what [`SessionMessage::encode`] wrote.
+    /// Decodes the output of [`SessionMessage::encode`].
     ///
     /// # Errors
     /// [`NotReadable`].
     pub fn decode(bytes: &[u8]) -> Result<SessionMessage, NotReadable> {
         match bytes.split_first() {
-            Some((&VERSION, words)) => postcard::from_bytes(words).map_err(|_| NotReadable::Damaged),
+            Some((&VERSION, body)) => postcard::from_bytes(body).map_err(|_| NotReadable::Damaged),
             Some((&other, _)) => Err(NotReadable::Version(other)),
             None => Err(NotReadable::Damaged),
         }
@@ -58,7 +58,7 @@ mod tests {
     use crate::ports::session::{Attempt, DeviceMessage, Item};
 
     #[test]
-    fn a_letter_is_read_as_it_was_written_and_nothing_else_is() {
+    fn message_round_trips_and_rejects_corruption() {
         let attempt = Attempt { connection: connection(1), number: 2 };
         let mut with_data = ack("a");
         with_data.data = Some(Payload("{\"a\":1}".into()));
@@ -75,9 +75,9 @@ mod tests {
         ];
         let to_edge = ToEdge { attempt, shard: ShardId(3), term: 4, items };
         let dated = SessionMessage::ToOwnerAt { sent_at_ms: 1_790_000_000_000, message: to_owner.clone() };
-        for letter in [SessionMessage::ToOwner(to_owner), SessionMessage::ToEdge(to_edge), dated] {
-            let bytes = letter.encode();
-            assert_eq!(SessionMessage::decode(&bytes).unwrap(), letter);
+        for message in [SessionMessage::ToOwner(to_owner), SessionMessage::ToEdge(to_edge), dated] {
+            let bytes = message.encode();
+            assert_eq!(SessionMessage::decode(&bytes).unwrap(), message);
             for cut in 0..bytes.len() {
                 assert!(SessionMessage::decode(&bytes[..cut]).is_err());
             }

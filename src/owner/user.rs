@@ -1,8 +1,10 @@
-//! The actor of one user, on the node that owns the user: the only one who proposes commands for the user and the only one who speaks for the ledger to the user's
-//! connections, on whichever nodes they are. It hands commands on in order, a bounded number at a time; says each answer to who asked, then carries the effects out,
-//! before it looks at anything else. It decides nothing.
+//! The actor of one user, on the node that owns the user.
 //!
-//! [`asks`] is what comes in, [`answers`] what the ledger says to it, [`effects`] what the connections are told.
+//! It alone proposes the user's commands and relays ledger results to the user's connections, on any node. It proposes
+//! commands in order, with a limit on the number in flight. For each result it responds to the requester and then runs
+//! the effects, before it handles another message.
+//!
+//! `asks` handles incoming requests, `answers` handles ledger results, and `effects` sends to connections.
 
 mod asks;
 mod answers;
@@ -28,33 +30,33 @@ use crate::ledger::{Applied, Command};
 use crate::ports::ProposeError;
 use crate::traces::Commit;
 
-/// The first wait before the ledger is told again what it must know; it doubles with each try.
+/// Initial delay before retrying a command that the ledger must receive. Doubles with each retry.
 const RETRY_MS: u64 = 100;
 const RETRY_MAX_MS: u64 = 5_000;
-/// By then, a link that is up has had room.
+/// After this many retries, a link that is up will have had free capacity.
 const SENT_BACK_TRIES_MAX: u32 = 12;
 
-/// See the head of the file.
+/// The actor of one user.
 pub struct User {
     user: UserId,
     mailbox: Arc<Mailbox>,
     registry: Weak<Registry>,
     shared: Arc<Shared>,
     attached: AttachedConnections,
-    /// Counts how often the shard was lost. What was proposed before means nothing to who is connected after.
-    reign: u32,
-    /// Connections whose edges must ask anew, and could not be told yet.
-    unheard: Vec<SentBack>,
-    /// Commands that wait to be proposed. What comes from outside is refused past `user_queue_max`; what the ledger must know (one command for each connection that
-    /// ended or changed) goes past it.
+    /// Incremented whenever the shard is lost. Results from an earlier epoch do not affect current connections.
+    epoch: u32,
+    /// Re-attach requests that could not be sent yet.
+    unsent_reattaches: Vec<SentBack>,
+    /// Commands waiting to be proposed. External requests are rejected above `user_queue_max`. Commands that the ledger
+    /// must receive (one per connection that ended or changed visibility) may exceed it.
     queue: VecDeque<Work>,
-    /// Commands of this reign that are proposed and not answered. Invariant: at most `user_in_flight_max`.
+    /// Commands of this epoch that await a result. Invariant: at most `user_in_flight_max`.
     in_flight: usize,
-    /// What waits to be told again.
+    /// Number of scheduled retries.
     retries: usize,
     settled: RecentlySettled,
     notices: UnseenNotices,
-    /// Ledger time of the last answer.
+    /// Ledger time of the last result.
     last_at: LedgerTime,
     has_timer: bool,
     was_touched: bool,
@@ -83,7 +85,7 @@ impl Handler<ToUser> for User {
             ToUser::Effects(effects) => {
                 let mut step = Step::default();
                 self.carry_out(&mut step, effects);
-                self.speak(step);
+                self.send_step(step);
             }
             ToUser::Notice(notice) => self.notice(*notice),
             ToUser::Posted { device, said } => self.posted(&device, said),
@@ -91,14 +93,13 @@ impl Handler<ToUser> for User {
             ToUser::Disowned => self.disowned(),
             ToUser::EdgeLost(node) => self.edge_lost(node),
         }
-        self.repeat_unheard(context);
+        self.retry_reattaches(context);
         self.propose_waiting();
         self.leave_when_idle(context);
     }
 }
 
 impl User {
-    /// An actor that has heard nothing yet.
     pub fn new(user: UserId, mailbox: Arc<Mailbox>, registry: Weak<Registry>, shared: Arc<Shared>) -> User {
         User {
             user,
@@ -106,8 +107,8 @@ impl User {
             registry,
             shared,
             attached: AttachedConnections::default(),
-            reign: 0,
-            unheard: Vec::new(),
+            epoch: 0,
+            unsent_reattaches: Vec::new(),
             queue: VecDeque::new(),
             in_flight: 0,
             retries: 0,
@@ -126,30 +127,30 @@ impl User {
     fn propose_waiting(&mut self) {
         while self.in_flight < self.shared.limits.user_in_flight_max {
             let Some(Work { command, asker }) = self.queue.pop_front() else {
-                // An idle user keeps no memory for it.
+                // Free the buffer so that an idle user holds no memory for it.
                 self.queue = VecDeque::new();
                 return;
             };
             self.in_flight += 1;
-            let errand = ReplyGuard::new(Arc::clone(&self.mailbox), self.reign, asker);
+            let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, asker);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
                 if let (Some(commit), Ok(applied)) = (commit, &result) {
                     commit.end(applied);
                 }
-                errand.done(result);
+                guard.done(result);
             };
             self.shared.propose.propose(command, Box::new(done));
         }
     }
 
-    /// Tells the ledger that a connection ended.
+    /// Queues the command that detaches a connection.
     fn tell_gone(&mut self, device: DeviceId, connection: ConnectionId, departure: Departure, tries: u32) {
         let command = Command::Detach { user: self.user.clone(), device: device.clone(), connection, departure };
         self.queue.push_back(Work { command, asker: ReplyTo::Gone { device, connection, departure, tries } });
     }
 
-    /// Tells the ledger what a device last said of itself.
+    /// Queues a command with the device's latest visibility.
     fn tell_visible(&mut self, connection: ConnectionId, tries: u32) {
         let Some(attached) = self.attached.get(connection) else { return };
         let visibility = attached.visibility;
@@ -157,14 +158,14 @@ impl User {
         self.queue.push_back(Work { command, asker: ReplyTo::Visible { connection, visibility, tries } });
     }
 
-    /// Tells it again after a while.
+    /// Retries a failed detach or visibility command after a backoff.
     fn tell_again(&mut self, asker: ReplyTo, context: &mut Context<Self>) {
         let tries = match &asker {
             ReplyTo::Gone { tries, .. } | ReplyTo::Visible { tries, .. } => *tries,
             _ => return,
         };
         self.later(tries, context, move |user| match asker {
-            // Attached again meanwhile, it is not lost: the ledger has heard of it since.
+            // The connection has re-attached since, so the ledger must not mark it as lost.
             ReplyTo::Gone { connection, departure: Departure::Lost, .. } if user.attached.get(connection).is_some() => {}
             ReplyTo::Gone { device, connection, departure, tries } => user.tell_gone(device, connection, departure, tries + 1),
             ReplyTo::Visible { connection, tries, .. } => user.tell_visible(connection, tries + 1),
@@ -172,27 +173,28 @@ impl User {
         });
     }
 
-    /// Does something after a while, which is longer after more tries; not, if the shard is lost meanwhile.
+    /// Runs `act` after an exponential backoff, unless the shard is lost first.
     fn later(&mut self, tries: u32, context: &mut Context<Self>, act: impl FnOnce(&mut User) + 'static) {
-        let reign = self.reign;
+        let epoch = self.epoch;
         self.retries += 1;
         let wait_ms = RETRY_MS.saturating_mul(1 << tries.min(10)).min(RETRY_MAX_MS);
         context.run_later(Duration::from_millis(wait_ms), move |user, context| {
-            if user.reign == reign {
+            if user.epoch == epoch {
                 user.retries -= 1;
                 act(user);
-                user.repeat_unheard(context);
+                user.retry_reattaches(context);
             }
             user.propose_waiting();
             user.leave_when_idle(context);
         });
     }
 
-    /// An edge whose link is full does not know that it missed something: it is told until it has heard. One whose link is down will find out by itself.
-    fn repeat_unheard(&mut self, context: &mut Context<Self>) {
-        for back in std::mem::take(&mut self.unheard) {
+    /// Retries re-attach requests. An edge whose link is full does not know that it missed a message. An edge whose
+    /// link is down re-attaches without being asked.
+    fn retry_reattaches(&mut self, context: &mut Context<Self>) {
+        for back in std::mem::take(&mut self.unsent_reattaches) {
             if back.tries() <= SENT_BACK_TRIES_MAX {
-                self.later(back.tries(), context, move |user| user.unheard.extend(back.tell()));
+                self.later(back.tries(), context, move |user| user.unsent_reattaches.extend(back.tell()));
             }
         }
     }
@@ -201,7 +203,7 @@ impl User {
         self.attached.is_empty() && self.queue.is_empty() && self.in_flight == 0 && self.retries == 0
     }
 
-    /// Leaves after a while without anything to do; stops only when the registry has let go, so that nothing can be sent to it any more.
+    /// Stops the actor after the idle timeout, but only once the registry has removed it and no sender can reach it.
     fn leave_when_idle(&mut self, context: &mut Context<Self>) {
         if self.has_timer || !self.is_idle() {
             return;
@@ -211,7 +213,7 @@ impl User {
         context.run_later(idle_for, |user, context| {
             user.has_timer = false;
             let may_leave = user.is_idle() && !user.was_touched;
-            if may_leave && user.registry.upgrade().is_none_or(|registry| registry.let_go(&user.user, &user.mailbox)) {
+            if may_leave && user.registry.upgrade().is_none_or(|registry| registry.remove_idle(&user.user, &user.mailbox)) {
                 context.stop();
             } else {
                 user.leave_when_idle(context);

@@ -1,4 +1,4 @@
-//! What a user's actor is told, and what it does about it: messages in, commands out, and for each command who asked.
+//! The messages that a user actor receives, the commands it proposes, and the recipients of their results.
 
 use actix::Message;
 use std::sync::Arc;
@@ -22,36 +22,35 @@ use crate::ports::session::{Attempt, DeviceMessage, Item};
 pub enum ToUser {
     /// An edge asks to attach a connection.
     Attach(Box<AttachRequest>),
-    /// A connected device said these things, in one frame.
+    /// Messages from one frame of a connected device.
     Said { attempt: Attempt, said: Vec<DeviceMessage> },
     /// A connection ended.
     Gone { device: DeviceId, attempt: Attempt, departure: Departure },
-    /// A caller has a command for this user.
+    /// A command from a caller.
     Call(Box<Call>),
-    /// The ledger answered.
+    /// The result of a proposed command.
     Decided(Box<Decided>),
-    /// Effects that nobody here asked for.
+    /// Effects that no command of this actor caused.
     Effects(Vec<Effect>),
     /// A fire-and-forget engagement.
     Notice(Box<Notice>),
-    /// A device said these things without its connection.
+    /// Messages that a device posted outside its connection.
     Posted { device: DeviceId, said: Vec<DeviceMessage> },
-    /// A device renewed its token without its connection, which is to be told this.
+    /// A device posted a new token. `item` is forwarded to its connection.
     Renew { device: DeviceId, item: Item },
-    /// This node does not own the shard any more.
+    /// This node no longer owns the shard.
     Disowned,
-    /// The link to this node broke: its connections are on a lease.
+    /// The link to a node broke. That node's connections start their lease.
     EdgeLost(NodeId),
 }
 
-/// A connection that is to be attached.
+/// A request to attach a connection.
 pub struct AttachRequest {
-    /// The node that holds it.
+    /// The node that holds the socket.
     pub node: NodeId,
     pub sender: Arc<dyn EdgeSender>,
-    /// The term in which its shard was owned when it came.
+    /// The term in which this node owned the shard when the request arrived.
     pub term: u64,
-    /// Which attach of the connection it is.
     pub attempt: u32,
     pub attach: Attach,
     pub said: Vec<DeviceMessage>,
@@ -63,7 +62,7 @@ impl std::fmt::Debug for AttachRequest {
     }
 }
 
-/// A command of a caller who waits for the answer.
+/// A command whose caller waits for the result.
 #[derive(Debug)]
 pub struct Call {
     pub command: Command,
@@ -76,34 +75,34 @@ pub struct Notice {
     pub id: EngagementId,
     pub payload: Payload,
     pub targets: Targets,
-    /// To how many devices it was sent.
+    /// Receives the number of devices that the notice was sent to.
     pub answer: oneshot::Sender<Result<u32, CallError>>,
 }
 
-/// A command on its way to the ledger.
+/// A command waiting to be proposed.
 #[derive(Debug)]
 pub struct Work {
     pub command: Command,
     pub asker: ReplyTo,
 }
 
-/// The ledger's answer to a command.
+/// The result of a proposed command.
 #[derive(Debug)]
 pub struct Decided {
-    /// In which reign over the shard it was proposed, as the actor counts them.
+    /// The actor's ownership epoch when the command was proposed.
     pub reign: u32,
     pub asker: ReplyTo,
     pub result: Result<Applied, ProposeError>,
 }
 
-/// Who asked, and how to answer.
+/// The recipient of a command's result.
 #[derive(Debug)]
 pub enum ReplyTo {
     Attach {
         attempt: Attempt,
         word: AttachNotice,
     },
-    /// A connected device that waits for the answer to what it numbered so.
+    /// A connected device that waits for the response to message `number`.
     Device {
         attempt: Attempt,
         device: DeviceId,
@@ -113,14 +112,14 @@ pub enum ReplyTo {
         device: Option<Poster>,
         answer: oneshot::Sender<Result<Applied, CallError>>,
     },
-    /// A connection that ended: the ledger must be told, however long it takes.
+    /// A connection that ended. Retried until the ledger has recorded it.
     Gone {
         device: DeviceId,
         connection: ConnectionId,
         departure: Departure,
         tries: u32,
     },
-    /// A device that shows or hides itself: the ledger must be told the last of it.
+    /// A visibility change. Retried until the ledger has the latest value.
     Visible {
         connection: ConnectionId,
         visibility: Visibility,
@@ -129,41 +128,41 @@ pub enum ReplyTo {
     Nobody,
 }
 
-/// What an edge is told when its attach was taken.
+/// The response that an edge gets for an accepted attach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttachNotice {
     Welcome,
     Resumed,
 }
 
-/// A device that acks or dismisses without its connection.
+/// A device that posted an ack or dismiss outside its connection.
 #[derive(Debug)]
 pub struct Poster {
     pub device: DeviceId,
     pub is_dismiss: bool,
 }
 
-/// Brings one answer of the ledger back to the actor, whatever happens: dropped unanswered, the result is not known.
+/// Ensures that the actor gets exactly one result per command. If dropped early, it reports [`ProposeError::Unknown`].
 pub struct ReplyGuard {
     mailbox: Arc<Mailbox>,
-    reign: u32,
+    epoch: u32,
     asker: Option<ReplyTo>,
 }
 
 impl ReplyGuard {
-    /// For a command that is proposed now.
-    pub fn new(mailbox: Arc<Mailbox>, reign: u32, asker: ReplyTo) -> ReplyGuard {
-        ReplyGuard { mailbox, reign, asker: Some(asker) }
+    /// Creates the guard for a command that is about to be proposed. `epoch` becomes [`Decided::reign`].
+    pub fn new(mailbox: Arc<Mailbox>, epoch: u32, asker: ReplyTo) -> ReplyGuard {
+        ReplyGuard { mailbox, epoch, asker: Some(asker) }
     }
 
-    /// Hands the result on. Called on any thread.
+    /// Sends the result to the actor. May be called on any thread.
     pub fn done(mut self, result: Result<Applied, ProposeError>) {
         self.report(result);
     }
 
     fn report(&mut self, result: Result<Applied, ProposeError>) {
         if let Some(asker) = self.asker.take() {
-            self.mailbox.send(ToUser::Decided(Box::new(Decided { reign: self.reign, asker, result })));
+            self.mailbox.send(ToUser::Decided(Box::new(Decided { reign: self.epoch, asker, result })));
         }
     }
 }
@@ -174,14 +173,14 @@ impl Drop for ReplyGuard {
     }
 }
 
-/// What is to be said.
+/// The items that one actor step sends, grouped by connection.
 #[derive(Debug, Default)]
 pub struct Step {
-    /// Few: one for each connection of a user that is concerned.
+    /// One part per affected connection.
     pub parts: Vec<Part>,
 }
 
-/// What one connection is told.
+/// The items for one connection.
 #[derive(Debug)]
 pub struct Part {
     pub connection: ConnectionId,
@@ -189,14 +188,14 @@ pub struct Part {
 }
 
 impl Part {
-    /// Whether the connection ends by it.
+    /// Whether the last item detaches the connection.
     pub fn is_end(&self) -> bool {
         self.items.last().is_some_and(is_end)
     }
 }
 
 impl Step {
-    /// Adds words; nothing follows an end.
+    /// Adds an item, unless an earlier item already detaches the connection.
     pub fn tell(&mut self, connection: ConnectionId, item: Item) {
         match self.parts.iter_mut().find(|part| part.connection == connection) {
             Some(part) if part.is_end() => {}

@@ -1,4 +1,4 @@
-//! The seam to the bytes of a shard, for a backup: what its owner has applied, as one snapshot.
+//! Exports a shard's applied state as a snapshot, for backups.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -6,22 +6,24 @@ use tokio::sync::mpsc;
 
 use crate::ledger::model::ids::ShardId;
 
-/// Why a shard can't be copied by this node now.
+/// Why this node cannot export a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupError {
-    /// Only the owner copies a shard, so that the copy holds everything that was confirmed.
+    /// Only the owner exports a shard, so that the snapshot includes everything that was confirmed.
     #[error("another node owns the shard")]
     NotOwner,
-    /// No leader, or no majority. Safe to try again.
-    #[error("the shard can't be read now; hint: try again in a second")]
+    /// The shard has no leader or no quorum. Safe to retry.
+    #[error("the shard is unavailable for reads; hint: try again in a second")]
     Unavailable,
 }
 
-/// Copies shards.
+/// Exports shards.
 #[async_trait]
 pub trait Backup: Send + Sync {
-    /// The snapshot of a shard that this node owns, piece by piece: it holds everything that was confirmed before the call. It has an end of its own, so that one
-    /// that was cut is told from a whole one. Whoever lets go of the receiver ends it.
+    /// Streams the snapshot of a shard that this node owns, in chunks.
+    ///
+    /// The snapshot includes everything confirmed before the call. It has an end marker, so truncation is detectable.
+    /// Dropping the receiver cancels the export.
     ///
     /// # Errors
     /// [`BackupError`].

@@ -1,4 +1,4 @@
-//! The seam to the users, for callers: commands and notices go in, whoever owns the user.
+//! Sends commands and notices to a user, on whichever node owns that user.
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
@@ -8,20 +8,20 @@ use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::{Applied, Command};
 
-/// Why a call to a user failed. All may be tried again, but for a notice, which is sent once.
+/// Why a call failed. Every call is safe to retry except a notice, which is not idempotent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CallError {
-    /// Not done: no leader, or no majority.
-    #[error("the user's shard has no leader or no majority")]
+    /// Not applied: the shard has no leader or no quorum.
+    #[error("the user's shard has no leader or no quorum")]
     Unavailable,
-    /// It may or may not have been done.
-    #[error("the user's shard lost its leader before it answered")]
+    /// The call may or may not have been applied.
+    #[error("the user's shard lost its leader before responding")]
     Unknown,
-    /// Not done: a queue on the way is full.
+    /// Not applied: a queue is full.
     #[error("the user's queue is full")]
     Overloaded,
-    /// Not done: members of the cluster would not understand it.
-    #[error("a member of the cluster runs an earlier version, which does not know this; hint: finish the upgrade")]
+    /// Not applied: some members do not support the command.
+    #[error("a cluster member runs an older version that does not support this request; hint: finish the upgrade")]
     TooNew,
 }
 
@@ -35,13 +35,13 @@ impl From<ProposeError> for CallError {
     }
 }
 
-/// The way to the users.
+/// Routes calls to users and shards.
 #[async_trait]
 pub trait Users: Send + Sync {
-    /// Hands a command to its user, and waits until it is applied and its effects are on their way.
+    /// Submits a user's command, and waits until it is applied and its effects are dispatched.
     async fn call(&self, command: Command) -> Result<Applied, CallError>;
-    /// Hands a command to a shard that is no user's, and waits until it is applied.
+    /// Submits a command that addresses a shard, and waits until it is applied.
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError>;
-    /// Sends a notice to the connected devices of a user, once, and tells to how many.
+    /// Sends a notice once to a user's connected devices. Returns the number of devices.
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError>;
 }

@@ -1,4 +1,4 @@
-//! The seam to what nodes measure: counters, times, links, memory, as of a moment, for whoever shows how a cluster does. Plain values, and names of nobody.
+//! Point-in-time node metrics for display: counters, latencies, links and memory. They contain no user IDs.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use super::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 
-/// What one node measures. What is counted is counted since its process began.
+/// The metrics of one node. Counters start at zero when the process starts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeFigures {
-    /// The node's own wall clock, ms since the epoch.
+    /// The node's wall clock, in ms since the epoch.
     pub at: u64,
-    /// Ms since its process began to measure, by its monotonic clock: what rates are made with. It begins anew with the process.
+    /// Monotonic uptime, used to compute rates. Resets when the process restarts.
     pub up_ms: u64,
     pub version: String,
     pub counts: Counts,
@@ -21,51 +21,51 @@ pub struct NodeFigures {
     /// Open client connections, by kind.
     pub connections: BTreeMap<String, u64>,
     pub links: Vec<LinkFigures>,
-    /// Those that it owns.
+    /// The shards that this node owns.
     pub shards: Vec<OwnedFigures>,
-    /// Groups that have failed for good here.
+    /// Raft groups that have failed permanently on this node.
     pub failed: Vec<ShardId>,
     pub memory_bytes: Option<u64>,
     pub open_files: Option<u64>,
-    /// What is free, and all there is, where the data lies; none in memory mode.
+    /// Space on the data directory's disk. `None` with in-memory storage.
     pub disk: Option<DiskFigures>,
     pub bounds: Bounds,
 }
 
-/// How often something happened.
+/// Event counters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
-    /// Publishes answered, by status.
+    /// Publishes, by response status.
     pub publishes: BTreeMap<String, u64>,
-    /// Acks and dismisses answered, by result.
+    /// Acks and dismisses, by result.
     pub acks: BTreeMap<String, u64>,
     pub offers: u64,
-    /// Refused by a rate or a cap, by its name.
+    /// Rejections by a rate or size limit, by the name of the limit.
     pub limited: BTreeMap<String, u64>,
-    /// Refused credentials, by kind.
+    /// Rejected credentials, by kind.
     pub refused: BTreeMap<String, u64>,
-    /// Refused peers, by reason.
+    /// Rejected peers, by reason.
     pub refused_peers: BTreeMap<String, u64>,
-    /// Connections that ended, by code.
+    /// Closed connections, by code.
     pub closed: BTreeMap<String, u64>,
-    /// Connections from which all was withdrawn, because no owner spoke for them in time.
+    /// Connections whose deliveries were withdrawn because their lease expired without an owner.
     pub leases_run_out: u64,
-    /// Offers of what was confirmed before: broken promises.
+    /// Offers of deliveries already confirmed as settled. Each is a violation of the delivery guarantee.
     pub redelivered: u64,
 }
 
-/// How long something took: for each bound of the buckets that `telemetry` sets, how often it took up to that long and longer than the bound before; last, how often longer
-/// than all. Empty where nothing was timed yet.
+/// Non-cumulative counts for the latency buckets defined in `telemetry`, followed by an overflow bucket. Empty if there
+/// are no samples.
 pub type Histogram = Vec<u64>;
 
-/// How long it took.
+/// Latency histograms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Times {
-    /// From taking a publish to its commit.
+    /// From receiving a publish to its commit.
     pub publish: Histogram,
-    /// From taking an ack to its confirm.
+    /// From receiving an ack to its confirm.
     pub confirm: Histogram,
-    /// From proposing an entry to its result, all shards together.
+    /// From proposing an entry to its result, across all shards.
     pub commit: Histogram,
     /// One sync of the log.
     pub log_sync: Histogram,
@@ -77,25 +77,25 @@ pub struct LinkFigures {
     /// The name of the other node.
     pub node: String,
     pub is_up: bool,
-    /// Links that came up; all but the first are reconnects.
+    /// Number of links established. All but the first are reconnects.
     pub opened: u64,
     /// From a ping to its pong.
     pub round_trip: Histogram,
     pub queued_bytes: u64,
     pub in_bytes: u64,
     pub out_bytes: u64,
-    /// Messages that found their lane full.
+    /// Messages dropped because their lane was full.
     pub not_sent: u64,
 }
 
-/// A shard, as its owner measures it.
+/// A shard's metrics, as measured by its owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnedFigures {
     pub shard: ShardId,
     pub quorum_age_ms: u64,
-    /// Commands that wait to be proposed.
+    /// Commands waiting to be proposed.
     pub queued: u64,
-    /// How many entries each other replica is behind.
+    /// The number of entries by which each other replica lags.
     pub lags: Vec<(NodeId, u64)>,
     pub buffered_deliveries: u64,
     pub buffered_bytes: u64,
@@ -104,14 +104,14 @@ pub struct OwnedFigures {
     pub outcomes: u64,
 }
 
-/// Where the data lies.
+/// Space on the data directory's disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskFigures {
     pub free_bytes: u64,
     pub all_bytes: u64,
 }
 
-/// The bounds that some of the figures are to be held against.
+/// The configured limits that some metrics are compared with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bounds {
     pub replication: u16,
@@ -121,29 +121,29 @@ pub struct Bounds {
     pub shard_queue_commands: u64,
 }
 
-/// One member, and what it measures.
+/// A member and its metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MemberFigures {
     pub name: String,
     pub id: NodeId,
-    /// None of a node that gave no answer in time.
+    /// `None` if the node did not respond in time.
     pub figures: Option<NodeFigures>,
-    /// By how much its wall clock is ahead of this node's, about: half of the way there and back is unknown.
+    /// How far its wall clock is ahead of this node's. Accurate to half the round-trip time.
     pub clock_ahead_ms: Option<i64>,
 }
 
-/// Tells what this node measures.
+/// Collects this node's metrics.
 #[async_trait]
 pub trait Measure: Send + Sync {
-    /// As of now. Takes about a millisecond, and not on the thread that asks.
+    /// Returns the current metrics. Takes about a millisecond, on a thread other than the caller's.
     async fn measure(&self) -> NodeFigures;
 }
 
-/// Tells what all nodes measure.
+/// Collects the metrics of all nodes.
 #[async_trait]
 pub trait Figures: Send + Sync {
-    /// The name of the node that is asked.
+    /// Returns this node's name.
     fn me(&self) -> String;
-    /// All members, in the order of their ids, this one included; each is given the same short time to answer.
+    /// Returns all members, including this node, in ID order. Each gets the same short timeout.
     async fn of_all(&self) -> Vec<MemberFigures>;
 }

@@ -1,5 +1,6 @@
-//! The seam to the cluster as a whole: which nodes and shards it has, how they are, and how a node is drained or taken out. `cluster` plugs in what it knows;
-//! routes show it. Plain values: what is shown is as old as the last word of the node that it is about.
+//! Cluster status and membership changes (drain and remove).
+//!
+//! `cluster` implements [`Members`], and the HTTP routes expose it. The data about a node is as old as its last report.
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
@@ -10,49 +11,47 @@ use crate::ledger::model::ids::ShardId;
 /// The nodes and shards of the cluster, as this node sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClusterView {
-    /// Empty while the node has not joined.
+    /// Empty until the node has joined.
     pub cluster_id: String,
-    /// In the order of their ids.
+    /// Sorted by ID.
     pub nodes: Vec<NodeView>,
-    /// In the order of their numbers, all of them.
+    /// All shards, sorted by number.
     pub shards: Vec<ShardView>,
 }
 
-/// One node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeView {
     pub name: String,
     pub id: NodeId,
-    /// Where publishers and clients reach it, as `host:port`.
+    /// Address for publishers and clients, as `host:port`.
     pub http: String,
-    /// Where the other nodes reach it, as `host:port`.
+    /// Address for other nodes, as `host:port`.
     pub cluster: String,
     pub state: NodeState,
-    /// Shards that it leads.
+    /// Number of shards that it leads.
     pub leaders: u32,
-    /// Shards that it is a voter or a learner of.
+    /// Number of shards for which it is a voter or learner.
     pub replicas: u32,
-    /// Client connections that it holds; none while it says nothing.
+    /// Number of client connections. `None` while the node is not reporting.
     pub connections: Option<u64>,
-    /// By how many ms its wall clock is ahead of what all agree on; none where it has not told.
+    /// How far its wall clock is ahead of cluster time. `None` if not reported.
     pub clock_offset_ms: Option<i64>,
 }
 
-/// How a node is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeState {
-    /// It was accepted, and does not hold all the replicas yet that it is to hold.
+    /// Accepted, but does not have all its assigned replicas yet.
     Joining,
-    /// It serves.
+    /// Serving.
     Ready,
-    /// It is reached, and says itself that it can't serve.
+    /// Reachable, but reports that it cannot serve.
     NotReady,
-    /// It is to lead nothing and hold no connections, or is about to stop; it may still do so.
+    /// Giving up its leaderships and connections, or about to stop. It may still have some.
     Draining,
-    /// It is being taken out for good.
+    /// Being removed permanently.
     Leaving,
-    /// Nothing is heard of it.
+    /// Not sending heartbeats.
     Unreachable,
 }
 
@@ -60,7 +59,7 @@ impl NodeState {
     pub const ALL: [NodeState; 6] =
         [NodeState::Joining, NodeState::Ready, NodeState::NotReady, NodeState::Draining, NodeState::Leaving, NodeState::Unreachable];
 
-    /// The word, as the API says it.
+    /// Returns the name used in the API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -74,62 +73,62 @@ impl NodeState {
     }
 }
 
-/// One shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardView {
     pub shard: ShardId,
-    /// The node that owns it; none while that isn't known.
+    /// The owner, if known.
     pub leader: Option<NodeId>,
     pub term: u64,
     pub voters: Vec<NodeId>,
     pub learners: Vec<NodeId>,
-    /// Of the owner's ledger, as far as it is known here.
+    /// The last known applied index of the owner's ledger.
     pub applied_index: u64,
     pub users: u64,
-    /// Log entries that the slowest replica is behind its leader, which alone knows; none while it doesn't say.
+    /// The number of entries by which the slowest replica lags. `None` while the leader is not reporting.
     pub lag: Option<u64>,
 }
 
-/// Why a change of the members was not begun.
+/// Why a membership change was not started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum MembershipError {
-    /// No node has this name.
-    #[error("the cluster has no node of this name")]
+    #[error("the cluster has no node with this name")]
     Unknown,
-    /// It lives, and still holds replicas: a node is drained before it is taken out.
+    /// A live node must be drained before it is removed.
     #[error("the node is alive and not drained; hint: drain it first")]
     NotDrained,
-    /// A cluster without nodes would hold nothing.
-    #[error("it is the last node that can hold the shards; hint: have another one join first")]
+    /// No other node could store the shards.
+    #[error("this is the last node that can store the shards; hint: join another node first")]
     LastNode,
-    /// Without it too few of the shard's voters are left that are alive.
-    #[error("shard {shard} would lose its majority; hint: start its nodes that are down again first, this one too if it is")]
+    /// Too few of the shard's live voters would remain.
+    #[error("shard {shard} would lose its quorum; hint: first restart its nodes that are down, including this one if it is down")]
     WouldLoseMajority { shard: ShardId },
-    /// Whether it was done isn't known, or there is no majority to do it. Safe to try again: all of it is idempotent.
-    #[error("the cluster can't change its members now; hint: try again in a second")]
+    /// There is no quorum, or the result is unknown. Safe to retry, because changes are idempotent.
+    #[error("the cluster cannot change its membership right now; hint: try again in a second")]
     Unavailable,
 }
 
-/// What is known of the members, and how they are changed. At any node.
+/// Reads and changes the cluster's membership. Works on any node.
 #[async_trait]
 pub trait Members: Send + Sync {
-    /// What is known now. Cheap enough to be asked every second by many.
+    /// Returns the current view. Cheap enough for many callers to poll every second.
     fn view(&self) -> ClusterView;
 
-    /// Why this node can't serve: it has not joined, knows no owner of some shard, is being drained or taken out. In words for people; nothing when it can serve.
+    /// Returns human-readable reasons why this node cannot serve: it has not joined, some shard has no known owner, or
+    /// it is being drained or removed. Empty if the node is ready.
     fn not_ready(&self) -> Vec<String>;
 
-    /// The same, but for owners that are missing of a few shards while it knows those of most.
+    /// Like [`Members::not_ready`], but tolerates unknown owners as long as most shards have a known owner.
     fn cut_off(&self) -> Vec<String>;
 
-    /// Has a node lead nothing and hold no connections from now on; its replicas stay until it is removed, or started again. Returns when the cluster has agreed to it; the moving goes on by itself, whoever asked. Done again, it
-    /// changes nothing.
+    /// Starts moving leaderships and connections off a node. Its replicas stay until it is removed or restarted.
+    ///
+    /// Returns once the change is committed. The drain then continues independently of the caller. Idempotent.
     ///
     /// # Errors
     /// [`MembershipError`].
     async fn drain(&self, name: &str) -> Result<(), MembershipError>;
 
-    /// Takes a dead or drained node out for good. Returns when the cluster has agreed to it. Its id is never given again.
+    /// Permanently removes a dead or drained node. Returns once the change is committed. The ID is never reused.
     ///
     /// # Errors
     /// [`MembershipError`].

@@ -1,4 +1,4 @@
-//! The seam to the other nodes: who they are, and how one is told or asked something. `cluster` plugs in links; tests plug in queues.
+//! Messages and requests between nodes. `cluster` implements them with links, and tests with queues.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// A node of the cluster. Given out once, by the cluster, and never used again: a node that lost its disk gets another one.
+/// A node's ID. The cluster never reuses an ID: a node that lost its disk gets a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NodeId(pub u64);
 
@@ -18,7 +18,8 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// The queues of a link, most urgent first. Each is bounded by itself; what one holds never delays an earlier one by more than a write.
+/// The queues of a link, highest priority first. Each has its own limit. A lane delays a higher-priority lane by at
+/// most one write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Lane {
     Raft,
@@ -26,30 +27,30 @@ pub enum Lane {
     Snapshot,
 }
 
-/// Whom a message is for, on the other node. The numbers go over the wire.
+/// The handler of a message on the receiving node. The numbers are part of the wire format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Service {
-    /// openraft's own messages, snapshots among them.
+    /// openraft messages, including snapshots.
     Raft = 1,
-    /// What the balancer has the leader of a shard do.
+    /// Balancer operations for a shard's leader.
     Shard = 2,
     /// Between an edge and an owner: [`super::session`].
     Session = 3,
-    /// Calls and reads that the owner of a user must answer.
+    /// Calls and reads forwarded to a user's owner.
     Call = 4,
-    /// How a node is, and what it owns.
+    /// Heartbeats with a node's status and the shards it owns.
     Pulse = 5,
-    /// Commands for the meta group, for its leader.
+    /// Commands for the leader of the metadata group.
     Meta = 6,
-    /// The only one that answers a node which is not a member yet.
+    /// The only service available to a node that is not a member yet.
     Join = 7,
-    /// What a node measures, for whoever shows it. A node of an earlier version does not answer.
+    /// Requests for a node's metrics. Older nodes do not respond.
     Figures = 8,
-    /// How far a node's disk is. A node of an earlier version passes over it.
+    /// The position of a node's disk, used to detect rollback. Older nodes ignore it.
     Disk = 9,
-    /// Where the sender reaches other members. A node of an earlier version passes over it.
+    /// The addresses at which the sender reaches other members. Older nodes ignore it.
     Addresses = 10,
-    /// What a node's wall clock shows. A node of an earlier version does not answer.
+    /// Requests for a node's wall clock. Older nodes do not respond.
     Clock = 11,
 }
 
@@ -69,61 +70,61 @@ impl Service {
     ];
 }
 
-/// Why there is no answer.
+/// Why a message or request failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerError {
-    /// It was not sent: there is no link to that node, or the lane is full. Safe to try again.
-    #[error("the node can't be reached now")]
+    /// Not sent: there is no link to the node, or the lane is full. Safe to retry.
+    #[error("the node is unreachable")]
     NotSent,
-    /// It was sent, and no answer came in time: it may have been done.
-    #[error("the node gave no answer")]
+    /// Sent, but no response arrived in time. The request may have been applied.
+    #[error("the node did not respond")]
     NoAnswer,
 }
 
-/// The way to the other nodes. Nothing here blocks or waits for room.
+/// Sends to other nodes. No method blocks or waits for queue capacity.
 #[async_trait]
 pub trait Peers: Send + Sync {
-    /// The newest version of a ledger's rules that all members are known to have.
+    /// Returns the newest rule version that all members are known to support.
     fn version(&self) -> Version {
         Version::NEWEST
     }
 
-    /// The newest version that a node is known to have. What is said to it goes by this: of another member nothing may be known yet.
+    /// Returns the newest version that `node` is known to support. Messages to that node use this version, because the
+    /// version of another member may still be unknown.
     fn version_of(&self, _node: NodeId) -> Version {
         self.version()
     }
 
-    /// Sends a message that wants no answer. Messages of one lane arrive in order, or the link has broken in between.
+    /// Sends a one-way message. Messages on one lane arrive in order unless the link breaks.
     ///
     /// # Errors
     /// [`PeerError::NotSent`].
     fn tell(&self, to: NodeId, lane: Lane, service: Service, body: Bytes) -> Result<(), PeerError>;
 
-    /// Sends a question, and waits for its answer.
+    /// Sends a request and waits for the response.
     ///
     /// # Errors
     /// [`PeerError`].
     async fn ask(&self, to: NodeId, lane: Lane, service: Service, body: Bytes, timeout: Duration) -> Result<Bytes, PeerError>;
 }
 
-/// Takes what other nodes send to one service. Called on the link's own task, in order: must neither block nor wait.
+/// Handles the incoming messages of one service. Methods run in order on the link's task and must not block.
 pub trait Serve: Send + Sync {
-    /// A message that wants no answer.
+    /// Handles a one-way message.
     fn told(&self, from: NodeId, body: Bytes);
-    /// A question. An answer that is dropped leaves the asker to its timeout.
+    /// Handles a request. If `answer` is dropped, the requester times out.
     fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer);
 }
 
-/// The way back to who asked.
+/// Sends the response to a request.
 pub struct PeerAnswer(Box<dyn FnOnce(Bytes) + Send>);
 
 impl PeerAnswer {
-    /// `send` puts the answer on its way, and must not block.
+    /// `send` queues the response and must not block.
     pub fn new(send: impl FnOnce(Bytes) + Send + 'static) -> PeerAnswer {
         PeerAnswer(Box::new(send))
     }
 
-    /// Answers.
     pub fn send(self, body: Bytes) {
         (self.0)(body);
     }

@@ -1,16 +1,15 @@
-//! The seam to what this node's replicas hold, as one number each: replicas of a shard that have applied the same entries hold the same, byte for byte.
+//! State hashes of this node's replicas. Replicas that have applied the same entries have identical state.
 
 use async_trait::async_trait;
 
 use crate::ledger::model::ids::ShardId;
 
-/// What one replica holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaState {
     pub shard: ShardId,
-    /// The last log entry that it has applied.
+    /// Index of the last applied log entry.
     pub applied_index: u64,
-    /// Of the ledger's snapshot at that entry.
+    /// Hash of the ledger's snapshot at that index.
     pub state_hash: u64,
 }
 
@@ -19,19 +18,19 @@ pub struct ReplicaState {
 pub struct ReplicaStates {
     /// This node's name.
     pub node: String,
-    /// In the order of the shards; those that this node is a member of.
+    /// One per shard that this node is a member of, in shard order.
     pub replicas: Vec<ReplicaState>,
 }
 
-/// A replica is busy applying; safe to ask again.
+/// A replica is busy applying entries. Safe to retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("shard {0} is busy; hint: try again in a second")]
 pub struct ReplicaBusy(pub ShardId);
 
-/// Tells what this node's replicas hold.
+/// Reports the state of this node's replicas.
 #[async_trait]
 pub trait Replicas: Send + Sync {
-    /// Reads and hashes all of it, off the path of the entries: as dear as a snapshot of every shard.
+    /// Hashes every replica, off the apply path. Costs as much as a snapshot of every shard.
     ///
     /// # Errors
     /// [`ReplicaBusy`].

@@ -1,7 +1,9 @@
-//! What an edge and an owner say to each other about one connection. The edge holds the socket, and knows what it wrote to it; the owner's user actor holds the truth. On
-//! one node they call each other; between nodes, this goes over a link, a message a frame.
+//! Messages between an edge and an owner about one connection.
 //!
-//! Every attach of a connection has its own attempt number, counted by the edge: what an owner says to an earlier attempt means nothing.
+//! The edge holds the socket and tracks what it has written. The owner's user actor is authoritative. On the same node
+//! they call each other directly. Between nodes, each message is one frame on a link.
+//!
+//! The edge numbers each attach of a connection, and ignores messages for an earlier attempt.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,29 +18,29 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
 
-/// Which attach of a connection is meant.
+/// Identifies one attach of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempt {
     pub connection: ConnectionId,
     pub number: u32,
 }
 
-/// What a device says after its hello.
+/// A message that a device sends after its hello.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeviceMessage {
-    /// Wants an answer with this number, which the edge counts up over a connection.
+    /// Expects a response with the same `number`, which the edge increments per connection.
     Ack {
         ack: Ack,
         number: u64,
     },
-    /// The same.
+    /// Numbered like `Ack`.
     Dismiss {
         key: Key,
         number: u64,
     },
     Visible(Visibility),
     Seen(EngagementId),
-    /// A dismiss with what the person said to it.
+    /// A dismiss that carries the user's data.
     DismissWithData {
         key: Key,
         data: Payload,
@@ -47,7 +49,7 @@ pub enum DeviceMessage {
 }
 
 impl DeviceMessage {
-    /// A dismiss, not numbered yet.
+    /// Creates a dismiss that is not numbered yet.
     #[must_use]
     pub fn dismiss(key: Key, data: Option<Payload>) -> DeviceMessage {
         match data {
@@ -56,7 +58,7 @@ impl DeviceMessage {
         }
     }
 
-    /// Its number; none of what wants no answer.
+    /// Returns the number of an ack or dismiss.
     #[must_use]
     pub fn number(&self) -> Option<u64> {
         match self {
@@ -67,7 +69,7 @@ impl DeviceMessage {
         }
     }
 
-    /// Sets its number, where it has one.
+    /// Sets the number of an ack or dismiss. Other messages are unchanged.
     pub fn set_number(&mut self, new: u64) {
         if let DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } =
             self
@@ -76,7 +78,7 @@ impl DeviceMessage {
         }
     }
 
-    /// The delivery that is acked or dismissed.
+    /// Returns the delivery that is acked or dismissed.
     #[must_use]
     pub fn key(&self) -> Option<Key> {
         match self {
@@ -86,7 +88,7 @@ impl DeviceMessage {
         }
     }
 
-    /// What an ack or a dismiss is for the ledger; none of what wants no answer.
+    /// Converts an ack or dismiss into a ledger command. Returns `None` for other messages.
     #[must_use]
     pub fn command(self, user: UserId, by: By) -> Option<Command> {
         Some(match self {
@@ -97,7 +99,7 @@ impl DeviceMessage {
         })
     }
 
-    /// How long its data is.
+    /// Returns the length of the message's data.
     #[must_use]
     pub fn data_bytes(&self) -> usize {
         match self {
@@ -111,31 +113,33 @@ impl DeviceMessage {
 /// From an edge to an owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ToOwner {
-    /// A connection wants to be attached. What was said and is not answered yet comes along: behind a first hello, before a later attach, so that acks come first (G9).
+    /// Attaches a connection. `said` holds its pending messages. They are applied after a first hello, but before a
+    /// re-attach, so that acks are committed before the ledger decides what to offer.
     Attach { user: UserId, attempt: Attempt, attach: Box<Attach>, said: Vec<DeviceMessage> },
-    /// A connected device said these things, in this order.
+    /// Messages from a connected device, in order.
     Said { user: UserId, attempt: Attempt, said: Vec<DeviceMessage> },
-    /// A connection ended. Names its device, because the owner may have let go of this connection before, and the ledger not.
+    /// A connection ended. Includes the device, because the ledger may still have a connection that the actor has
+    /// already dropped.
     Gone { user: UserId, device: DeviceId, attempt: Attempt, departure: Departure },
-    /// A device said these things without its connection; none of them wants an answer.
+    /// Messages that a device posted outside its connection. None of them expects a response.
     Posted { user: UserId, device: DeviceId, said: Vec<DeviceMessage> },
-    /// A device brought a new token without its connection: its connection, if it has one, is good until then. Of a node that can't say more of the token.
+    /// A device posted a new token, which extends its connection, if any. Sent by or to nodes that do not support
+    /// `NewToken`.
     Renew { user: UserId, device: DeviceId, expires_at_ms: u64 },
-    /// The same, with all that the token says.
+    /// Like `Renew`, with all of the token's claims.
     NewToken { user: UserId, device: DeviceId, token: NewToken },
 }
 
-/// What a newer token says of a person who has a connection.
+/// The claims of a renewed token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewToken {
     pub expires_at_ms: u64,
     pub tags: Tags,
-    /// When it was made, in seconds since the epoch; 0: it does not say.
+    /// The `iat` claim in seconds since the epoch, or 0 if absent.
     pub issued_at: u64,
 }
 
 impl ToOwner {
-    /// The user whom it concerns.
     #[must_use]
     pub fn user(&self) -> &UserId {
         match self {
@@ -150,16 +154,17 @@ impl ToOwner {
 }
 
 impl ToOwner {
-    /// The same, as far as this version understands it: of a new token there is only its end, and the released version gets a dismiss without its data.
+    /// Downgrades the message for an older node. A new token may be reduced to its expiry, and for rule version 1 a
+    /// dismiss loses its data.
     #[must_use]
     pub fn for_version(mut self, version: Version) -> ToOwner {
-        if version >= Version::FOURTH {
+        if version.forwards_whole_token() {
             return self;
         }
         if let ToOwner::NewToken { user, device, token } = self {
             return ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms };
         }
-        if version > Version::RELEASED {
+        if version.accepts_extended_device_messages() {
             return self;
         }
         if let ToOwner::Attach { user, attempt, attach, said } = self {
@@ -175,7 +180,7 @@ impl ToOwner {
         self
     }
 
-    /// The same, so much later than it was said.
+    /// Adds a transit delay to the age of an attach.
     #[must_use]
     pub fn after(mut self, span: Millis) -> ToOwner {
         if let ToOwner::Attach { attach, .. } = &mut self {
@@ -185,70 +190,71 @@ impl ToOwner {
     }
 }
 
-/// From an owner to an edge: all that one answer of the ledger, or one event, has to say to one connection.
+/// From an owner to an edge: everything that one ledger result or event produces for one connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ToEdge {
     pub attempt: Attempt,
     pub shard: ShardId,
-    /// The term in which the owner leads. What comes from an older one than is known is dropped.
+    /// The owner's term. The edge drops messages from a term older than the newest it knows.
     pub term: u64,
-    /// In the order in which they are to be told.
+    /// In delivery order.
     pub items: Vec<Item>,
 }
 
-/// One thing to tell a connection.
+/// One instruction or response for a connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Item {
-    /// The first hello was taken. `acks` answers its acks, in their order.
+    /// The hello was accepted. `acks` has one reply per ack of the hello, in order.
     Welcome { window: Window, at: LedgerTime, acks: Vec<AckReply> },
-    /// A later attach was taken: what is missing on the connection follows.
+    /// A re-attach was accepted. The items that the connection missed follow.
     Resumed,
-    /// The attach was turned down; the connection ends.
+    /// The attach was rejected, and the connection ends.
     Refused { why: AttachRefused, acks: Vec<AckReply> },
-    /// The owner is not, or is no more, in a state to serve this attempt: the edge attaches anew, in a while or to another owner.
+    /// The owner cannot serve this attempt. The edge re-attaches after a backoff or to another owner.
     NotNow,
-    /// The answer to an ack or a dismiss.
+    /// The response to an ack or dismiss.
     Answer { number: u64, reply: AckReply },
-    /// An ack or a dismiss that was not taken: too much waits for this user.
+    /// An ack or dismiss was rejected because the user's queue is full.
     NotTaken { number: u64 },
-    /// The device acked or dismissed this without its connection, and was answered there: nothing is told, but the edge's books must have it.
+    /// The device posted an ack or dismiss outside its connection and already has the response. The edge only updates
+    /// its record of held deliveries.
     Noted { key: Key, step: u32, hold: Hold },
-    /// An effect.
+    /// A ledger effect.
     Do(Action),
     /// A fire-and-forget engagement.
     Notice { id: EngagementId, payload: Payload, at: LedgerTime },
-    /// The device brought a new token elsewhere; it is good until then.
+    /// The device posted a new token with this expiry.
     Renew { expires_at_ms: u64 },
-    /// The same, with all that the token says.
+    /// Like `Renew`, with all of the token's claims.
     NewToken(NewToken),
-    /// The device said elsewhere whether it can be seen. The owner tells the ledger.
+    /// The device posted a visibility change. The owner reports it to the ledger.
     Visible(Visibility),
 }
 
-/// Whether a device still holds what it acked.
+/// Whether a device still holds a delivery after its ack or dismiss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Hold {
     Kept,
-    /// It is settled, or put off.
+    /// The delivery is settled or snoozed.
     Over,
 }
 
-/// Why an attach was turned down.
+/// Why an attach was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AttachRefused {
-    /// The user has as many devices as one may.
+    /// The user has reached the device limit.
     TooManyDevices,
-    /// The shard holds as much as it may.
+    /// The shard has reached its size limit.
     Full,
-    /// A later connection of the device has taken its place.
+    /// A newer connection of the device has replaced this one.
     Replaced,
-    /// Too much waits for this user.
+    /// The user's queue is full.
     Overloaded,
-    /// The device has connected anew since this connection said hello, as far as times tell: a client that is there may come again.
+    /// Timestamps suggest that the device has reconnected since this hello was sent. The client may retry.
     Late,
-    /// The person has signed out since the token was made.
+    /// The user signed out after the token was issued.
     SignedOut,
-    /// The person goes by another id. The acks were taken for that one.
+    /// The user was merged into another ID. The acks were applied to that ID.
     Merged,
 }
 

@@ -1,4 +1,4 @@
-//! The one ledger of a cluster of stand-ins: called and read without anything between, for tests.
+//! An in-memory ledger for tests, called and read directly without Raft.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -17,7 +17,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::{Applied, Command, Ledger};
 
-/// See the head of the file.
+/// A single ledger that implements [`Users`] and [`Read`].
 #[derive(Default)]
 pub struct LoneLedger(Mutex<Ledger>);
 
@@ -46,7 +46,7 @@ impl Users for LoneLedger {
     }
 }
 
-/// What no test asks for can't be read.
+/// Reads that no test needs return [`ReadError`].
 #[async_trait]
 impl Read for LoneLedger {
     fn shard_of(&self, _: &UserId) -> ShardId {

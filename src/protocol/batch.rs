@@ -1,19 +1,19 @@
-//! Server messages that are ready together, written one after the other into one buffer: one of them goes out as an object, more as a list.
+//! Serializes server messages into one buffer. One message is sent as an object, and several as an array.
 
 use bytestring::ByteString;
 
 use super::server_message::ServerMessage;
 
-/// The text of some server messages, in order.
+/// A sequence of serialized server messages.
 #[derive(Clone, Debug, Default)]
 pub struct Batch {
-    /// `[` and the messages, with commas between them. The bracket stands there from the first message on, so that neither form has to be copied together.
+    /// `[` followed by the comma-separated messages. The bracket is always written, so that neither form needs a copy.
     text: String,
     count: usize,
 }
 
 impl Batch {
-    /// With one message.
+    /// Creates a batch with one message.
     #[must_use]
     pub fn of(message: &ServerMessage<'_>) -> Batch {
         let mut batch = Batch::default();
@@ -21,16 +21,16 @@ impl Batch {
         batch
     }
 
-    /// Writes a message behind the others.
+    /// Appends a message.
     pub fn push(&mut self, message: &ServerMessage<'_>) {
-        // Or a large text would double its buffer for the few letters behind its payload.
+        // Reserve up front, or the few bytes after a large payload would double the buffer.
         self.text.reserve(message.room_bytes() + 2);
         self.text.push(if self.count == 0 { '[' } else { ',' });
         message.write(&mut self.text);
         self.count += 1;
     }
 
-    /// Puts the messages of `later` behind these.
+    /// Appends the messages of `later`.
     pub fn append(&mut self, later: &Batch) {
         if later.count == 0 {
             return;
@@ -40,41 +40,40 @@ impl Batch {
         self.count += later.count;
     }
 
-    /// How many messages there are.
+    /// Returns the number of messages.
     #[must_use]
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// Whether there are none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// About how long its frame is.
+    /// Returns the approximate frame size.
     #[must_use]
     pub fn len_bytes(&self) -> usize {
         self.text.len()
     }
 
-    /// Gives back what it took and does not need: it is going to wait.
+    /// Releases excess capacity before the batch is queued.
     pub fn fit(&mut self) {
-        // One more, for the bracket that closes a list.
+        // Leave one byte for the closing bracket.
         let needed = self.text.len() + 1;
         if self.text.capacity() > needed + needed / 8 {
             self.text.shrink_to(needed);
         }
     }
 
-    /// A list, however many there are.
+    /// Returns a JSON array, regardless of the number of messages.
     #[must_use]
     pub fn into_list(mut self) -> ByteString {
         self.text.push_str(if self.count == 0 { "[]" } else { "]" });
         ByteString::from(self.text)
     }
 
-    /// The frame: an object where there is one message, a list of them otherwise.
+    /// Returns the frame text: an object for one message, otherwise an array.
     #[must_use]
     pub fn into_text(self) -> ByteString {
         if self.count == 1 {
@@ -94,7 +93,7 @@ mod tests {
     use bytes::Bytes;
 
     #[test]
-    fn one_message_is_an_object_and_more_are_a_list() {
+    fn single_message_is_object_and_several_are_array() {
         let message = ServerMessage::CaughtUp;
         let mut batch = Batch::of(&message);
         assert_eq!(batch.clone().into_text(), r#"{"type":"caught_up"}"#);
@@ -107,9 +106,9 @@ mod tests {
         assert_eq!(batch.into_text(), r#"[{"type":"caught_up"},{"type":"caught_up"},{"type":"caught_up"}]"#);
         assert_eq!(Batch::default().into_text(), "[]");
     }
-    /// A hundred clients that didn't read took 3.4 MiB each, where 2 MiB were counted: each text stood in a buffer of twice its length.
+    /// Queue limits count length, not capacity, so an oversized buffer would let a slow client exceed them.
     #[test]
-    fn a_text_that_waits_takes_about_the_memory_that_is_counted() {
+    fn queued_batch_has_little_excess_capacity() {
         let payload = Payload(Bytes::from(format!("\"{}\"", "x".repeat(8 * 1024))));
         let id = EngagementId::parse("noise").unwrap();
         let notice = ServerMessage::Notice { id: &id, payload: &payload, at: LedgerTime(1) };

@@ -1,5 +1,6 @@
-//! One message of a client, read out of its JSON text. Unknown fields are ignored; whatever else is wrong becomes a [`Refusal`] that names the message as far as it
-//! can be read. Nothing here knows who sent it.
+//! Parses one client message from JSON, without authenticating it.
+//!
+//! Unknown fields are ignored. Any other problem produces a [`Refusal`] that identifies the message as far as possible.
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -14,7 +15,7 @@ use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
 use crate::ledger::model::ids::{EngagementId, WindowId};
 
-/// What a client says (CONTRACT §8).
+/// A message from a client. See `docs/reference/client-protocol.md`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientMessage {
     Hello(Box<Hello>),
@@ -26,7 +27,7 @@ pub enum ClientMessage {
     Ping { reference: Option<i64> },
 }
 
-/// A token as it came. Its `Debug` shows nothing of it.
+/// An unverified token. Its `Debug` output is redacted.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token(pub String);
 
@@ -37,7 +38,7 @@ impl std::fmt::Debug for Token {
 }
 
 impl ClientMessage {
-    /// The word of its `type`.
+    /// Returns the value of the `type` field.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -53,7 +54,7 @@ impl ClientMessage {
 }
 
 impl ClientMessage {
-    /// An `error` that answers it.
+    /// Builds an `error` in response to this message.
     #[must_use]
     pub fn refuse(&self, code: Code, message: &'static str) -> Refusal {
         let refusal = Refusal::new(code, message);
@@ -66,8 +67,8 @@ impl ClientMessage {
     }
 }
 
-/// The fields of all messages, each as it stands in the text, so that a field that a type does not have cannot make it fail. (An internally tagged enum would do
-/// the sorting, but cannot hold raw values.)
+/// The fields of all message types as raw JSON, so that a field unused by a type cannot make parsing fail. An
+/// internally tagged enum would be simpler, but cannot hold raw values.
 #[derive(Default, Deserialize)]
 pub(super) struct MessageFields<'a> {
     #[serde(borrow, rename = "type")]
@@ -102,10 +103,10 @@ pub(super) struct MessageFields<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotJson;
 
-/// Reads one message.
+/// Parses one message.
 ///
 /// # Errors
-/// [`NotJson`]: nothing after it in the same frame can be read either.
+/// [`NotJson`], in which case the rest of the frame cannot be parsed either.
 pub fn parse(text: &str) -> Result<Result<ClientMessage, Refusal>, NotJson> {
     Ok(match fields(text)? {
         Ok(fields) => fields.message(),
@@ -113,22 +114,22 @@ pub fn parse(text: &str) -> Result<Result<ClientMessage, Refusal>, NotJson> {
     })
 }
 
-/// Whether a message is of a type that must come behind a hello, whatever else is wrong with it.
+/// Whether the message's type is valid only after a hello. Other errors in the message are ignored.
 pub(super) fn comes_after_hello(message: &str) -> bool {
     let Ok(Ok(fields)) = fields(message) else { return false };
     matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "ping" | "visible" | "seen" | "token"))
 }
 
-/// Takes an object apart. A list would do for serde too, field by field: it is refused.
+/// Splits an object into its fields. Rejects arrays, which serde would accept as positional fields.
 pub(super) fn fields(text: &str) -> Result<Result<MessageFields<'_>, Refusal>, NotJson> {
     let parsed = serde_json::from_str::<MessageFields<'_>>(text);
     let is_object = text.trim_ascii_start().starts_with('{');
     match parsed {
         Ok(fields) if is_object => Ok(Ok(fields)),
-        // What stopped serde may be the shape, with broken text behind it.
+        // serde may have stopped at a wrong shape before it reached a syntax error.
         Ok(_) | Err(_) => match serde_json::from_str::<&RawValue>(text) {
-            Ok(_) if is_object => Ok(Err(bad("a field stands there twice"))),
-            Ok(_) => Ok(Err(bad("a message is an object"))),
+            Ok(_) if is_object => Ok(Err(bad("the message has a duplicate field"))),
+            Ok(_) => Ok(Err(bad("a message must be an object"))),
             Err(_) => Err(NotJson),
         },
     }
@@ -149,13 +150,13 @@ impl MessageFields<'_> {
             Some("seen") => self.engagement_id().map(ClientMessage::Seen),
             Some("token") => self.token().map(ClientMessage::Token),
             Some("hello") => hello::read(self).map(|hello| ClientMessage::Hello(Box::new(hello))),
-            Some(_) => Err(bad("there is no message of this type")),
-            None => Err(bad("type must be a text")),
+            Some(_) => Err(bad("unknown message type")),
+            None => Err(bad("type must be a string")),
         };
         message.map_err(|refusal| self.named(refusal).with_reference(reference))
     }
 
-    /// Puts the delivery in, as far as it can be read.
+    /// Adds the delivery's `id` and `window` to an error, if they are readable.
     fn named(&self, mut refusal: Refusal) -> Refusal {
         refusal.id = self.id.and_then(text).map(Cow::into_owned);
         refusal.window = self.window.and_then(text).map(Cow::into_owned);
@@ -166,7 +167,7 @@ impl MessageFields<'_> {
         self.reference.map(|raw| raw.get().parse().map_err(|_| bad("ref must be an integer"))).transpose()
     }
 
-    /// An ack of a hello; its refusal carries the key.
+    /// Parses an ack inside a hello. An error includes the delivery's key.
     pub(super) fn hello_ack(&self) -> HelloAck {
         let reference = self.reference();
         let ack = reference.clone().and_then(|_| self.ack()).map_err(|refusal| self.named(refusal));
@@ -177,37 +178,37 @@ impl MessageFields<'_> {
     fn ack(&self) -> Result<Ack, Refusal> {
         let step = self.step.and_then(|raw| raw.get().parse::<i64>().ok()).ok_or_else(|| bad("step must be an integer"))?;
         let Key { id, window } = self.key()?;
-        let step = u32::try_from(step).map_err(|_| Refusal::new(Code::StepOutOfRange, "no engagement has such a step"))?;
+        let step = u32::try_from(step).map_err(|_| Refusal::new(Code::StepOutOfRange, "step is out of range"))?;
         Ok(Ack { id, window, step, data: self.data()? })
     }
 
     fn data(&self) -> Result<Option<Payload>, Refusal> {
         let Some(data) = self.data.map(RawValue::get) else { return Ok(None) };
         if data.len() > DATA_MAX_BYTES {
-            return Err(Refusal::new(Code::TooLarge, format!("data has at most {DATA_MAX_BYTES} bytes")));
+            return Err(Refusal::new(Code::TooLarge, format!("data must not exceed {DATA_MAX_BYTES} bytes")));
         }
         if !json::is_sound(data) {
-            return Err(bad("data nests too deep, or holds a text or number that can't be represented"));
+            return Err(bad("data is nested too deeply, or contains an invalid string or number"));
         }
         Ok(Some(Payload(Bytes::copy_from_slice(data.as_bytes()))))
     }
 
     pub(super) fn key(&self) -> Result<Key, Refusal> {
         let id = self.engagement_id()?;
-        let window = self.window.and_then(text).ok_or_else(|| bad("window must be a text"))?;
-        // A text that is no window id of ours is one that no delivery has.
-        let window: WindowId = window.parse().map_err(|_| Refusal::new(Code::UnknownDelivery, "there is no such delivery"))?;
+        let window = self.window.and_then(text).ok_or_else(|| bad("window must be a string"))?;
+        // No delivery can have a malformed window ID.
+        let window: WindowId = window.parse().map_err(|_| Refusal::new(Code::UnknownDelivery, "unknown delivery"))?;
         Ok(Key { id, window })
     }
 
-    /// Of a delivery in `open`; 0 where it says none.
+    /// Returns the revision of an entry in `open`, or 0 if absent.
     pub(super) fn revision(&self) -> Result<u64, Refusal> {
         let Some(revision) = self.revision.map(RawValue::get).filter(|revision| *revision != "null") else { return Ok(0) };
         revision.parse().map_err(|_| bad("revision must be an integer"))
     }
 
     fn engagement_id(&self) -> Result<EngagementId, Refusal> {
-        let id = self.id.and_then(text).ok_or_else(|| bad("id must be a text"))?;
+        let id = self.id.and_then(text).ok_or_else(|| bad("id must be a string"))?;
         EngagementId::parse(&id).map_err(|error| Refusal::new(Code::BadMessage, format!("id is not valid: {error}")))
     }
 
@@ -220,11 +221,11 @@ impl MessageFields<'_> {
     }
 
     fn token(&self) -> Result<Token, Refusal> {
-        self.token.and_then(text).map(|token| Token(token.into_owned())).ok_or_else(|| bad("token must be a text"))
+        self.token.and_then(text).map(|token| Token(token.into_owned())).ok_or_else(|| bad("token must be a string"))
     }
 }
 
-/// A raw value that is a text; borrowed where it has no escapes.
+/// Returns a raw value as a string, borrowed if it has no escapes.
 pub(super) fn text(raw: &RawValue) -> Option<Cow<'_, str>> {
     let inner = raw.get().strip_prefix('"')?.strip_suffix('"')?;
     if inner.contains('\\') {

@@ -1,6 +1,6 @@
-//! Every code that a user can meet, in one table: its name on the wire, HTTP status, close code, and whether to try again.
+//! The table of error codes, with each code's wire name, HTTP status, close code and retry behaviour.
 
-/// A code of the contract (§7, §8).
+/// An error code of the HTTP API or the client protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Code {
     BadRequest,
@@ -34,20 +34,20 @@ pub enum Code {
     Internal,
 }
 
-/// What a code means to each kind of client.
+/// The properties of a code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Meaning {
-    /// The word on the wire.
+    /// The name on the wire.
     pub name: &'static str,
     /// The title of a problem document.
     pub title: &'static str,
-    /// HTTP status, where it can be an answer over HTTP.
+    /// The status of an HTTP response with this code.
     pub status: u16,
-    /// WebSocket close code, where it can end a connection.
+    /// The WebSocket close code, if the error can end a connection.
     pub close: Option<u16>,
-    /// Whether the same request may be sent again as it is.
+    /// Whether the request may be retried unchanged.
     pub retry: bool,
-    /// Whether a client whose connection ended with it should connect again.
+    /// Whether a client should reconnect after its connection ends with this code.
     pub reconnect: bool,
 }
 
@@ -61,7 +61,7 @@ impl Meaning {
         self
     }
 
-    const fn for_good(mut self) -> Meaning {
+    const fn no_reconnect(mut self) -> Meaning {
         self.reconnect = false;
         self
     }
@@ -73,7 +73,7 @@ impl Meaning {
 }
 
 impl Code {
-    /// Every one, in the order of the table.
+    /// All codes, in declaration order.
     pub const ALL: [Code; 29] = [
         Code::BadRequest,
         Code::UnknownField,
@@ -106,43 +106,43 @@ impl Code {
         Code::Internal,
     ];
 
-    /// The table.
+    /// Returns the code's properties.
     #[must_use]
     pub const fn meaning(self) -> Meaning {
         match self {
             Code::BadRequest => meaning("bad_request", "The request is not valid", 400),
             Code::UnknownField => meaning("unknown_field", "The request has an unknown field", 400),
-            Code::BadMessage => meaning("bad_message", "The message is not valid", 400).closes(4400).for_good(),
-            Code::Unauthorized => meaning("unauthorized", "Credentials are missing or wrong", 401).closes(4401).for_good(),
-            Code::TokenExpired => meaning("token_expired", "The token has expired", 401).closes(4401).for_good(),
-            Code::Forbidden => meaning("forbidden", "This is not allowed", 403).closes(4403).for_good(),
-            Code::NotFound => meaning("not_found", "There is no such thing", 404),
-            Code::MethodNotAllowed => meaning("method_not_allowed", "This route has no such method", 405),
-            Code::UnknownDelivery => meaning("unknown_delivery", "The ledger knows no such delivery", 404),
-            Code::StepOutOfRange => meaning("step_out_of_range", "The engagement has no such step", 400),
-            Code::DifferentEngagement => meaning("different_engagement", "The key exists with other content", 409),
+            Code::BadMessage => meaning("bad_message", "The message is not valid", 400).closes(4400).no_reconnect(),
+            Code::Unauthorized => meaning("unauthorized", "Credentials are missing or invalid", 401).closes(4401).no_reconnect(),
+            Code::TokenExpired => meaning("token_expired", "The token has expired", 401).closes(4401).no_reconnect(),
+            Code::Forbidden => meaning("forbidden", "The request is not allowed", 403).closes(4403).no_reconnect(),
+            Code::NotFound => meaning("not_found", "The resource was not found", 404),
+            Code::MethodNotAllowed => meaning("method_not_allowed", "The route does not support this method", 405),
+            Code::UnknownDelivery => meaning("unknown_delivery", "The delivery is unknown", 404),
+            Code::StepOutOfRange => meaning("step_out_of_range", "The step is out of range", 400),
+            Code::DifferentEngagement => meaning("different_engagement", "The engagement already exists with different content", 409),
             Code::NotDrained => meaning("not_drained", "The node is alive and not drained", 409),
-            Code::LastNode => meaning("last_node", "It is the last node that can hold the shards", 409),
-            Code::LosesMajority => meaning("loses_majority", "A shard would lose its majority", 409),
-            Code::TooMany => meaning("too_many", "There are as many of these as may be", 409),
+            Code::LastNode => meaning("last_node", "This is the last node that can store the shards", 409),
+            Code::LosesMajority => meaning("loses_majority", "A shard would lose its quorum", 409),
+            Code::TooMany => meaning("too_many", "The limit for this resource has been reached", 409),
             Code::CampaignEnded => meaning("campaign_ended", "The campaign has ended", 409),
-            Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer kept", 410),
-            Code::TooLarge => meaning("too_large", "It is too large", 413).closes(4413),
+            Code::CursorExpired => meaning("cursor_expired", "Outcomes after this cursor are no longer retained", 410),
+            Code::TooLarge => meaning("too_large", "The request is too large", 413).closes(4413),
             Code::UnsupportedMediaType => meaning("unsupported_media_type", "The body is not JSON", 415),
-            Code::RateLimited => meaning("rate_limited", "Too many at once", 429).closes(4429).retried(),
+            Code::RateLimited => meaning("rate_limited", "Too many requests", 429).closes(4429).retried(),
             Code::TooManyConnections => meaning("too_many_connections", "Too many connections", 429).closes(4429).retried(),
-            Code::HelloTimeout => meaning("hello_timeout", "No hello came in time", 408).closes(4408),
-            Code::Replaced => meaning("replaced", "Another connection of this device took over", 409).closes(4409).for_good(),
-            Code::Merged => meaning("merged", "The person goes by another id", 409).closes(4409).for_good(),
-            Code::SlowConsumer => meaning("slow_consumer", "The client reads too slowly", 408).closes(4440),
-            Code::Draining => meaning("draining", "The node is going away", 503).closes(1012).retried(),
+            Code::HelloTimeout => meaning("hello_timeout", "Timed out waiting for a hello", 408).closes(4408),
+            Code::Replaced => meaning("replaced", "Replaced by another connection from this device", 409).closes(4409).no_reconnect(),
+            Code::Merged => meaning("merged", "The user was merged into another ID", 409).closes(4409).no_reconnect(),
+            Code::SlowConsumer => meaning("slow_consumer", "The client is reading too slowly", 408).closes(4440),
+            Code::Draining => meaning("draining", "The node is draining", 503).closes(1012).retried(),
             Code::BufferFull => meaning("buffer_full", "The user's replay buffer is full", 507),
-            Code::Unavailable => meaning("unavailable", "The shard can't be reached now", 503).closes(1011).retried(),
-            Code::Internal => meaning("internal", "Something went wrong in the server", 500).closes(1011),
+            Code::Unavailable => meaning("unavailable", "The shard is unavailable", 503).closes(1011).retried(),
+            Code::Internal => meaning("internal", "Internal server error", 500).closes(1011),
         }
     }
 
-    /// The word on the wire.
+    /// Returns the name on the wire.
     #[must_use]
     pub const fn name(self) -> &'static str {
         self.meaning().name

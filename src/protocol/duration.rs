@@ -1,5 +1,6 @@
-//! Durations as people write them: `"1500ms" "90s" "15m" "24h" "7d"` (CONTRACT §7). One parser for the API, the configuration and the command line.
-//! One number, one unit, nothing else: no sign, no fraction, no space, no sum.
+//! Parses durations such as `"1500ms"`, `"90s"`, `"15m"`, `"24h"` and `"7d"` for the API, configuration and CLI.
+//!
+//! A duration is one integer and one unit. Signs, fractions, spaces and sums are not allowed.
 
 use crate::ledger::model::time::Millis;
 
@@ -10,18 +11,18 @@ const HOUR: u64 = 60 * MINUTE;
 /// A day, in ms.
 pub const DAY: u64 = 24 * HOUR;
 
-/// The units, the longest first.
+/// Longest unit first.
 const UNITS: [(&str, u64); 5] = [("d", DAY), ("h", HOUR), ("m", MINUTE), ("s", SECOND), ("ms", MS)];
 
-/// A text is not a duration.
+/// The string is not a valid duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a duration is one number and one unit; hint: \"1500ms\", \"90s\", \"15m\", \"24h\" or \"7d\"")]
+#[error("a duration must be one integer and one unit; hint: \"1500ms\", \"90s\", \"15m\", \"24h\" or \"7d\"")]
 pub struct DurationError;
 
-/// Reads a duration.
+/// Parses a duration.
 ///
 /// # Errors
-/// [`DurationError`], for anything that is not a whole number and a unit, or that is longer than time is.
+/// [`DurationError`] if the text is not an integer followed by a unit, or if the value overflows.
 pub fn parse(text: &str) -> Result<Millis, DurationError> {
     let unit_start = text.bytes().position(|byte| !byte.is_ascii_digit()).ok_or(DurationError)?;
     let (digits, unit) = text.split_at(unit_start);
@@ -34,7 +35,7 @@ pub fn parse(text: &str) -> Result<Millis, DurationError> {
     count.checked_mul(*unit_ms).map(Millis).ok_or(DurationError)
 }
 
-/// Writes a duration in the longest unit that gives a whole number; [`parse`] reads it back.
+/// Formats a duration in the longest unit that gives an integer. The inverse of [`parse`].
 #[must_use]
 pub fn format(span: Millis) -> String {
     let fits = |unit_ms: u64| span.0 != 0 && span.0.is_multiple_of(unit_ms);
@@ -49,7 +50,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn the_examples_of_the_contract_are_durations() {
+    fn documented_examples_parse() {
         let read = |text| parse(text).expect(text).0;
         assert_eq!(read("1500ms"), 1_500);
         assert_eq!(read("90s"), 90_000);
@@ -60,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_is_refused() {
+    fn invalid_durations_are_rejected() {
         let not_durations = [
             "",
             "1",
@@ -96,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_duration_is_written_in_its_longest_whole_unit() {
+    fn format_uses_longest_whole_unit() {
         let written = |ms| format(Millis(ms));
         assert_eq!(written(0), "0s");
         assert_eq!(written(1_500), "1500ms");
@@ -109,12 +110,12 @@ mod tests {
         #![proptest_config(seeded())]
 
         #[test]
-        fn what_is_written_is_read_back(ms: u64) {
+        fn format_round_trips(ms: u64) {
             prop_assert_eq!(parse(&format(Millis(ms))), Ok(Millis(ms)));
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in "\\PC{0,12}") {
+        fn parse_never_panics(text in "\\PC{0,12}") {
             let _ = parse(&text);
         }
     }

@@ -1,4 +1,4 @@
-//! What one text frame of a client holds: a message, or a list of them.
+//! Parses a client's text frame, which holds one message or an array of messages.
 
 use serde::de::{Deserializer as _, SeqAccess, Visitor};
 use serde_json::value::RawValue;
@@ -8,19 +8,19 @@ use super::client_message::{self, ClientMessage};
 use super::code::Code;
 use super::refusal::Refusal;
 
-/// Most messages of one frame.
+/// Maximum number of messages per frame.
 pub const FRAME_MESSAGES_MAX: usize = 256;
 
-/// Each message of a frame, or what is wrong with it.
+/// The parse result of each message in a frame.
 pub type Messages = Vec<Result<ClientMessage, Refusal>>;
 
-/// Reads a frame.
+/// Parses a frame.
 ///
 /// # Errors
-/// A [`Refusal`] for the frame as a whole: it is not JSON, or holds too many messages. None of it was taken.
+/// A [`Refusal`] for the whole frame if it is not JSON or has too many messages. None of its messages is accepted.
 pub fn parse(text: &str) -> Result<Messages, Refusal> {
     let broken = || Refusal::new(Code::BadMessage, "the frame is not JSON");
-    // Some writers put a byte order mark before their first text.
+    // Some clients start their first message with a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if !text.trim_ascii_start().starts_with('[') {
         return Ok(vec![client_message::parse(text).map_err(|_| broken())?]);
@@ -29,12 +29,12 @@ pub fn parse(text: &str) -> Result<Messages, Refusal> {
     let items = deserializer.deserialize_seq(Items).map_err(|_| broken())?;
     deserializer.end().map_err(|_| broken())?;
     if items.count > FRAME_MESSAGES_MAX {
-        return Err(Refusal::new(Code::TooLarge, format!("a frame holds at most {FRAME_MESSAGES_MAX} messages")));
+        return Err(Refusal::new(Code::TooLarge, format!("a frame must not contain more than {FRAME_MESSAGES_MAX} messages")));
     }
     items.first.into_iter().map(|item| client_message::parse(item.get()).map_err(|_| broken())).collect()
 }
 
-/// Whether the first message of a frame is of a type that must come behind a hello, whatever else is wrong with it.
+/// Whether the type of the frame's first message is valid only after a hello. Other errors are ignored.
 #[must_use]
 pub fn begins_without_hello(text: &str) -> bool {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -44,7 +44,7 @@ pub fn begins_without_hello(text: &str) -> bool {
     }
 }
 
-/// The first items of a list, and how many there are: what is too much is counted, not kept.
+/// The first items of an array and its total length. Items over the limit are counted but not stored.
 struct ListedItems<'a> {
     first: Vec<&'a RawValue>,
     count: usize,

@@ -1,4 +1,4 @@
-//! The first message of a connection: who, what it has on its screen, and the acks that it holds no confirm for.
+//! The first message of a connection: the client's identity, open deliveries and unconfirmed acks.
 
 use serde_json::value::RawValue;
 
@@ -8,17 +8,18 @@ use super::refusal::Refusal;
 use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::ids::DeviceId;
 
-/// Most acks, and most open deliveries, that a hello may carry.
+/// Maximum number of acks, and of open deliveries, in a hello.
 pub const HELLO_KEYS_MAX: usize = 256;
-/// How many unsettled offers a connection holds at once, when its hello does not say.
+/// Default number of unsettled offers that a connection may hold.
 pub const MAX_IN_FLIGHT_DEFAULT: u16 = 16;
-/// The most that a hello may ask for.
+/// Largest `max_in_flight` that a hello may request.
 pub const MAX_IN_FLIGHT_MAX: u16 = 256;
 
-/// What a hello says. An ack that can't be taken does not make the hello fail, or a client that keeps it could never connect again: it is answered in its place.
+/// A parsed hello. An invalid ack gets its own error and does not fail the hello, because a client that keeps that ack
+/// could otherwise never reconnect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// None where the token came with the upgrade.
+    /// `None` if the token came with the upgrade request.
     pub token: Option<Token>,
     pub device: DeviceId,
     pub visibility: Visibility,
@@ -26,24 +27,24 @@ pub struct Hello {
     pub max_in_flight: u16,
     pub acks: Vec<HelloAck>,
     pub open: Vec<Key>,
-    /// The revision of the payload that the client has, for each in `open`.
+    /// The client's payload revision for each entry of `open`.
     pub revisions: Vec<u64>,
 }
 
-/// An ack that the client has no confirm for.
+/// An ack for which the client has no confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HelloAck {
     pub ack: Result<Ack, Refusal>,
-    /// The client's own number for it, echoed with the answer.
+    /// The client's `ref`, echoed in the response.
     pub reference: Option<i64>,
 }
 
 pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Refusal> {
     let token = match fields.token {
         None => None,
-        Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a text"))?.into_owned())),
+        Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a string"))?.into_owned())),
     };
-    let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a text"))?;
+    let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a string"))?;
     let device = DeviceId::parse(&device).map_err(|error| Refusal::new(Code::BadMessage, format!("device is not valid: {error}")))?;
     let visibility = match fields.visible.map(RawValue::get) {
         None | Some("true") => Visibility::Visible,
@@ -63,15 +64,15 @@ fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Refusal> {
 }
 
 fn acks(hello: &MessageFields<'_>) -> Result<Vec<HelloAck>, Refusal> {
-    let items = list(hello.acks, "acks must be a list of at most 256 acks")?;
+    let items = list(hello.acks, "acks must be an array of at most 256 acks")?;
     let read = |item| object(item).map_or_else(|refusal| HelloAck { ack: Err(refusal), reference: None }, |fields| fields.hello_ack());
     Ok(items.into_iter().map(read).collect())
 }
 
-/// A key that is none of ours is left out: no ledger can have given it to the client.
+/// Parses `open`. Skips keys with a malformed window ID, which the ledger cannot have issued.
 fn open(hello: &MessageFields<'_>) -> Result<Vec<(Key, u64)>, Refusal> {
     let mut keys = Vec::new();
-    for item in list(hello.open, "open must be a list of at most 256 deliveries")? {
+    for item in list(hello.open, "open must be an array of at most 256 deliveries")? {
         match object(item).and_then(|fields| Ok((fields.key()?, fields.revision()?))) {
             Ok(key) => keys.push(key),
             Err(refusal) if refusal.code == Code::UnknownDelivery => {}
@@ -91,5 +92,5 @@ fn list<'a>(raw: Option<&'a RawValue>, wrong: &'static str) -> Result<Vec<&'a Ra
 }
 
 fn object(item: &RawValue) -> Result<MessageFields<'_>, Refusal> {
-    fields(item.get()).unwrap_or_else(|_| Err(bad("it must be an object")))
+    fields(item.get()).unwrap_or_else(|_| Err(bad("each entry must be an object")))
 }

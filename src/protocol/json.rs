@@ -1,12 +1,12 @@
-//! Checks JSON text that is passed on as it came: that any parser at the other end can read it. Builds nothing.
+//! Checks that JSON which is forwarded verbatim can be read by any parser. Builds no value tree.
 
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
-/// How deep a client's data may nest. Common parsers stop at 128, and an offer puts its data two levels down.
+/// Maximum nesting depth of client data. Common parsers stop at 128, and an offer adds two levels.
 pub const DEPTH_MAX: u16 = 100;
 
-/// Whether this is one JSON value that nests no deeper than [`DEPTH_MAX`], with strings and numbers that can be represented.
+/// Whether `text` is one JSON value, nested at most [`DEPTH_MAX`] deep, with representable strings and numbers.
 #[must_use]
 pub fn is_sound(text: &str) -> bool {
     let mut deserializer = serde_json::Deserializer::from_str(text);
@@ -35,7 +35,7 @@ impl<'de> DeserializeSeed<'de> for Sound {
     }
 }
 
-/// What cannot nest is sound, once the parser has taken it.
+/// Accepts scalars, which the parser has already validated.
 macro_rules! plain {
     ($($visit:ident: $kind:ty),*) => {
         $(fn $visit<E>(self, _: $kind) -> Result<(), E> {
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_another_parser_could_choke_on_is_not_sound() {
+    fn non_portable_json_is_rejected() {
         for text in ["1", "null", r#""ä\n""#, r#"{"a":[1,{"b":-2.5e3}]}"#] {
             assert!(is_sound(text), "{text}");
         }

@@ -1,4 +1,11 @@
-//! The wire, apart from the ledger's types: what clients and publishers send and get. No IO; parsing never panics on input from outside.
+//! The wire formats for clients and publishers, kept separate from the ledger's types.
+//!
+//! - Client protocol: [`frame`] and [`client_message`] parse input. [`server_message`] and [`batch`] write output.
+//!   [`token`] verifies JWTs.
+//! - HTTP API: [`api`] parses request bodies, and [`kinds`] validates payloads for the built-in views.
+//! - [`code`] lists all error codes.
+//!
+//! This module does no I/O, and parsing never panics on external input.
 
 pub mod code;
 pub mod json;

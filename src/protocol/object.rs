@@ -1,4 +1,5 @@
-//! Writes one JSON object of a server message, field after field. What goes in is ours or was checked where it entered; nothing can fail.
+//! Writes a server message's JSON object field by field. All input is trusted or already validated, so this cannot
+//! fail.
 
 use std::fmt::Write as _;
 
@@ -6,7 +7,7 @@ use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::window::Window;
 
-/// An object under way.
+/// A partially written object.
 pub(super) struct Object<'a> {
     out: &'a mut String,
 }
@@ -29,19 +30,19 @@ impl<'a> Object<'a> {
         self.out.push_str("\":");
     }
 
-    /// A number, or true or false.
+    /// Writes a number or boolean.
     pub(super) fn number(&mut self, name: &'static str, value: impl std::fmt::Display) {
         self.name(name);
-        // A String takes everything.
+        // Writing to a `String` cannot fail.
         let _ = write!(self.out, "{value}");
     }
 
-    /// A text of ours, in which nothing has to be escaped.
+    /// Writes a constant string that needs no escaping.
     pub(super) fn word(&mut self, name: &'static str, word: &'static str) {
         self.display(name, word);
     }
 
-    /// As above, for what only `Display` gives.
+    /// Writes a value whose `Display` output needs no escaping.
     pub(super) fn display(&mut self, name: &'static str, value: impl std::fmt::Display) {
         self.name(name);
         let _ = write!(self.out, "\"{value}\"");
@@ -54,7 +55,7 @@ impl<'a> Object<'a> {
 
     pub(super) fn json(&mut self, name: &'static str, json: Option<&Payload>) {
         self.name(name);
-        // The bytes came out of JSON text, where they were checked.
+        // The bytes were validated as JSON when they were received.
         self.out.push_str(json.and_then(|json| std::str::from_utf8(&json.0).ok()).unwrap_or("null"));
     }
 
@@ -88,7 +89,7 @@ impl<'a> Object<'a> {
     }
 }
 
-/// Writes a text as a JSON string.
+/// Writes `text` as a JSON string.
 fn escape(out: &mut String, text: &str) {
     out.push('"');
     let mut rest = text;

@@ -1,4 +1,5 @@
-//! The origin of a page, as browsers and the shells of apps name it (RFC 6454 §7, Fetch): what a configuration lists and a request says are compared in this form.
+//! Web origins as sent by browsers and app shells (RFC 6454 §7, Fetch). Configured origins and `Origin` headers are
+//! compared in this form.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -7,17 +8,17 @@ use std::net::{IpAddr, Ipv6Addr};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     scheme: String,
-    /// As it is written; an IPv6 address in its brackets. Only that of `file` is empty.
+    /// The host as written, with brackets around an IPv6 address. Empty only for `file`.
     host: String,
-    /// None: the one that the scheme has by itself.
+    /// `None` for the scheme's default port.
     port: Option<u16>,
 }
 
 impl Origin {
-    /// The origin of pages that were opened as files. Some shells send it; browsers send `null` for them.
+    /// The origin of pages opened from files. Some app shells send it, whereas browsers send `null`.
     pub const FILE: &'static str = "file://";
 
-    /// Reads one, letter by letter: browsers write scheme and host in small letters, and nothing behind the port.
+    /// Parses an origin strictly, as browsers write it: lower-case scheme and host, and nothing after the port.
     #[must_use]
     pub fn parse(text: &str) -> Option<Origin> {
         let (scheme, authority) = text.split_once("://")?;
@@ -30,7 +31,7 @@ impl Origin {
             return authority.is_empty().then(|| Origin { scheme: scheme.to_owned(), host: String::new(), port: None });
         }
         let (host, port) = host_and_port(authority)?;
-        // The hosts of extensions are ids, which some browsers write in capitals.
+        // The host of an extension is an ID, which some browsers write in upper case.
         let is_web = default_port(scheme).is_some();
         if is_web && host.bytes().any(|b| b.is_ascii_uppercase()) {
             return None;
@@ -38,7 +39,7 @@ impl Origin {
         Some(Origin { scheme: scheme.to_owned(), host: host.to_owned(), port: port.filter(|port| Some(*port) != default_port(scheme)) })
     }
 
-    /// Whether a page of this origin comes from the host that a `Host` header names.
+    /// Whether this origin matches a `Host` header.
     #[must_use]
     pub fn is_at(&self, host: &str) -> bool {
         let Some(default) = default_port(&self.scheme) else { return false };
@@ -46,7 +47,7 @@ impl Origin {
             .is_some_and(|(host, port)| host.eq_ignore_ascii_case(&self.host) && port.filter(|port| *port != default) == self.port)
     }
 
-    /// Whether a program on the machine of whoever looks at it serves the page.
+    /// Whether the page is served from the viewer's own machine.
     #[must_use]
     pub fn is_loopback(&self) -> bool {
         default_port(&self.scheme).is_some() && is_loopback(&self.host)
@@ -60,7 +61,7 @@ impl fmt::Display for Origin {
     }
 }
 
-/// Whether a `Host` header names the machine of whoever sent it.
+/// Whether a `Host` header names a loopback host.
 #[must_use]
 pub fn is_loopback_host(host: &str) -> bool {
     host_and_port(host).is_some_and(|(host, _)| is_loopback(&host.to_ascii_lowercase()))
@@ -68,7 +69,7 @@ pub fn is_loopback_host(host: &str) -> bool {
 
 fn is_loopback(host: &str) -> bool {
     let address = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
-    // Names under localhost are never asked for in the DNS (RFC 6761 §6.3).
+    // Names under `localhost` are never looked up in DNS (RFC 6761 §6.3).
     host == "localhost" || host.ends_with(".localhost") || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
@@ -82,7 +83,7 @@ fn default_port(scheme: &str) -> Option<u16> {
 
 fn host_and_port(authority: &str) -> Option<(&str, Option<u16>)> {
     let (host, port) = match authority.rsplit_once(':') {
-        // The colons of an address in brackets are its own.
+        // Colons inside brackets belong to an IPv6 address.
         Some((host, port)) if !port.ends_with(']') => (host, Some(port.parse().ok().filter(|_| port.bytes().all(|b| b.is_ascii_digit()))?)),
         _ => (authority, None),
     };
@@ -102,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_apps_and_extensions_have_origins() {
+    fn page_app_and_extension_origins_parse() {
         let all = [
             "https://app.example",
             "http://127.0.0.1:3000",
@@ -124,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_browser_would_send_is_no_origin() {
+    fn malformed_origins_are_rejected() {
         let all = [
             "",
             "*",
@@ -155,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn the_port_that_a_scheme_has_by_itself_means_nothing() {
+    fn default_port_is_ignored() {
         assert_eq!(origin("https://app.example:443"), origin("https://app.example"));
         assert_eq!(origin("http://app.example:80"), origin("http://app.example"));
         assert_ne!(origin("http://app.example:443"), origin("http://app.example"));
@@ -175,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn loopback_is_told_from_names_that_look_like_it() {
+    fn loopback_excludes_lookalike_names() {
         for text in [
             "http://localhost:3000",
             "https://localhost",

@@ -1,4 +1,4 @@
-//! The body of `POST /v1/messages`: client messages of a device that has no connection to say them on.
+//! The body of `POST /v1/messages`: client messages sent outside a connection.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -9,10 +9,9 @@ use super::frame::{self, Messages};
 use super::refusal::Refusal;
 use crate::ledger::model::ids::DeviceId;
 
-/// What a device posts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Post {
-    /// None where it comes in the `Authorization` header. A page that unloads can set no header.
+    /// `None` if the token is in the `Authorization` header. A page that is unloading cannot set headers.
     pub token: Option<Token>,
     pub device: DeviceId,
     pub messages: Messages,
@@ -28,24 +27,24 @@ struct PostFields<'a> {
     messages: Option<&'a RawValue>,
 }
 
-/// Reads a body.
+/// Parses a request body.
 ///
 /// # Errors
-/// A [`Refusal`] of all of it; nothing was taken.
+/// A [`Refusal`] for the whole body. None of its messages is accepted.
 pub fn parse(body: &[u8]) -> Result<Post, Refusal> {
     let body = std::str::from_utf8(body).map_err(|_| bad("the body is not UTF-8"))?;
     if !body.trim_ascii_start().starts_with('{') {
         return Err(bad("the body must be an object"));
     }
-    let fields: PostFields<'_> = serde_json::from_str(body).map_err(|_| bad("the body is not JSON, or has a field twice"))?;
+    let fields: PostFields<'_> = serde_json::from_str(body).map_err(|_| bad("the body is not valid JSON or has a duplicate field"))?;
     let token = match fields.token {
         None => None,
-        Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a text"))?.into_owned())),
+        Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a string"))?.into_owned())),
     };
-    let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a text"))?;
+    let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a string"))?;
     let device = DeviceId::parse(&device).map_err(|error| Refusal::new(Code::BadMessage, format!("device is not valid: {error}")))?;
     let messages = fields.messages.map(RawValue::get).filter(|messages| messages.starts_with('['));
-    let messages = frame::parse(messages.ok_or_else(|| bad("messages must be a list"))?)?;
+    let messages = frame::parse(messages.ok_or_else(|| bad("messages must be an array"))?)?;
     Ok(Post { token, device, messages })
 }
 
@@ -54,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_post_names_its_device_and_lists_its_messages() {
+    fn post_requires_device_and_messages() {
         let post = parse(br#"{"token":"t","device":"d1","messages":[{"type":"ping"},{"type":"dance"}],"more":1}"#).unwrap();
         assert_eq!((post.device.as_str(), post.messages.len(), post.messages[1].is_err()), ("d1", 2, true));
         for body in [

@@ -1,37 +1,37 @@
-//! Why a client's message is not done: the `error` of the client protocol.
+//! The client protocol's `error` message.
 
 use std::borrow::Cow;
 
 use super::code::Code;
 
-/// An `error` to a client, with what is known of the message that it answers.
+/// An `error` for a client, with the known details of the message that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     pub code: Code,
-    /// For people; never holds what a client sent.
+    /// Human-readable. Never includes client input.
     pub message: Cow<'static, str>,
-    /// The client's own number for its message.
+    /// The client's `ref`.
     pub reference: Option<i64>,
-    /// The delivery, as the client named it.
+    /// The delivery's ID, as the client sent it.
     pub id: Option<String>,
     pub window: Option<String>,
 }
 
 impl Refusal {
-    /// Of no message in particular.
+    /// Creates an error that refers to no particular message.
     #[must_use]
     pub fn new(code: Code, message: impl Into<Cow<'static, str>>) -> Refusal {
         Refusal { code, message: message.into(), reference: None, id: None, window: None }
     }
 
-    /// With the client's number.
+    /// Sets the client's `ref`.
     #[must_use]
     pub fn with_reference(mut self, reference: Option<i64>) -> Refusal {
         self.reference = reference;
         self
     }
 
-    /// With the delivery.
+    /// Sets the delivery's key.
     #[must_use]
     pub fn with_key(mut self, id: impl ToString, window: impl ToString) -> Refusal {
         self.id = Some(id.to_string());

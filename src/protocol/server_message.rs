@@ -1,4 +1,5 @@
-//! What the server says to a client, written as the contract shows it (§8). Payloads and data are JSON text already: they go in unchanged. Nothing is read here.
+//! Serializes server messages as specified in `docs/reference/client-protocol.md`. Payloads and data are already JSON
+//! and are copied verbatim.
 
 use super::code::Code;
 use super::object::Object;
@@ -27,7 +28,7 @@ pub enum ServerMessage<'a> {
     Update { id: &'a EngagementId, window: WindowId, payload: &'a Payload, revision: u64 },
 }
 
-/// The answer to a hello.
+/// The response to a hello.
 #[derive(Clone, Copy, Debug)]
 pub struct Welcome<'a> {
     pub user: &'a UserId,
@@ -39,11 +40,11 @@ pub struct Welcome<'a> {
     pub server_time: LedgerTime,
     pub heartbeat_ms: u64,
     pub max_in_flight: u16,
-    /// One for each ack of the hello, in its order.
+    /// One response per ack of the hello, in order.
     pub acks: &'a [(Answer, Option<i64>)],
 }
 
-/// What became of an ack.
+/// The response to an ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     Confirm(Confirm),
@@ -51,7 +52,7 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// As a message of its own.
+    /// Returns the response as a standalone message.
     #[must_use]
     pub fn message(&self, reference: Option<i64>) -> ServerMessage<'_> {
         match self {
@@ -62,7 +63,7 @@ impl Answer {
 }
 
 impl Answer {
-    /// An error carries the client's number itself.
+    /// Sets the client's `ref` on an error. A confirm gets it from [`Answer::message`].
     pub fn refer_to(&mut self, reference: Option<i64>) {
         if let Answer::Error(refusal) = self {
             refusal.reference = reference;
@@ -75,30 +76,30 @@ impl From<AckReply> for Answer {
         match reply {
             AckReply::Confirm(confirm) => Answer::Confirm(confirm),
             AckReply::Unknown { id, window } => {
-                Answer::Error(Refusal::new(Code::UnknownDelivery, "there is no such delivery").with_key(id, window))
+                Answer::Error(Refusal::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window))
             }
             AckReply::SignedOut { id, window } => {
-                Answer::Error(Refusal::new(Code::Unauthorized, "the person has signed out since this token was made").with_key(id, window))
+                Answer::Error(Refusal::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window))
             }
             AckReply::OutOfRange { id, window, steps } => {
-                Answer::Error(Refusal::new(Code::StepOutOfRange, format!("steps go from 0 to {steps}")).with_key(id, window))
+                Answer::Error(Refusal::new(Code::StepOutOfRange, format!("step must be from 0 to {steps}")).with_key(id, window))
             }
         }
     }
 }
 
-/// The last word before the server ends a connection that did nothing wrong.
+/// The last message before the server closes a connection through no fault of the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bye {
     pub code: Code,
-    /// For people.
+    /// Human-readable.
     pub reason: &'static str,
-    /// How long a client waits at least before it connects again.
+    /// Minimum delay before the client reconnects.
     pub after_ms: u64,
 }
 
 impl ServerMessage<'_> {
-    /// The word of its `type`.
+    /// Returns the value of the `type` field.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -117,7 +118,7 @@ impl ServerMessage<'_> {
         }
     }
 
-    /// About the length of its text, or somewhat more.
+    /// Returns a generous estimate of the serialized size.
     #[must_use]
     pub fn room_bytes(&self) -> usize {
         const WORDS_BYTES: usize = 320;
@@ -132,7 +133,7 @@ impl ServerMessage<'_> {
         carried + WORDS_BYTES
     }
 
-    /// Writes it as a JSON object.
+    /// Writes the message as a JSON object.
     pub fn write(&self, out: &mut String) {
         let mut object = Object::open(out, self.kind());
         match self {
@@ -231,7 +232,7 @@ fn write_bye(object: &mut Object<'_>, bye: &Bye) {
     object.number("after_ms", bye.after_ms);
 }
 
-/// The words of the contract; also for the HTTP API.
+/// Returns a state's name in the client protocol and the HTTP API.
 #[must_use]
 pub fn state(state: State) -> &'static str {
     match state {

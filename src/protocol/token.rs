@@ -1,5 +1,7 @@
-//! Who a client is: its JWT, verified (CONTRACT §8). A key allows exactly one algorithm, chosen here and never by the token, so that no token can pick another or
-//! none. Time comes in as an argument.
+//! Verifies client JWTs.
+//!
+//! Each key allows exactly one algorithm, so a token cannot choose another algorithm or `none`. The current time is
+//! passed in.
 
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, KeyAlgorithm};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, EncodingKey, Header, Validation};
@@ -12,45 +14,45 @@ use std::ops::{Range, RangeInclusive};
 use crate::ledger::campaign::tags::{Tags, TagsError};
 use crate::ledger::model::ids::{DeviceId, UserId};
 
-/// What a good token says.
+/// The claims of a verified token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claims {
     pub user: UserId,
-    /// The only device that it is good for; none: any.
+    /// The only device that may use the token, or `None` for any device.
     pub device: Option<DeviceId>,
-    /// Ms since the epoch, by the wall clock.
+    /// Wall-clock ms since the epoch.
     pub expires_at_ms: u64,
-    /// When it was made, in whole seconds since the epoch; 0: it does not say.
+    /// The `iat` claim in whole seconds since the epoch, or 0 if absent.
     pub issued_at: u64,
-    /// What it says of the person.
+    /// The user's tags, for campaign audiences.
     pub tags: Tags,
 }
 
-/// Why a token is not taken.
+/// Why a token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// It is no token, or its signature, algorithm or key is not ours.
+    /// The token is malformed, or its signature, algorithm or key is wrong.
     #[error("the token is not valid")]
     Invalid,
-    /// Those who make tokens have not been reached yet.
-    #[error("the keys of the identity provider are not known yet; hint: try again in a few seconds")]
+    /// The identity provider's keys have not been fetched yet.
+    #[error("the identity provider's keys have not been fetched yet; hint: try again in a few seconds")]
     NoKeyYet,
-    /// It lacks `exp` or `sub`, or a claim is not what it should be.
-    #[error("the token's claims are not valid; hint: it needs sub (a user) and exp")]
+    /// `exp` or `sub` is missing, or a claim is malformed.
+    #[error("the token's claims are not valid; hint: sub (a user ID) and exp are required")]
     Claims,
-    /// A time in ms, which would be thousands of years ahead.
-    #[error("the token's {claim} is in ms; hint: exp, nbf and iat are in seconds since the epoch")]
+    /// A time is in ms. Read as seconds, it would be thousands of years ahead.
+    #[error("the token's {claim} is in ms; hint: exp, nbf and iat must be in seconds since the epoch")]
     InMs { claim: &'static str },
-    /// `tags` are no tags.
+    /// The `tags` claim is malformed.
     #[error("the token's tags {0}; hint: {{\"plan\":\"pro\",\"lang\":\"de\"}}")]
     Tags(&'static str),
-    /// Another than `auth.issuer` made it.
-    #[error("the token is of another issuer; hint: its iss must be one of auth.issuer")]
+    /// `iss` does not match `auth.issuer`.
+    #[error("the token has the wrong issuer; hint: its iss must be listed in auth.issuer")]
     Issuer,
-    /// It is for others than `auth.audience`.
-    #[error("the token is for another audience; hint: its aud must hold one of auth.audience")]
+    /// `aud` does not match `auth.audience`.
+    #[error("the token has the wrong audience; hint: its aud must include a value from auth.audience")]
     Audience,
-    /// `nbf` lies ahead.
+    /// `nbf` is in the future.
     #[error("the token is not valid yet")]
     NotYet,
     /// `exp` has passed.
@@ -58,56 +60,55 @@ pub enum TokenError {
     Expired,
 }
 
-/// Why key material is not taken.
+/// Why key material is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// Too short to be a secret.
-    #[error("the secret is too short; hint: it needs {SECRET_MIN_BYTES} bytes or more")]
+    #[error("the secret is too short; hint: use at least {SECRET_MIN_BYTES} bytes")]
     ShortSecret,
-    /// A private key where a public one belongs.
+    /// A private key was given instead of a public key.
     #[error("this is a private key; hint: give the node the public key only")]
     Private,
     /// Not a PEM public key for RS256, ES256 or EdDSA.
-    #[error("this is no public key that can be used; hint: a PEM of RSA with 2048 to 8192 bits, EC P-256, or Ed25519")]
+    #[error("unsupported public key; hint: use a PEM file with an RSA (2048 to 8192 bits), EC P-256 or Ed25519 key")]
     Unusable,
-    /// The library that verifies takes no longer ones: it would refuse every token.
-    #[error("this RSA key is longer than 8192 bits, and no token could be verified with it; hint: 2048 to 8192 bits")]
+    /// The verification library does not support longer keys, and would reject every token.
+    #[error("RSA keys longer than 8192 bits cannot verify tokens; hint: use 2048 to 8192 bits")]
     LongRsa,
-    /// Not a JWKS document, or no key in it can be used.
-    #[error("the JWKS document has no key that can be used; hint: RSA with 2048 to 8192 bits, EC P-256, or Ed25519, each with its own kid")]
+    /// The document is not a JWKS, or has no usable key.
+    #[error("the JWKS document has no usable key; hint: use RSA (2048 to 8192 bits), EC P-256 or Ed25519 keys, each with its own kid")]
     NoKey,
 }
 
-/// The shortest HS256 secret: the hash's own length.
+/// Minimum length of an HS256 secret: the output size of the hash.
 pub const SECRET_MIN_BYTES: usize = 32;
-/// Seconds since the epoch that are taken for ms: as such, they lie between the years 2001 and 5138. What is beyond means "for ever".
+/// Timestamps in this range are assumed to be ms by mistake (the years 2001 to 5138). Larger values mean "never".
 const MS_TAKEN_FOR_S: Range<f64> = 1e12..1e14;
-/// Keys taken of a JWKS document.
+/// Maximum number of keys read from a JWKS document.
 const JWKS_KEYS_MAX: usize = 64;
 const RSA_BITS: RangeInclusive<usize> = 2_048..=8_192;
 const ED25519_BYTES: usize = 32;
-/// An uncompressed point of P-256.
+/// Size of an uncompressed P-256 point.
 const P256_POINT_BYTES: usize = 65;
 
-/// Verifies tokens. Its `Debug` shows no key.
+/// Verifies tokens. Its `Debug` output omits the keys.
 pub struct Verifier {
     keys: Keys,
     rules: Rules,
 }
 
-/// What a token must be beside signed.
+/// Requirements on a token besides its signature.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
-    /// Who may have made it; empty: anybody who has the key.
+    /// Accepted issuers. Empty accepts any issuer.
     pub issuers: Vec<String>,
-    /// For whom it may be; empty: for anybody.
+    /// Accepted audiences. Empty accepts any audience.
     pub audiences: Vec<String>,
-    /// So much the clock of who makes tokens may be off.
+    /// Allowed clock skew of the issuer.
     pub leeway_ms: u64,
 }
 
 enum Keys {
-    /// Any of them.
+    /// Any key may match.
     All(Vec<Key>),
     /// By `kid`.
     Named(HashMap<String, Key>),
@@ -121,7 +122,7 @@ struct Key {
 impl Key {
     fn new(key: DecodingKey, algorithm: Algorithm) -> Key {
         let mut validation = Validation::new(algorithm);
-        // The claims are judged below, by our own clock.
+        // `verify` checks the claims itself, using the time passed in.
         validation.required_spec_claims.clear();
         validation.validate_exp = false;
         validation.validate_aud = false;
@@ -155,13 +156,13 @@ impl Verifier {
         Verifier { keys: Keys::All(keys), rules: Rules::default() }
     }
 
-    /// Takes no token yet: no key is known.
+    /// Creates a verifier that has no keys yet and rejects every token.
     #[must_use]
     pub fn of_nobody() -> Verifier {
         Verifier { keys: Keys::Named(HashMap::new()), rules: Rules::default() }
     }
 
-    /// The same, and tokens that either of them takes: while one key takes the place of another.
+    /// Also accepts tokens signed with the keys of `other`, for key rotation.
     #[must_use]
     pub fn or(self, other: Verifier) -> Verifier {
         let keys = match (self.keys, other.keys) {
@@ -174,13 +175,13 @@ impl Verifier {
         Verifier { keys, rules: self.rules }
     }
 
-    /// The same, and what else a token must be.
+    /// Sets the rules for claims.
     #[must_use]
     pub fn by(self, rules: Rules) -> Verifier {
         Verifier { rules, ..self }
     }
 
-    /// Whether the key is known that a token names. One that names none is not worth asking for.
+    /// Whether the token's `kid` is known. Also `true` without a `kid`, because a refresh would not help.
     #[must_use]
     pub fn knows_key_of(&self, token: &str) -> bool {
         let Keys::Named(keys) = &self.keys else { return true };
@@ -188,7 +189,7 @@ impl Verifier {
         kid.is_none_or(|kid| keys.contains_key(&kid))
     }
 
-    /// RS256, ES256 or EdDSA, whichever the public keys in this PEM text are for: one, or several of which each may have signed.
+    /// Uses one or more PEM public keys. Each key's type selects RS256, ES256 or EdDSA.
     ///
     /// # Errors
     /// [`KeyError::Private`], [`KeyError::Unusable`].
@@ -203,7 +204,7 @@ impl Verifier {
         if keys.is_empty() { Err(KeyError::Unusable) } else { Ok(Verifier::all(keys)) }
     }
 
-    /// A JWKS document: each key that can be used, by its `kid`. Symmetric keys are left out: a set of public keys has none.
+    /// Uses the supported keys of a JWKS document, by `kid`. Symmetric keys are skipped, because the set is public.
     ///
     /// # Errors
     /// [`KeyError::NoKey`].
@@ -216,13 +217,13 @@ impl Verifier {
         Ok(Verifier { keys: Keys::Named(keys), rules: Rules::default() })
     }
 
-    /// What the token says, if it is good at `now_wall_ms` (ms since the epoch, by the wall clock).
+    /// Verifies a token at `now_wall_ms` (wall-clock ms since the epoch) and returns its claims.
     ///
     /// # Errors
     /// [`TokenError`].
     pub fn verify(&self, token: &str, now_wall_ms: u64) -> Result<Claims, TokenError> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| TokenError::Invalid)?;
-        // What a token calls critical must be understood, and nothing of it is.
+        // Critical extensions must be understood, and none is supported.
         if header.crit.is_some() {
             return Err(TokenError::Invalid);
         }
@@ -236,11 +237,11 @@ impl Verifier {
         if let Some(claim) = ["exp", "nbf", "iat"].into_iter().find(|claim| is_in_ms(&decoded.claims[claim])) {
             return Err(TokenError::InMs { claim });
         }
-        self.rules.judge(&decoded.claims)?;
+        self.rules.check(&decoded.claims)?;
         let raw: RawClaims = serde_json::from_value(decoded.claims).map_err(|_| TokenError::Claims)?;
         let (mut expires_at_ms, leeway_ms) = (wall_ms(raw.exp)?, self.rules.leeway_ms);
         if expires_at_ms <= now_wall_ms {
-            // A connection may last as long as the token would be taken anew.
+            // Keep the connection open for as long as the token would still be accepted.
             expires_at_ms = expires_at_ms.saturating_add(leeway_ms);
         }
         if expires_at_ms <= now_wall_ms {
@@ -251,8 +252,8 @@ impl Verifier {
         }
         let user = UserId::parse(&raw.sub).map_err(|_| TokenError::Claims)?;
         let device = raw.device.as_deref().map(DeviceId::parse).transpose().map_err(|_| TokenError::Claims)?;
-        // It says nothing on whether the token is good, so that one that is no time counts as none. A float to an integer saturates, and leaves the fraction out.
-        // None was made later than now: one that says so would outlive each sign-out, and counts as one that says nothing.
+        // `iat` does not affect validity, so a malformed value counts as absent. The cast saturates and truncates. A
+        // future `iat` also counts as absent, because it would outlive every sign-out.
         let now = now_wall_ms.saturating_add(leeway_ms) / 1_000;
         let issued_at = raw.iat.as_ref().and_then(Value::as_f64).map_or(0, |issued_at| issued_at as u64);
         let issued_at = if issued_at > now { 0 } else { issued_at };
@@ -262,9 +263,9 @@ impl Verifier {
 }
 
 impl Rules {
-    /// Who made a token, and for whom.
-    fn judge(&self, claims: &Value) -> Result<(), TokenError> {
-        // A slash at the end is left out as often as not.
+    /// Checks the issuer and audience.
+    fn check(&self, claims: &Value) -> Result<(), TokenError> {
+        // Issuers are often written with and without a trailing slash.
         let is_issuer = |issuer: &str| self.issuers.iter().any(|known| known.trim_end_matches('/') == issuer.trim_end_matches('/'));
         if !self.issuers.is_empty() && !claims["iss"].as_str().is_some_and(is_issuer) {
             return Err(TokenError::Issuer);
@@ -278,7 +279,7 @@ impl Rules {
     }
 }
 
-/// The `kid`s of a JWKS document whose RSA keys are too long to verify anything: [`Verifier::from_jwks`] leaves them out.
+/// Returns the `kid`s of the RSA keys that [`Verifier::from_jwks`] skips because they are too long.
 #[must_use]
 pub fn long_keys_of(document: &str) -> Vec<String> {
     let keys = serde_json::from_str(document).map_or_else(|_| Vec::new(), |set: JwkSet| set.keys);
@@ -290,7 +291,7 @@ pub fn long_keys_of(document: &str) -> Vec<String> {
         .collect()
 }
 
-/// The key in a PEM text, and what it is for.
+/// Parses one PEM public key and selects its algorithm.
 fn key_of_pem(pem: &str) -> Result<Key, KeyError> {
     let pem = pem.as_bytes();
     let exactly = |key: &DecodingKey, bytes_count: usize| key.try_get_as_bytes().is_ok_and(|bytes| bytes.len() == bytes_count);
@@ -312,11 +313,11 @@ fn rsa_of(pem: &[u8]) -> Result<DecodingKey, KeyError> {
     }
 }
 
-/// The length of an RSA key.
+/// Returns the size of an RSA key in bits.
 fn modulus_bits(key: &DecodingKey) -> Option<usize> {
     let modulus = match key.kind() {
         DecodingKeyKind::RsaModulusExponent { n, .. } => n.as_slice(),
-        // A sequence that begins with the modulus. From 2048 bits on, both lengths are of two bytes.
+        // A DER sequence that starts with the modulus. From 2048 bits up, both length fields have two bytes.
         DecodingKeyKind::SecretOrDer(der) => {
             let [0x30, 0x82, _, _, 0x02, 0x82, high, low, rest @ ..] = der.as_slice() else { return None };
             rest.get(..usize::from(u16::from_be_bytes([*high, *low])))?
@@ -326,13 +327,13 @@ fn modulus_bits(key: &DecodingKey) -> Option<usize> {
     Some(modulus.len() * 8 - modulus.first()?.leading_zeros() as usize)
 }
 
-/// A number without the zeros before it, which are no part of it.
+/// Strips leading zero bytes.
 fn without_zeros(number: &[u8]) -> &[u8] {
     let start = number.iter().position(|byte| *byte != 0).unwrap_or(number.len());
     &number[start..]
 }
 
-/// Signs an HS256 token that is good until `expires_at_s`, in seconds since the epoch: for the command line and the tests.
+/// Signs an HS256 token that expires at `expires_at_s` (seconds since the epoch). Used by the CLI and tests.
 ///
 /// # Errors
 /// [`KeyError::ShortSecret`].
@@ -364,22 +365,22 @@ struct MintedClaims<'a> {
     exp: u64,
 }
 
-/// Keys with one value or several; numbers and booleans count as the words that they are written as.
+/// Parses the `tags` claim. A key has one or more values. Numbers and booleans are converted to strings.
 fn tags_of(tags: &Value) -> Result<Tags, TokenError> {
-    let Value::Object(tags) = tags else { return Err(TokenError::Tags("are no object")) };
+    let Value::Object(tags) = tags else { return Err(TokenError::Tags("are not an object")) };
     let mut words: Vec<(&str, Cow<'_, str>)> = Vec::new();
     for (key, value) in tags {
         let values = if let Value::Array(values) = value { values.as_slice() } else { std::slice::from_ref(value) };
         for value in values {
-            words.push((key, word_of(value).ok_or(TokenError::Tags("have a value that is no text"))?));
+            words.push((key, word_of(value).ok_or(TokenError::Tags("have a value that is not a string"))?));
         }
     }
-    // In one order, however the token has them.
+    // Sort, so that the order in the token does not matter.
     words.sort_unstable();
     Tags::new(words.iter().map(|(key, value)| (*key, value.as_ref()))).map_err(|error| {
         TokenError::Tags(match error {
-            TagsError::Length => "are longer than 1 KiB together",
-            TagsError::Control => "hold a control character",
+            TagsError::Length => "exceed 1 KiB in total",
+            TagsError::Control => "contain a control character",
         })
     })
 }
@@ -400,7 +401,7 @@ fn wall_ms(seconds: f64) -> Result<u64, TokenError> {
     if !seconds.is_finite() || seconds < 0.0 {
         return Err(TokenError::Claims);
     }
-    // A float to an integer saturates: what is too far ahead is the end of time.
+    // The cast saturates, so a time too far ahead becomes `u64::MAX`.
     Ok((seconds * 1000.0) as u64)
 }
 
@@ -421,10 +422,10 @@ fn key_of_set(jwk: &Jwk) -> Option<(String, Key)> {
     }
     let mut key = DecodingKey::from_jwk(jwk).ok()?;
     if let DecodingKeyKind::RsaModulusExponent { n, e } = key.kind() {
-        // Some providers write zeros before them, and no token is verified with those.
+        // Some providers add leading zeros, which would make every verification fail.
         key = DecodingKey::from_rsa_raw_components(without_zeros(n), without_zeros(e));
     }
-    // The crate takes key bytes of any length, and slices Ed25519 ones unchecked later.
+    // `jsonwebtoken` accepts keys of any length, and later slices Ed25519 keys without a length check.
     let is_usable = match key.kind() {
         DecodingKeyKind::RsaModulusExponent { .. } => modulus_bits(&key).is_some_and(|bits| RSA_BITS.contains(&bits)),
         DecodingKeyKind::SecretOrDer(bytes) if algorithm == Algorithm::EdDSA => bytes.len() == ED25519_BYTES,

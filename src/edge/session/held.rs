@@ -1,4 +1,4 @@
-//! What a connection was told, as far as a new owner must know it: what it holds and how far, the window, and whether all that waited was offered.
+//! The client state that a new owner needs: held deliveries and their steps, the window, and whether it has caught up.
 
 use crate::ledger::model::command::{Attach, Greeting, Key};
 use crate::ledger::model::effect::Offer;
@@ -6,10 +6,10 @@ use crate::ledger::model::ids::WindowId;
 use crate::ledger::model::reply::Confirm;
 use crate::ports::session::Hold;
 
-/// See the head of the file.
+/// The deliveries that a client holds.
 #[derive(Debug, Default)]
 pub struct HeldDeliveries {
-    /// What the client has on its screen. Invariant: no key stands there twice. The ledger bounds it, by `max_in_flight` and what the hello named.
+    /// Invariant: keys are unique. The ledger limits the length to `max_in_flight` plus the hello's `open` list.
     held: Vec<HeldDelivery>,
     pub window: Option<WindowId>,
     pub is_caught_up: bool,
@@ -18,16 +18,16 @@ pub struct HeldDeliveries {
 #[derive(Debug)]
 struct HeldDelivery {
     key: Key,
-    /// The highest step that the client was told of.
+    /// The highest step sent to the client.
     step: u32,
-    /// The number of its offer; 0: the client had it before.
+    /// The offer number, or 0 if the client held the delivery before this connection.
     offer: u32,
-    /// Of the payload that the client has.
+    /// The revision of the client's payload.
     revision: u64,
 }
 
 impl HeldDeliveries {
-    /// The client said that it has these on its screen, and the ledger has heard of it.
+    /// Adds the deliveries from the hello's `open` list, after the ledger has accepted the hello.
     pub fn open(&mut self, keys: Vec<Key>, revisions: Vec<u64>) {
         for (key, revision) in keys.into_iter().zip(revisions.into_iter().chain(std::iter::repeat(0))) {
             if self.find(&key).is_none() {
@@ -36,14 +36,14 @@ impl HeldDeliveries {
         }
     }
 
-    /// Its payload is another one. False: the client has it already, or nothing of it.
+    /// Records a new revision. Returns `false` if the client already has it or does not hold the delivery.
     pub fn updated(&mut self, key: &Key, revision: u64) -> bool {
         let Some(held) = self.find(key).filter(|held| held.revision < revision) else { return false };
         held.revision = revision;
         true
     }
 
-    /// Notes an offer. False: it was told before, and is not to be told again.
+    /// Records an offer. Returns `false` if it was already sent and must not be repeated.
     pub fn offered(&mut self, offer: &Offer) -> bool {
         let key = Key { id: offer.id.clone(), window: offer.window };
         let step = offer.step.saturating_sub(1);
@@ -55,25 +55,25 @@ impl HeldDeliveries {
         true
     }
 
-    /// Another device went on with it.
+    /// Records progress, for example from another device.
     pub fn progressed(&mut self, key: &Key, step: u32) {
         if let Some(held) = self.find(key) {
             held.step = held.step.max(step);
         }
     }
 
-    /// It is off the screen. False: it was not on it.
+    /// Removes a delivery. Returns `false` if it was not held.
     pub fn withdrawn(&mut self, key: &Key) -> bool {
         let Some(at) = self.held.iter().position(|held| held.key == *key) else { return false };
         self.held.remove(at);
         if self.held.is_empty() {
-            // An idle connection keeps no memory for it.
+            // Free the buffer so that an idle connection holds no memory for it.
             self.held = Vec::new();
         }
         true
     }
 
-    /// An ack of this device was recorded.
+    /// Records a committed ack from this device.
     pub fn noted(&mut self, key: &Key, step: u32, hold: Hold) {
         match hold {
             Hold::Kept => self.progressed(key, step),
@@ -83,27 +83,26 @@ impl HeldDeliveries {
         }
     }
 
-    /// The same, of a confirm.
+    /// Like [`HeldDeliveries::noted`], for a confirm.
     pub fn confirmed(&mut self, confirm: &Confirm, hold: Hold) {
         let hold = if confirm.state.is_settled() { Hold::Over } else { hold };
         self.noted(&Key { id: confirm.id.clone(), window: confirm.window }, confirm.step, hold);
     }
 
-    /// Whether the client holds anything.
     pub fn is_holding(&self) -> bool {
         !self.held.is_empty()
     }
 
-    /// Takes all that is held out.
+    /// Removes and returns all keys.
     pub fn take_held(&mut self) -> impl Iterator<Item = Key> + use<> {
         std::mem::take(&mut self.held).into_iter().map(|held| held.key)
     }
 
-    /// What an owner is told of it.
+    /// Adds the client's state to a re-attach.
     pub fn report(&self, attach: Attach) -> Attach {
         let steps = self.held.iter().map(|held| held.step).collect();
         let open = self.held.iter().map(|held| held.key.clone()).collect();
-        // Mostly, nothing was ever revised.
+        // Revisions are rare, so omit the list if there are none.
         let is_revised = self.held.iter().any(|held| held.revision > 0);
         let revisions = if is_revised { self.held.iter().map(|held| held.revision).collect() } else { Vec::new() };
         Attach { open, revisions, greeting: Greeting::Again { window: self.window, steps, is_caught_up: self.is_caught_up }, ..attach }
@@ -114,7 +113,7 @@ impl HeldDeliveries {
     }
 
     fn put(&mut self, held: HeldDelivery) {
-        // Most hold one.
+        // Most clients hold one delivery.
         if self.held.is_empty() {
             self.held.reserve_exact(1);
         }

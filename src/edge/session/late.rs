@@ -1,5 +1,5 @@
-//! What a client said to an id that its person goes by no more: what had no answer when the connection ended, and what was said until the client knew. It counts for
-//! the id of now, and is not answered.
+//! Late requests: acks and dismisses that were pending when the user was merged, or that the client sent before it
+//! received the `bye`. They apply to the new ID and get no response.
 
 use std::time::{Duration, Instant};
 
@@ -9,31 +9,31 @@ use crate::ledger::model::command::By;
 use crate::owner::limits::Limits;
 
 impl Session {
-    /// Whether the connection is over because the person goes by another id.
+    /// Whether the connection ended because the user was merged into another ID.
     #[must_use]
     pub fn is_led_on(&self) -> bool {
-        self.stage == Stage::LedOn
+        self.stage == Stage::Merged
     }
 
-    /// Whether something is still to be said for the id of now.
+    /// Whether late requests remain to be forwarded.
     #[must_use]
     pub fn has_late(&self) -> bool {
         self.is_led_on() && self.pending.oldest().is_some()
     }
 
-    /// The next ack or dismiss to say, with its number, once the one before is `done`. It stays until it is done itself. What an owner can't be found for within a
-    /// lease is dropped.
+    /// Removes request `done`, and returns the next late request and its number without removing it. Requests that no
+    /// owner accepts within a lease are dropped.
     pub fn next_late(&mut self, done: Option<u64>, now: Instant, limits: &Limits) -> Option<(u64, Command)> {
         if let Some(number) = done {
             self.pending.answered(number);
         }
-        // Before the connection ended, it may have waited as long as a request may take.
-        let patience = Duration::from_millis(limits.request_timeout_ms.saturating_add(limits.lease_ms));
-        if let Some(taken_before) = now.checked_sub(patience) {
+        // A request may already have waited for the full request timeout before the connection ended.
+        let timeout = Duration::from_millis(limits.request_timeout_ms.saturating_add(limits.lease_ms));
+        if let Some(taken_before) = now.checked_sub(timeout) {
             while self.pending.expired(taken_before).is_some() {}
         }
         let said = self.pending.first()?;
-        // 1: made before any second that a sign-out can name, as far as is known.
+        // A token without `iat` gets 1, which predates every sign-out.
         let by = By { issued_at: self.issued_at.max(1), ..By::posted(self.device.clone()) };
         Some((said.number()?, said.command(self.user.clone(), by)?))
     }

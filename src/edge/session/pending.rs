@@ -1,4 +1,4 @@
-//! The acks and dismisses of one connection that no owner has answered yet: numbered, in order, bounded, each given up on in time.
+//! A connection's acks and dismisses that await a response. They are numbered, ordered, limited and time out.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -6,10 +6,10 @@ use std::time::Instant;
 use crate::ledger::model::command::{Attach, Greeting, Key};
 use crate::ports::session::DeviceMessage;
 
-/// Most bytes of data that wait; with it, an attach fits into one message to an owner.
+/// Maximum total size of pending data, chosen so that an attach fits into one message to the owner.
 const BYTES_MAX: usize = 256 * 1024;
 
-/// See the head of the file.
+/// The queue of pending requests.
 #[derive(Debug, Default)]
 pub struct Pending {
     asked: VecDeque<PendingRequest>,
@@ -17,34 +17,31 @@ pub struct Pending {
     data_bytes: usize,
 }
 
-/// One that waits.
 #[derive(Debug)]
 pub struct PendingRequest {
     pub number: u64,
     /// Invariant: an ack or a dismiss, with this number.
     said: DeviceMessage,
-    /// The client's own number for it.
+    /// The client's `ref`.
     pub reference: Option<i64>,
     pub taken_at: Instant,
 }
 
 impl PendingRequest {
-    /// The delivery.
     pub fn key(&self) -> Key {
         self.said.key().expect("invariant: an ack or a dismiss")
     }
 
-    /// Whether it was a dismiss.
     pub fn is_dismiss(&self) -> bool {
         !matches!(self.said, DeviceMessage::Ack { .. })
     }
 }
 
 impl Pending {
-    /// Takes an ack or a dismiss on, and numbers it.
+    /// Numbers and queues an ack or dismiss.
     ///
     /// # Errors
-    /// It, when `most` wait, or too many bytes of data.
+    /// Returns the message if `most` requests are pending or the data limit would be exceeded.
     pub fn ask(
         &mut self,
         mut said: DeviceMessage,
@@ -64,13 +61,13 @@ impl Pending {
         Ok(said)
     }
 
-    /// Takes one out that is answered; none, when it is not waited for any more.
+    /// Removes the request that a response refers to. Returns `None` if it is no longer pending.
     pub fn answered(&mut self, number: u64) -> Option<PendingRequest> {
         let at = self.asked.iter().position(|asked| asked.number == number)?;
         self.take(at)
     }
 
-    /// Takes the oldest out, if it is older than that.
+    /// Removes the oldest request if it arrived at or before `taken_before`.
     pub fn expired(&mut self, taken_before: Instant) -> Option<PendingRequest> {
         if self.asked.front()?.taken_at > taken_before {
             return None;
@@ -82,23 +79,24 @@ impl Pending {
         let asked = self.asked.remove(at)?;
         self.data_bytes -= asked.said.data_bytes();
         if self.asked.is_empty() {
-            // An idle connection keeps no memory for it.
+            // Free the buffer so that an idle connection holds no memory for it.
             self.asked = VecDeque::new();
         }
         Some(asked)
     }
 
-    /// The oldest, as an owner is told.
+    /// Returns the oldest pending message.
     pub fn first(&self) -> Option<DeviceMessage> {
         self.asked.front().map(|asked| asked.said.clone())
     }
 
-    /// All of it, as an owner is told.
+    /// Returns all pending messages, in order.
     pub fn said(&self) -> Vec<DeviceMessage> {
         self.asked.iter().map(|asked| asked.said.clone()).collect()
     }
 
-    /// What waits goes ahead of this report, and its answers tell the client of its own steps: the ledger need not tell of them as of another device's.
+    /// Raises the steps in a re-attach to include pending acks. Those acks are applied first and get their own
+    /// confirms, so the ledger must not report them as another device's progress.
     pub fn count_in(&self, mut report: Attach) -> Attach {
         let Greeting::Again { steps, .. } = &mut report.greeting else { return report };
         for (key, step) in report.open.iter().zip(steps) {
@@ -111,7 +109,7 @@ impl Pending {
         report
     }
 
-    /// Since when the oldest waits.
+    /// Returns when the oldest pending request arrived.
     pub fn oldest(&self) -> Option<Instant> {
         self.asked.front().map(|asked| asked.taken_at)
     }

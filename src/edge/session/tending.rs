@@ -1,4 +1,5 @@
-//! What becomes of a session as time passes and owners change: it is attached anew, gives up on what was not answered, and takes back what it may not hold any more.
+//! Session maintenance: re-attaches after owner changes, times out requests, and withdraws deliveries when the lease
+//! expires.
 
 use metrics::counter;
 use std::time::{Duration, Instant};
@@ -16,17 +17,17 @@ use crate::protocol::refusal::Refusal;
 use crate::protocol::server_message::ServerMessage;
 use crate::telemetry::names;
 
-/// The wait after the first attach that came to nothing; it doubles with each.
+/// Delay after the first failed attach. Doubles with each failure.
 const RETRY_FIRST_MS: u64 = 20;
 const RETRY_MAX_MS: u64 = 1_000;
-/// How often a session without an owner is looked at, for its lease.
+/// How often the lease of a session without an owner is checked.
 const LEASE_POLL: Duration = Duration::from_millis(200);
 
-/// What is known of the session's shard at one moment.
+/// The state of the session's shard at one moment.
 #[derive(Clone, Copy, Debug)]
 pub struct ShardObservation<'a> {
     pub owner: Option<Owner>,
-    /// What is left of the lease under the last owner that spoke for it, whatever became of that owner.
+    /// The remaining lease under the last owner that accepted the session, even if that owner is gone.
     pub lease_left: Duration,
     pub now: Instant,
     pub limits: &'a Limits,
@@ -39,44 +40,44 @@ impl ShardObservation<'_> {
 }
 
 impl Session {
-    /// Does what is due. Gives back what an owner is to be asked, if one is.
-    pub fn tend(&mut self, sight: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
+    /// Handles timeouts and owner changes. Returns an attach to send, if one is due.
+    pub fn tend(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
         if self.is_over() {
             return None;
         }
-        if self.hello.as_ref().is_some_and(|hello| sight.now >= hello.came_at + sight.request_timeout()) {
+        if self.hello.as_ref().is_some_and(|hello| observed.now >= hello.came_at + observed.request_timeout()) {
             output.end(Ending::unavailable());
             return None;
         }
-        self.give_up_on_acks(sight, output);
+        self.give_up_on_acks(observed, output);
         match self.stage {
-            Stage::Attached(owner) | Stage::Attaching { owner, .. } if Some(owner) != sight.owner => self.drift(sight.now),
-            Stage::Attaching { since, .. } if sight.now >= since + sight.request_timeout() => self.back_off(sight.now),
+            Stage::Attached(owner) | Stage::Attaching { owner, .. } if Some(owner) != observed.owner => self.drift(observed.now),
+            Stage::Attaching { since, .. } if observed.now >= since + observed.request_timeout() => self.back_off(observed.now),
             _ => {}
         }
-        self.keep_lease(sight, output);
-        let Stage::Adrift { retry_at } = self.stage else { return None };
-        let Some(owner) = sight.owner else {
-            self.stage = Stage::Adrift { retry_at: sight.now + LEASE_POLL };
+        self.keep_lease(observed, output);
+        let Stage::Detached { retry_at } = self.stage else { return None };
+        let Some(owner) = observed.owner else {
+            self.stage = Stage::Detached { retry_at: observed.now + LEASE_POLL };
             return None;
         };
         if Some(owner) != self.asked {
             self.tries = 0;
-        } else if sight.now < retry_at {
+        } else if observed.now < retry_at {
             return None;
         }
-        Some((owner, self.attach(owner, sight.now)))
+        Some((owner, self.attach(owner, observed.now)))
     }
 
-    /// When it is to be looked at next, if nothing happens before.
+    /// Returns the session's next deadline.
     #[must_use]
     pub fn due(&self, limits: &Limits) -> Option<Instant> {
         let request_timeout = Duration::from_millis(limits.request_timeout_ms);
         let stage = match self.stage {
-            Stage::Ended | Stage::LedOn => return None,
+            Stage::Ended | Stage::Merged => return None,
             Stage::Attached(_) => None,
             Stage::Attaching { since, .. } => Some(since + request_timeout),
-            Stage::Adrift { retry_at } => Some(retry_at),
+            Stage::Detached { retry_at } => Some(retry_at),
         };
         let hello = self.hello.as_ref().map(|hello| hello.came_at + request_timeout);
         let acks = self.pending.oldest().map(|taken_at| taken_at + request_timeout);
@@ -84,25 +85,25 @@ impl Session {
         [stage, hello, acks, lease].into_iter().flatten().min()
     }
 
-    /// Whether its lease is to be watched.
+    /// Whether the client holds deliveries, so that its lease matters.
     #[must_use]
     pub fn is_on_lease(&self) -> bool {
         self.held.is_holding()
     }
 
-    /// The last owner that spoke for it.
+    /// Returns the last owner that accepted an attach.
     #[must_use]
     pub fn vouched(&self) -> Option<Owner> {
         self.vouched
     }
 
-    /// Its owner is none any more: it is attached to the next one at once.
+    /// Detaches from the owner. The session attaches to the next owner immediately.
     pub fn drift(&mut self, now: Instant) {
-        self.is_astray = true;
-        self.stage = Stage::Adrift { retry_at: now };
+        self.is_ownerless = true;
+        self.stage = Stage::Detached { retry_at: now };
     }
 
-    /// Its owner can't serve it now: it is asked again after a while, each at a time of its own.
+    /// Detaches from an owner that cannot serve the session now, and retries after a jittered backoff.
     pub fn back_off(&mut self, now: Instant) {
         let most_ms = RETRY_FIRST_MS.saturating_mul(1 << self.tries.min(10)).min(RETRY_MAX_MS);
         let draw = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
@@ -111,11 +112,11 @@ impl Session {
         self.drift(now + Duration::from_millis(wait_ms));
     }
 
-    fn give_up_on_acks(&mut self, sight: &ShardObservation<'_>, output: &mut Output) {
-        let Some(taken_before) = sight.now.checked_sub(sight.request_timeout()) else { return };
+    fn give_up_on_acks(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
+        let Some(taken_before) = observed.now.checked_sub(observed.request_timeout()) else { return };
         while let Some(asked) = self.pending.expired(taken_before) {
             let key = asked.key();
-            let refusal = Refusal::new(Code::Unavailable, "the user's shard gave no answer; hint: keep the ack and send it again")
+            let refusal = Refusal::new(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again")
                 .with_reference(asked.reference)
                 .with_key(&key.id, key.window);
             counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
@@ -123,19 +124,19 @@ impl Session {
         }
     }
 
-    /// Takes back what the client holds where the ledger may give it to another device.
-    fn keep_lease(&mut self, sight: &ShardObservation<'_>, output: &mut Output) {
-        if !self.is_astray || !self.held.is_holding() {
+    /// Withdraws the client's deliveries once the ledger may reassign them to another device.
+    fn keep_lease(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
+        if !self.is_ownerless || !self.held.is_holding() {
             return;
         }
-        // The ledger's lease began no earlier than the one that was on when the way to the owner was lost: at the next takeover, or when the owner noticed. What is told of
-        // leases later is not of this connection.
-        let kept_until = *self.kept_until.get_or_insert(sight.now + sight.lease_left);
-        if sight.now < kept_until || mutant!(EdgeKeepsAfterLease) {
+        // Fix the deadline at the lease that was running when the owner was lost. The ledger's lease starts no earlier:
+        // at the next takeover, or when the owner notices the loss. Later renewals do not cover this connection.
+        let kept_until = *self.kept_until.get_or_insert(observed.now + observed.lease_left);
+        if observed.now < kept_until || mutant!(EdgeKeepsAfterLease) {
             return;
         }
         counter!(names::LEASES_RUN_OUT_TOTAL).increment(1);
-        let at = self.ledger_time(sight.now);
+        let at = self.ledger_time(observed.now);
         for key in self.held.take_held() {
             output.tell(&ServerMessage::Withdraw { id: &key.id, window: key.window, reason: WithdrawReason::Moved, at });
         }

@@ -1,4 +1,4 @@
-//! What a session promises to its client, whatever happens to its owner.
+//! Tests of a session across owner changes and timeouts.
 
 use serde_json::Value;
 use std::time::Duration;
@@ -20,50 +20,50 @@ use crate::ports::session::{AttachRefused, Hold, Item, NewToken};
 
 const LEASE_MS: u64 = 10_000;
 
-/// A session, a clock, and what the client has seen.
-struct Scene {
+/// A session with a manual clock.
+struct Fixture {
     session: Session,
     started: Instant,
     now: Instant,
     limits: Limits,
-    /// What the owner in sight was told last.
+    /// The attach produced by the last `tend`, if any.
     to_owner: Option<(Owner, ToOwner)>,
     close_code: Option<u16>,
 }
 
-impl Scene {
-    fn of(attach: Attach) -> Scene {
+impl Fixture {
+    fn of(attach: Attach) -> Fixture {
         let now = clock::monotonic();
         let session = Session::new(admitted(attach, Vec::new()), now);
-        Scene { session, started: now, now, limits: Limits::default(), to_owner: None, close_code: None }
+        Fixture { session, started: now, now, limits: Limits::default(), to_owner: None, close_code: None }
     }
 
-    /// Of a hello that names these as open.
-    fn new(open: &[&str]) -> Scene {
-        Scene::of(Attach { open: open.iter().map(|name| key(name)).collect(), ..attach("phone", 1) })
+    /// Creates a session whose hello lists these deliveries as open.
+    fn new(open: &[&str]) -> Fixture {
+        Fixture::of(Attach { open: open.iter().map(|name| key(name)).collect(), ..attach("phone", 1) })
     }
 
-    /// One that this node, in term 1, has welcomed.
-    fn welcomed(open: &[&str]) -> Scene {
-        let mut scene = Scene::new(open);
-        scene.tend(Some(owner(ME, 1)));
-        assert_eq!(scene.take(vec![welcome(), Item::Do(Action::CaughtUp)]), ["welcome", "caught_up"]);
-        scene
+    /// Creates a session that the local node has welcomed in term 1.
+    fn welcomed(open: &[&str]) -> Fixture {
+        let mut fixture = Fixture::new(open);
+        fixture.tend(Some(owner(ME, 1)));
+        assert_eq!(fixture.take(vec![welcome(), Item::Do(Action::CaughtUp)]), ["welcome", "caught_up"]);
+        fixture
     }
 
     fn at(&mut self, ms: u64) {
         self.now = self.started + Duration::from_millis(ms);
     }
 
-    /// What the client hears, when time passes with this owner in sight; without one, nothing is left of its lease.
+    /// Runs maintenance and returns the client's messages. Without an owner, the lease has expired.
     fn tend(&mut self, owner: Option<Owner>) -> Vec<String> {
         self.tend_with(owner, if owner.is_some() { LEASE_MS } else { 0 })
     }
 
     fn tend_with(&mut self, owner: Option<Owner>, lease_left_ms: u64) -> Vec<String> {
         let mut output = Output::default();
-        let sight = ShardObservation { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
-        self.to_owner = self.session.tend(&sight, &mut output);
+        let observed = ShardObservation { owner, lease_left: Duration::from_millis(lease_left_ms), now: self.now, limits: &self.limits };
+        self.to_owner = self.session.tend(&observed, &mut output);
         self.heard(output)
     }
 
@@ -85,27 +85,27 @@ impl Scene {
     }
 
     fn say(&mut self, heard: ClientRequest) -> Option<(Owner, ToOwner)> {
-        let spoken = self.session.say(vec![heard], self.now, 3);
-        assert!(spoken.refusals.is_empty());
-        spoken.to_owner
+        let outcome = self.session.say(vec![heard], self.now, 3);
+        assert!(outcome.refusals.is_empty());
+        outcome.to_owner
     }
 
-    /// The attach that an owner was asked for last.
+    /// Returns the last attach.
     fn asked(&self) -> (Owner, Attach, Vec<u64>) {
         match &self.to_owner {
             Some((owner, ToOwner::Attach { attach, said, attempt, .. })) => {
                 assert!(self.session.is_current(*attempt));
                 (*owner, Attach::clone(attach), said.iter().map(number).collect())
             }
-            other => panic!("no attach, but {other:?}"),
+            other => panic!("expected an attach, got {other:?}"),
         }
     }
 
-    /// What is said for the id that the person goes by now.
+    /// Drains the late requests and returns their engagement IDs.
     fn late(&mut self) -> Vec<String> {
         let (mut done, mut late) = (None, Vec::new());
         while let Some((number, command)) = self.session.next_late(done, self.now, &self.limits) {
-            let Command::Ack { by, ack, .. } = command else { panic!("it is no ack: {command:?}") };
+            let Command::Ack { by, ack, .. } = command else { panic!("expected an ack, got {command:?}") };
             assert_eq!(by, By { issued_at: 1, ..By::posted(device("phone")) });
             late.push(ack.id.to_string());
             done = Some(number);
@@ -123,7 +123,7 @@ fn key(name: &str) -> Key {
 }
 
 fn number(said: &DeviceMessage) -> u64 {
-    said.number().expect("it wants an answer")
+    said.number().expect("the message is an ack or dismiss")
 }
 
 fn word(message: &Value) -> String {
@@ -158,14 +158,14 @@ fn confirmed(number: u64, name: &str, state: State) -> Item {
 }
 
 fn again(attach: &Attach) -> (Vec<(String, u32)>, Option<String>, bool) {
-    let Greeting::Again { window, steps, is_caught_up } = &attach.greeting else { panic!("it is a hello") };
+    let Greeting::Again { window, steps, is_caught_up } = &attach.greeting else { panic!("expected a re-attach") };
     assert_eq!(steps.len(), attach.open.len());
     let held = attach.open.iter().map(|key| key.id.to_string()).zip(steps.iter().copied()).collect();
     (held, window.map(|window| window.to_string()), *is_caught_up)
 }
 
 #[test]
-fn an_owner_that_changes_before_the_welcome_gets_the_same_hello() {
+fn owner_change_before_welcome_repeats_hello() {
     let mut scene = Scene::of(Attach { acks: vec![ack("a")], open: vec![key("b")], ..attach("phone", 1) });
     scene.tend(Some(owner(ME, 1)));
     let (_, first, said) = scene.asked();
@@ -178,7 +178,7 @@ fn an_owner_that_changes_before_the_welcome_gets_the_same_hello() {
 }
 
 #[test]
-fn an_owner_that_changes_later_is_told_what_was_written_and_nothing_is_said_to_the_client() {
+fn owner_change_reports_held_state_silently() {
     let mut scene = Scene::welcomed(&["x"]);
     scene.take(vec![offered("a", 1), offered("b", 1), offered("c", 1), offered("d", 1), progress("a", 2)]);
     scene.take(vec![withdraw("c", WithdrawReason::Moved)]);
@@ -199,7 +199,7 @@ fn an_owner_that_changes_later_is_told_what_was_written_and_nothing_is_said_to_t
 }
 
 #[test]
-fn what_is_said_to_an_earlier_attempt_or_in_another_term_is_not_meant_for_it() {
+fn stale_attempt_or_term_is_ignored() {
     let mut scene = Scene::welcomed(&[]);
     let first = scene.session.attempt();
     assert!(scene.session.is_current(first) && scene.session.is_of_term(1) && !scene.session.is_of_term(2));
@@ -213,7 +213,7 @@ fn what_is_said_to_an_earlier_attempt_or_in_another_term_is_not_meant_for_it() {
 }
 
 #[test]
-fn a_new_link_to_the_same_owner_is_another_owner() {
+fn new_link_to_same_owner_reattaches() {
     let mut scene = Scene::welcomed(&[]);
     assert!(scene.tend(Some(owner(ME, 1))).is_empty() && scene.to_owner.is_none());
     scene.tend(Some(Owner { link: 1, ..owner(ME, 1) }));
@@ -221,18 +221,18 @@ fn a_new_link_to_the_same_owner_is_another_owner() {
 }
 
 #[test]
-fn an_ack_that_is_not_answered_is_asked_of_the_next_owner_and_answered_once() {
+fn pending_ack_is_resent_and_confirmed_once() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1)]);
     assert!(scene.ack("a", 7).is_some());
     scene.tend(None);
-    // Said while nobody owns the user: it waits.
+    // Without an owner, the ack waits.
     assert!(scene.ack("b", 8).is_none());
     scene.tend(Some(owner(OTHER, 2)));
     assert_eq!(scene.asked().2, [0, 1]);
     assert_eq!(scene.take(vec![confirmed(0, "a", State::Completed), confirmed(1, "b", State::Shown)]), ["confirm a 7", "confirm b 8"]);
     assert!(scene.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
-    // The attach had named it before its ack was confirmed.
+    // The attach listed `a` before its ack was confirmed.
     let taken_back = scene.take(vec![Item::Resumed, withdraw("a", WithdrawReason::DoneElsewhere), Item::Do(Action::CaughtUp)]);
     assert_eq!(taken_back, ["caught_up"]);
     scene.tend(Some(owner(ME, 3)));
@@ -240,19 +240,19 @@ fn an_ack_that_is_not_answered_is_asked_of_the_next_owner_and_answered_once() {
 }
 
 #[test]
-fn nothing_is_offered_twice_without_a_withdraw_between() {
+fn offer_is_not_repeated_without_withdraw() {
     let mut scene = Scene::welcomed(&[]);
     assert_eq!(scene.take(vec![offered("a", 1), offered("a", 1)]), ["offer a"]);
     scene.tend(Some(owner(OTHER, 2)));
     assert!(scene.take(vec![Item::Resumed, offered("a", 1)]).is_empty());
     assert_eq!(scene.take(vec![withdraw("a", WithdrawReason::Moved), offered("a", 2)]), ["withdraw a moved", "offer a"]);
-    // Put off by the client itself, it comes again with its next number.
+    // After a snooze, the delivery returns with the next offer number.
     scene.say(DeviceMessage::dismiss(key("a"), None).into());
     assert_eq!(scene.take(vec![confirmed(0, "a", State::Shown), offered("a", 3)]), ["confirm a", "offer a"]);
 }
 
 #[test]
-fn what_a_device_acks_without_its_connection_is_not_reported_as_held() {
+fn posted_acks_update_held_state() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1), offered("b", 1)]);
     let noted = |name: &str, step, hold| Item::Noted { key: key(name), step, hold };
@@ -262,13 +262,13 @@ fn what_a_device_acks_without_its_connection_is_not_reported_as_held() {
 }
 
 #[test]
-fn a_client_keeps_what_it_holds_while_the_lease_is_on_and_loses_it_after() {
+fn held_deliveries_are_withdrawn_when_lease_expires() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1), offered("b", 1)]);
     for ms in [200, 5_000, 9_900] {
         scene.at(ms);
-        assert!(scene.tend_with(None, 9_800).is_empty(), "what was left of the lease at first counts, not what is said of it later");
-        assert!(scene.is_due_at((ms + 200).min(10_000)), "it is looked at again in time");
+        assert!(scene.tend_with(None, 9_800).is_empty(), "later lease renewals do not extend the deadline");
+        assert!(scene.is_due_at((ms + 200).min(10_000)), "the next check is scheduled in time");
     }
     scene.at(10_000);
     assert_eq!(scene.tend_with(None, 9_800), ["withdraw a moved", "withdraw b moved"]);
@@ -276,13 +276,13 @@ fn a_client_keeps_what_it_holds_while_the_lease_is_on_and_loses_it_after() {
     assert!(scene.tend(None).is_empty());
     scene.tend(Some(owner(OTHER, 2)));
     assert_eq!(again(&scene.asked().1).0, []);
-    // What the ledger had it hold all the time, it has to show again.
+    // The ledger still considers the device the holder, so the offer is sent again.
     assert_eq!(scene.take(vec![Item::Resumed, offered("a", 1)]), ["offer a"]);
     assert_eq!(scene.close_code, None);
 }
 
 #[test]
-fn an_owner_that_never_takes_the_connection_ends_its_hold_too() {
+fn lease_expires_while_attach_is_pending() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1)]);
     scene.tend(Some(owner(OTHER, 2)));
@@ -290,7 +290,7 @@ fn an_owner_that_never_takes_the_connection_ends_its_hold_too() {
     assert!(scene.tend(Some(owner(OTHER, 2))).is_empty());
     scene.at(LEASE_MS);
     assert_eq!(scene.tend(Some(owner(OTHER, 2))), ["withdraw a moved"]);
-    // Nor does the lease of an owner that never took it help, when that one is gone too.
+    // The lease of an owner that never accepted the attach does not count, even after that owner is gone.
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1)]);
     scene.tend(Some(owner(OTHER, 2)));
@@ -301,7 +301,7 @@ fn an_owner_that_never_takes_the_connection_ends_its_hold_too() {
 }
 
 #[test]
-fn an_ack_that_nobody_answers_is_given_up_in_time_and_answered_once() {
+fn ack_times_out_with_one_response() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1)]);
     scene.at(1_000);
@@ -312,13 +312,13 @@ fn an_ack_that_nobody_answers_is_given_up_in_time_and_answered_once() {
     scene.at(6_000);
     assert_eq!(scene.tend(Some(owner(ME, 1))), ["error a unavailable 7"]);
     assert!(scene.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
-    // What it brought is known all the same.
+    // The late confirm still updates the held state.
     scene.tend(Some(owner(OTHER, 2)));
     assert_eq!(again(&scene.asked().1).0, []);
 }
 
 #[test]
-fn a_hello_that_nobody_answers_ends_in_time() {
+fn hello_times_out() {
     let mut scene = Scene::new(&["a"]);
     scene.tend(None);
     scene.at(3_000);
@@ -327,14 +327,14 @@ fn a_hello_that_nobody_answers_ends_in_time() {
     scene.at(5_000);
     assert!(scene.tend(Some(owner(ME, 1))).is_empty());
     assert_eq!(scene.close_code, Some(1011));
-    let (asked, gone) = scene.session.close(Departure::Lost).expect("the owner may have it");
+    let (asked, gone) = scene.session.close(Departure::Lost).expect("the owner may have attached the connection");
     assert!(asked == owner(ME, 1) && matches!(gone, ToOwner::Gone { departure: Departure::Lost, .. }));
     assert!(scene.session.close(Departure::Lost).is_none());
     assert_eq!(scene.session.due(&scene.limits), None);
 }
 
 #[test]
-fn too_many_acks_at_a_time_are_refused_by_name() {
+fn excess_acks_are_rejected_with_their_key() {
     let mut scene = Scene::welcomed(&[]);
     let acks = (0..5).map(|at| ClientRequest { said: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
     let spoken = scene.session.say(acks.collect(), scene.now, 3);
@@ -346,7 +346,7 @@ fn too_many_acks_at_a_time_are_refused_by_name() {
 }
 
 #[test]
-fn what_a_newer_token_says_is_told_to_the_owner_once_and_the_client_hears_nothing() {
+fn renewed_claims_reattach_once_and_silently() {
     let mut scene = Scene::welcomed(&[]);
     scene.session.renew((Tags::default(), 7), scene.now);
     assert!(scene.tend(Some(owner(ME, 1))).is_empty());
@@ -357,18 +357,18 @@ fn what_a_newer_token_says_is_told_to_the_owner_once_and_the_client_hears_nothin
 }
 
 #[test]
-fn a_token_that_was_brought_elsewhere_counts_as_one_that_came_on_the_connection() {
+fn posted_token_reattaches_with_its_claims() {
     let mut scene = Scene::welcomed(&[]);
-    let token = NewToken { expires_at_ms: 9, tags: Tags::new([("plan", "pro")]).expect("they are small"), issued_at: 7 };
+    let token = NewToken { expires_at_ms: 9, tags: Tags::new([("plan", "pro")]).expect("the tags are valid"), issued_at: 7 };
     assert!(scene.take(vec![Item::NewToken(token.clone())]).is_empty());
     assert!(scene.tend(Some(owner(ME, 1))).is_empty());
     let (_, attach, _) = scene.asked();
     assert_eq!((attach.tags, attach.issued_at), (token.tags, 7));
 }
 
-/// The ledger went on judging the person by the token of the hello.
+/// Otherwise the ledger would keep using the claims of the hello's token.
 #[test]
-fn a_token_that_comes_before_the_welcome_is_told_to_the_owner_at_once() {
+fn renewal_before_welcome_reattaches_immediately() {
     let mut scene = Scene::new(&["a"]);
     scene.tend(Some(owner(ME, 1)));
     let (_, first, _) = scene.asked();
@@ -379,9 +379,9 @@ fn a_token_that_comes_before_the_welcome_is_told_to_the_owner_at_once() {
     assert_eq!(scene.take(vec![welcome()]), ["welcome"]);
 }
 
-/// With its next attach it counted as visible again.
+/// Otherwise the next attach would mark the device as visible again.
 #[test]
-fn what_a_device_says_of_itself_elsewhere_is_said_to_the_next_owner_too() {
+fn posted_visibility_is_sent_to_next_owner() {
     let mut scene = Scene::welcomed(&[]);
     assert!(scene.take(vec![Item::Visible(Visibility::Hidden)]).is_empty());
     scene.tend(Some(owner(OTHER, 2)));
@@ -389,29 +389,29 @@ fn what_a_device_says_of_itself_elsewhere_is_said_to_the_next_owner_too() {
 }
 
 #[test]
-fn an_owner_that_can_not_now_is_asked_again_ever_more_seldom() {
+fn attach_retries_back_off() {
     let mut scene = Scene::welcomed(&[]);
     scene.tend(Some(owner(OTHER, 2)));
     let mut waits = Vec::new();
     for _ in 0..10 {
         scene.take(vec![Item::NotNow]);
-        let due = scene.session.due(&scene.limits).expect("it is asked again");
+        let due = scene.session.due(&scene.limits).expect("a retry is scheduled");
         waits.push(due.saturating_duration_since(scene.now).as_millis());
         scene.tend(Some(owner(OTHER, 2)));
-        assert!(scene.to_owner.is_none(), "not at once");
+        assert!(scene.to_owner.is_none(), "the retry is delayed");
         scene.now = due;
         scene.tend(Some(owner(OTHER, 2)));
         scene.asked();
     }
     assert!((10..=20).contains(&waits[0]) && waits.iter().all(|wait| *wait <= 1_000) && waits[9] >= 500, "{waits:?}");
-    // Another owner is asked at once.
+    // A different owner gets the attach immediately.
     scene.take(vec![Item::NotNow]);
     scene.tend(Some(owner(ME, 3)));
     assert_eq!(scene.asked().0, owner(ME, 3));
 }
 
 #[test]
-fn an_attach_without_an_answer_is_asked_for_again() {
+fn attach_is_retried_after_timeout() {
     let mut scene = Scene::welcomed(&[]);
     scene.tend(Some(owner(OTHER, 2)));
     scene.at(5_000);
@@ -423,31 +423,31 @@ fn an_attach_without_an_answer_is_asked_for_again() {
 }
 
 #[test]
-fn a_connection_whose_place_was_taken_is_ended_with_the_reason() {
+fn replaced_connection_closes_with_reason() {
     for last in [Item::Refused { why: AttachRefused::Replaced, acks: Vec::new() }, Item::Do(Action::Close(CloseReason::Replaced))] {
         let mut scene = Scene::welcomed(&[]);
         scene.tend(Some(owner(OTHER, 2)));
         assert!(scene.take(vec![last, offered("a", 1)]).is_empty());
         assert_eq!(scene.close_code, Some(4409));
-        assert!(scene.session.close(Departure::Closed).is_none(), "the owner knows");
+        assert!(scene.session.close(Departure::Closed).is_none(), "the owner already knows");
         assert!(scene.ack("a", 1).is_none());
     }
 }
 
-/// The client got neither a `confirm` nor an `error`, and doesn't come back.
+/// The client gets no response to these acks and does not reconnect under the old ID, so they would be lost.
 #[test]
-fn where_the_person_got_another_id_what_has_no_answer_is_said_for_that_one() {
+fn merge_forwards_pending_acks() {
     for last in [Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }, Item::Do(Action::Close(CloseReason::Merged))] {
         let mut scene = Scene::welcomed(&[]);
         scene.ack("a", 1);
         scene.ack("b", 2);
         assert_eq!(scene.take(vec![confirmed(0, "a", State::Shown), last]), ["confirm a 1"]);
         assert_eq!(scene.close_code, Some(4409));
-        assert!(scene.ack("c", 3).is_none(), "its owner has let it go");
+        assert!(scene.ack("c", 3).is_none(), "the owner has detached the connection");
         assert!(scene.session.has_late() && scene.session.close(Departure::Closed).is_none());
         assert_eq!(scene.late(), ["b", "c"]);
         assert!(!scene.session.has_late());
-        // One that takes long keeps the next from nothing; in vain for a lease more, it is given up.
+        // A late request outlives the request timeout, and is dropped one lease later.
         scene.ack("d", 4);
         scene.at(5_000);
         assert!(scene.session.next_late(None, scene.now, &scene.limits).is_some());
@@ -457,20 +457,20 @@ fn where_the_person_got_another_id_what_has_no_answer_is_said_for_that_one() {
     let mut replaced = Scene::welcomed(&[]);
     replaced.ack("a", 1);
     replaced.take(vec![Item::Do(Action::Close(CloseReason::Replaced))]);
-    assert!(!replaced.session.has_late(), "its client says it again");
+    assert!(!replaced.session.has_late(), "a replaced client resends its own acks");
 }
 
 #[test]
-fn a_withdraw_of_the_edge_tells_about_the_time_of_the_ledger() {
+fn edge_estimates_ledger_time() {
     let mut scene = Scene::welcomed(&[]);
     scene.take(vec![offered("a", 1)]);
     scene.at(10_000);
     assert_eq!(scene.session.ledger_time(scene.now), LedgerTime(10_007));
 }
 
-/// A hello that was long under way from its client closed the connection that the device had opened elsewhere meanwhile, for good.
+/// Otherwise a delayed hello would permanently close the device's newer connection.
 #[test]
-fn an_attach_says_how_long_the_hello_was_under_way() {
+fn attach_includes_hello_delay() {
     let mut scene = Scene::of(Attach { waited: Millis(380), ..attach("phone", 1) });
     scene.at(20);
     scene.tend(Some(owner(ME, 1)));
@@ -478,7 +478,7 @@ fn an_attach_says_how_long_the_hello_was_under_way() {
 }
 
 #[test]
-fn an_idle_session_takes_little_memory() {
+fn idle_session_is_small() {
     let bytes = std::mem::size_of::<Session>();
     assert!(bytes <= 512, "{bytes} bytes");
 }

@@ -1,4 +1,4 @@
-//! What becomes of an owner's words: noted in what the client holds, and told to the client in the words of the protocol.
+//! Handles an owner's messages: updates the held deliveries and produces client protocol messages.
 
 use metrics::{counter, histogram};
 use std::time::Instant;
@@ -20,7 +20,7 @@ use crate::protocol::server_message::{Answer, Bye, ServerMessage, Welcome};
 use crate::telemetry::names;
 use crate::traces;
 
-/// What a client is told besides what the owner says.
+/// Edge-side values needed to build messages for the client.
 #[derive(Clone, Copy, Debug)]
 pub struct TellContext<'a> {
     /// The name of the node that holds the connection.
@@ -30,7 +30,7 @@ pub struct TellContext<'a> {
 }
 
 impl Session {
-    /// Takes the words of its owner, said to this attempt.
+    /// Handles the owner's items for the current attempt.
     pub fn take(&mut self, items: Vec<Item>, told: &TellContext<'_>, output: &mut Output) {
         for item in items {
             if self.owner().is_none() {
@@ -44,15 +44,15 @@ impl Session {
     fn take_one(&mut self, item: Item, told: &TellContext<'_>, output: &mut Output) {
         match item {
             Item::Welcome { window, at, acks } => {
-                self.settle_in();
+                self.mark_attached();
                 self.hear(at, told);
-                // Said to a session that has been welcomed, it would be an owner's mistake.
+                // A second welcome would be a bug in the owner, and is ignored.
                 if let Some(hello) = self.hello.take() {
                     self.welcome(*hello, (window, acks), told, output);
                 }
             }
             Item::Resumed => {
-                self.settle_in();
+                self.mark_attached();
                 self.is_resuming = true;
             }
             Item::Refused { why, acks } => self.refused(why, acks, output),
@@ -71,13 +71,13 @@ impl Session {
         }
     }
 
-    /// The owner has it.
-    fn settle_in(&mut self) {
+    /// Records that the owner accepted the attach.
+    fn mark_attached(&mut self) {
         if let Stage::Attaching { owner, .. } = self.stage {
             self.stage = Stage::Attached(owner);
             self.vouched = Some(owner);
         }
-        self.is_astray = false;
+        self.is_ownerless = false;
         self.kept_until = None;
         self.tries = 0;
     }
@@ -112,21 +112,21 @@ impl Session {
 
     fn refused(&mut self, why: AttachRefused, acks: Vec<AckReply>, output: &mut Output) {
         if let Some(hello) = self.hello.take() {
-            // The others have not had their acks taken.
+            // The hello's acks are applied only in these two cases.
             if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
                 for (answer, reference) in answers(acks, hello.answers) {
                     output.tell(&answer.message(reference));
                 }
             }
         }
-        self.stage = if why == AttachRefused::Merged { Stage::LedOn } else { Stage::Ended };
+        self.stage = if why == AttachRefused::Merged { Stage::Merged } else { Stage::Ended };
         let limited = |limit: &'static str, refusal: Refusal| {
             counter!(names::LIMITED_TOTAL, "limit" => limit).increment(1);
             Ending::refused(&refusal)
         };
         output.end(match why {
             AttachRefused::TooManyDevices => {
-                let refusal = Refusal::new(Code::TooManyConnections, "this user has all the connections that one may have");
+                let refusal = Refusal::new(Code::TooManyConnections, "this user has reached the connection limit");
                 limited("connections_per_user", refusal)
             }
             AttachRefused::Full => limited("ledger_bytes_per_shard", Refusal::new(Code::Unavailable, "the user's shard is full")),
@@ -135,9 +135,9 @@ impl Session {
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
             AttachRefused::SignedOut => Ending::refused(&Refusal::new(
                 Code::Unauthorized,
-                "the person has signed out since this token was made; hint: get a new one",
+                "the user signed out after this token was issued; hint: get a new token",
             )),
-            AttachRefused::Late => Ending::refused(&Refusal::new(Code::Unavailable, "the device connected anew while this hello waited")),
+            AttachRefused::Late => Ending::refused(&Refusal::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
         });
     }
 
@@ -145,11 +145,11 @@ impl Session {
         let asked = self.pending.answered(number);
         if let AckReply::Confirm(confirm) = &reply {
             self.hear(confirm.at, told);
-            // A dismiss that settles nothing puts the delivery off: nobody holds it then.
+            // A dismiss that does not settle the delivery snoozes it, so no device holds it.
             let hold = if asked.as_ref().is_some_and(|asked| asked.is_dismiss()) { Hold::Over } else { Hold::Kept };
             self.held.confirmed(confirm, hold);
         }
-        // Who was told that it is not available keeps the ack, and sends it again.
+        // The request has timed out. The client got `unavailable` and will resend it.
         let Some(asked) = asked else { return };
         if let AckReply::Confirm(confirm) = &reply {
             traces::confirmed(&self.user, confirm, asked.taken_at);
@@ -189,7 +189,8 @@ impl Session {
             Action::Withdraw { id, window, reason, at } => {
                 self.hear(*at, told);
                 let was_held = self.held.withdrawn(&Key { id: id.clone(), window: *window });
-                // The attach named it, and an ack that came before was confirmed since: the client knows.
+                // The re-attach listed this delivery, but an earlier ack has since been confirmed, so the client
+                // already knows.
                 if self.is_resuming && !was_held {
                     return;
                 }
@@ -209,14 +210,14 @@ impl Session {
                 output.tell(&ServerMessage::CaughtUp);
             }
             Action::Close(reason) => {
-                self.stage = if *reason == CloseReason::Merged { Stage::LedOn } else { Stage::Ended };
+                self.stage = if *reason == CloseReason::Merged { Stage::Merged } else { Stage::Ended };
                 output.end(Ending::bye(bye(*reason)));
             }
         }
     }
 }
 
-/// Puts the answers to a hello's acks back in order, with those that never went to the ledger in their places.
+/// Merges the ledger's replies with the acks that the edge rejected, in the order of the hello.
 fn answers(replies: Vec<AckReply>, asked: HelloAcks) -> Vec<(Answer, Option<i64>)> {
     let mut answers: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
     for (index, refusal) in asked.refused {
@@ -235,11 +236,12 @@ fn count(answer: &Answer) {
 
 fn bye(reason: CloseReason) -> Bye {
     match reason {
-        CloseReason::Replaced => Bye { code: Code::Replaced, reason: "another connection of this device took over", after_ms: 0 },
-        CloseReason::SignedOut => Bye { code: Code::Unauthorized, reason: "the person signed out", after_ms: 0 },
+        CloseReason::Replaced => Bye { code: Code::Replaced, reason: "replaced by another connection from this device", after_ms: 0 },
+        CloseReason::SignedOut => Bye { code: Code::Unauthorized, reason: "the user signed out", after_ms: 0 },
         CloseReason::Merged => {
-            Bye { code: Code::Merged, reason: "the person goes by another id; hint: get a token of that one", after_ms: 0 }
+            Bye { code: Code::Merged, reason: "the user was merged into another ID; hint: get a token for that ID", after_ms: 0 }
         }
+        // Released JavaScript clients recognise an erased user by the word "forgotten". Do not change it.
         CloseReason::Forgotten => Bye { code: Code::Forbidden, reason: "the user was forgotten", after_ms: 0 },
     }
 }

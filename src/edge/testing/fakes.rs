@@ -1,4 +1,4 @@
-//! Stand-ins for tests: a ledger that says what it is told to, and samples of all that is said. [`house`] has whole nodes of stand-ins.
+//! A scripted ledger and sample values for tests. See [`super::harness`] for a whole node.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -17,13 +17,13 @@ use crate::ledger::{Applied, Command};
 use crate::ports::testing::LoneLedger;
 use crate::ports::{Done, Propose, ProposeError};
 
-/// What the fake ledger says to a command; none: nothing yet.
+/// Returns the fake ledger's result for a command, or `None` to hold the command.
 pub type Script = Box<dyn FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send>;
 
-/// Records commands, and answers them by a script.
+/// Records commands and responds according to a script.
 pub struct FakeLedger {
     state: Mutex<Record>,
-    /// What is found by who reads: nothing, unless a test puts it in.
+    /// The ledger that reads see. Empty unless a test fills it.
     pub readable: Arc<LoneLedger>,
 }
 
@@ -34,7 +34,6 @@ struct Record {
 }
 
 impl FakeLedger {
-    /// One that says yes to everything, or what the script says.
     pub fn new(script: impl FnMut(&Command) -> Option<Result<Applied, ProposeError>> + Send + 'static) -> Arc<FakeLedger> {
         let state = Mutex::new(Record { commands: Vec::new(), held: VecDeque::new(), script: Box::new(script) });
         Arc::new(FakeLedger { state, readable: Arc::default() })
@@ -52,7 +51,7 @@ impl FakeLedger {
         self.state().commands.clone()
     }
 
-    /// Answers the oldest command that is held.
+    /// Completes the oldest held command.
     pub fn release(&self, result: Result<Applied, ProposeError>) -> Command {
         let (command, done) = self.state().held.pop_front().expect("a command is held");
         done(result);
@@ -83,7 +82,7 @@ impl Propose for FakeLedger {
     }
 }
 
-/// A plausible answer.
+/// Returns a plausible successful result.
 pub fn yes(command: &Command) -> Applied {
     let confirmed = |ack: &Ack| AckReply::Confirm(confirm(&ack.id, ack.window, State::InProgress));
     let reply = match command {
@@ -98,7 +97,7 @@ pub fn yes(command: &Command) -> Applied {
     Applied { at: LedgerTime(7), reply, effects: Vec::new() }
 }
 
-/// The same, with effects.
+/// Like [`yes`], with effects.
 pub fn yes_and(command: &Command, effects: Vec<Effect>) -> Applied {
     Applied { effects, ..yes(command) }
 }
@@ -161,11 +160,11 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
     }))
 }
 
-/// Waits until a condition holds; fails after 30 seconds.
+/// Waits until a condition holds. Fails after 30 seconds.
 pub async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = clock::monotonic() + Duration::from_secs(30);
     while !condition() {
-        assert!(clock::monotonic() < deadline, "in vain: {what}");
+        assert!(clock::monotonic() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }

@@ -1,4 +1,4 @@
-//! A node of stand-ins for tests: real sessions and user actors between an outbox that keeps what it gets, owners that change at will, and links that keep what is sent.
+//! A test node with real sessions and user actors, and with fake outboxes, owners and links.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -29,16 +29,16 @@ use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::protocol::batch::Batch;
 use crate::protocol::refusal::Refusal;
 
-/// This node, and another.
+/// The local node.
 pub const ME: NodeId = NodeId(1);
 pub const OTHER: NodeId = NodeId(2);
-/// The one shard.
+/// The only shard.
 pub const SHARD: ShardId = ShardId(0);
 
-/// Owners that change at will.
+/// Shard ownership controlled by the test.
 pub struct FakeOwners {
     owner: Mutex<Option<Owner>>,
-    /// Terms from this one on are valid.
+    /// The oldest valid term.
     valid_from: Mutex<u64>,
     lease_left: Mutex<Duration>,
     delay: Mutex<Millis>,
@@ -46,7 +46,7 @@ pub struct FakeOwners {
 }
 
 impl FakeOwners {
-    /// This node owns the shard, in term 1.
+    /// Starts with the local node as owner in term 1.
     pub fn new() -> Arc<FakeOwners> {
         let owner = Mutex::new(Some(owner(ME, 1)));
         Arc::new(FakeOwners {
@@ -58,29 +58,29 @@ impl FakeOwners {
         })
     }
 
-    /// Another owner, or none; whose lease is on is not changed by it.
+    /// Sets the owner without changing which terms are valid.
     pub fn set(&self, owner: Option<Owner>) {
         *self.owner.lock().unwrap() = owner;
         self.changed.send_modify(|count| *count += 1);
     }
 
-    /// So much is left of every lease.
+    /// Sets the remaining time of every lease.
     pub fn leave(&self, lease_left: Duration) {
         *self.lease_left.lock().unwrap() = lease_left;
     }
 
-    /// What comes from now on was held up for so long.
+    /// Sets the transit delay reported for later messages.
     pub fn hold_up(&self, delay: Millis) {
         *self.delay.lock().unwrap() = delay;
     }
 
-    /// Earlier terms are not valid any more.
+    /// Invalidates earlier terms.
     pub fn valid_from(&self, term: u64) {
         *self.valid_from.lock().unwrap() = term;
     }
 }
 
-/// An owner over the first link.
+/// Returns an owner on link 0.
 pub fn owner(node: NodeId, term: u64) -> Owner {
     Owner { node, term, link: 0 }
 }
@@ -123,7 +123,7 @@ impl Owners for FakeOwners {
     }
 }
 
-/// Links that keep what is sent, while they are up.
+/// Links that record the messages sent while they are up.
 #[derive(Default)]
 pub struct FakePeers {
     is_down: AtomicBool,
@@ -131,7 +131,7 @@ pub struct FakePeers {
     sent: Mutex<Vec<(NodeId, SessionMessage)>>,
 }
 
-/// The same message, whether or not it says when it was sent.
+/// Strips the send time from a message.
 fn undated((to, message): (NodeId, SessionMessage)) -> (NodeId, SessionMessage) {
     match message {
         SessionMessage::ToOwnerAt { message, .. } => (to, SessionMessage::ToOwner(message)),
@@ -140,12 +140,12 @@ fn undated((to, message): (NodeId, SessionMessage)) -> (NodeId, SessionMessage) 
 }
 
 impl FakePeers {
-    /// Takes what was sent since the last time.
+    /// Returns the messages sent since the last call, without send times.
     pub fn take(&self) -> Vec<(NodeId, SessionMessage)> {
         self.take_as_sent().into_iter().map(undated).collect()
     }
 
-    /// The same, with the times at which it was sent.
+    /// Like [`FakePeers::take`], with send times.
     pub fn take_as_sent(&self) -> Vec<(NodeId, SessionMessage)> {
         std::mem::take(&mut *self.sent.lock().unwrap())
     }
@@ -158,7 +158,7 @@ impl FakePeers {
         self.is_down.store(false, SeqCst);
     }
 
-    /// From now on, the other nodes are of the version before new tokens were told whole.
+    /// Makes the other nodes report a version that does not support `NewToken`.
     pub fn grow_old(&self) {
         self.is_old.store(true, SeqCst);
     }
@@ -166,7 +166,7 @@ impl FakePeers {
 
 #[async_trait]
 impl Peers for FakePeers {
-    /// There is a member that this node has never had a link with.
+    /// Simulates a member that this node has never connected to.
     fn version(&self) -> Version {
         Version::RELEASED
     }
@@ -189,7 +189,7 @@ impl Peers for FakePeers {
     }
 }
 
-/// A node of one shard, which it owns.
+/// A node that owns its single shard.
 pub struct TestNode {
     pub ledger: Arc<FakeLedger>,
     pub owners: Arc<FakeOwners>,
@@ -214,7 +214,7 @@ impl TestNode {
         TestNode { ledger, owners, peers, registry, sessions, service }
     }
 
-    /// A connection of the user u1 that said hello.
+    /// Opens a session for user `u1`.
     pub fn connect(&self, attach: Attach) -> (Arc<FakeOutbox>, Arc<SessionHandle>) {
         self.connect_to(FakeOutbox::new(), attach, Vec::new())
     }
@@ -230,7 +230,7 @@ impl TestNode {
     }
 }
 
-/// The user actors of a node that owns the shard.
+/// Builds the registry of a node that owns the shard.
 pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits) -> Arc<Registry> {
     let registry = Registry::new(Shared {
         read: ledger.readable.clone(),
@@ -244,12 +244,12 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
     registry
 }
 
-/// A hello of u1.
+/// Builds an admitted hello of user `u1`.
 pub fn admitted(attach: Attach, refused: Vec<(usize, Refusal)>) -> Admitted {
     Admitted { user: user("u1"), attach, acks: HelloAcks { refused, references: Vec::new() }, expires_at_ms: u64::MAX }
 }
 
-/// Keeps frames; full after as many as it may hold.
+/// Records frames, up to an optional limit.
 #[derive(Default)]
 pub struct FakeOutbox {
     frames: Mutex<Vec<String>>,
@@ -272,7 +272,7 @@ impl FakeOutbox {
         parsed.into_iter().flat_map(|frame| if let Value::Array(list) = frame { list } else { vec![frame] }).collect()
     }
 
-    /// Their types, in order.
+    /// Returns the types of all messages, in order.
     pub fn kinds(&self) -> Vec<String> {
         self.messages().iter().map(|message| message["type"].as_str().unwrap().to_owned()).collect()
     }
@@ -281,12 +281,12 @@ impl FakeOutbox {
         self.frames.lock().unwrap().len()
     }
 
-    /// The close code, once it is closed.
+    /// Returns the close code, once closed.
     pub fn close_code(&self) -> Option<u16> {
         self.endings.lock().unwrap().first().map(|ending| ending.close)
     }
 
-    /// The last message of its ending.
+    /// Returns the final message sent with the close.
     pub fn last_word(&self) -> Value {
         let last = self.endings.lock().unwrap().first().and_then(|ending| ending.last.clone());
         last.map_or(Value::Null, |last| serde_json::from_str(&last.into_text()).unwrap())

@@ -1,4 +1,5 @@
-//! Testing.
+//! Test support for the edge and the owner. [`fakes`] has a scripted ledger and sample values. [`harness`] builds a
+//! node around them.
 
 pub mod fakes;
 pub mod harness;

@@ -1,4 +1,4 @@
-//! Actors come and go, and nothing is lost on the way.
+//! Tests that no message is lost while actors start and stop.
 
 use futures_util::poll;
 use std::sync::atomic::AtomicU64;
@@ -17,7 +17,7 @@ fn command(name: &str) -> Command {
 }
 
 #[actix_web::test]
-async fn no_call_is_lost_while_actors_come_and_go() {
+async fn calls_survive_actor_churn() {
     const USERS: u64 = 2;
     const THREADS: u64 = 3;
     const CALLS: u64 = 20_000;
@@ -27,7 +27,7 @@ async fn no_call_is_lost_while_actors_come_and_go() {
         counted.fetch_add(1, Relaxed);
         Some(Ok(yes(command)))
     });
-    // An actor leaves as soon as it has nothing to do; callers who wait for each answer meet it at any moment of that.
+    // Actors stop as soon as they are idle, so sequential callers race with every phase of stopping.
     let registry = registry(ledger, Limits { actor_idle_ms: 0, ..Limits::default() });
     let arbiters = [Arbiter::new(), Arbiter::new()];
     for arbiter in &arbiters {
@@ -51,14 +51,14 @@ async fn no_call_is_lost_while_actors_come_and_go() {
         caller.join().unwrap();
     }
     assert_eq!(answered_count.load(Relaxed), THREADS * CALLS);
-    until("all leave", || registry.actor_count() == 0).await;
+    until("all actors stop", || registry.actor_count() == 0).await;
     for arbiter in arbiters {
         arbiter.stop();
         arbiter.join().unwrap();
     }
 }
 
-/// A thread that counts the actors that it is given, and runs them where it is asked.
+/// Counts the actors that it starts, and runs them on the calling thread.
 struct Counting(Arc<AtomicU64>);
 
 impl ActorThread for Counting {
@@ -73,69 +73,69 @@ impl ActorThread for Counting {
 }
 
 #[actix_web::test]
-async fn an_actor_starts_on_the_thread_of_its_connection_and_those_of_calls_are_spread() {
-    // In one of the two orders, the hash of the user points to the other thread.
+async fn actor_starts_on_connection_thread_and_calls_are_spread() {
+    // In one of the two orders, the user's hash selects the other thread.
     for is_first_here in [true, false] {
-        let house = TestNode::new(FakeLedger::agreeable());
+        let node = TestNode::new(FakeLedger::agreeable());
         let (here, elsewhere) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
         for is_here in [is_first_here, !is_first_here] {
             if is_here {
-                house.registry.place(Counting(here.clone()));
+                node.registry.place(Counting(here.clone()));
             } else {
-                thread::scope(|scope| drop(scope.spawn(|| house.registry.place(Counting(elsewhere.clone())))));
+                thread::scope(|scope| drop(scope.spawn(|| node.registry.place(Counting(elsewhere.clone())))));
             }
         }
-        let _connection = house.connect(attach("phone", 1));
-        until("it has an actor", || house.registry.actor_count() == 1).await;
+        let _connection = node.connect(attach("phone", 1));
+        until("the actor starts", || node.registry.actor_count() == 1).await;
         assert_eq!((here.load(Relaxed), elsewhere.load(Relaxed)), (1, 0));
         for number in 0..40 {
-            house.registry.call(command(&format!("called{number}"))).await.unwrap();
+            node.registry.call(command(&format!("called{number}"))).await.unwrap();
         }
         assert!((10..=30).contains(&elsewhere.load(Relaxed)));
     }
 }
 
 #[actix_web::test]
-async fn an_actor_that_a_message_waits_for_may_not_leave() {
+async fn actor_with_waiting_message_is_not_removed() {
     let registry = registry(FakeLedger::agreeable(), Limits::default());
     let arbiter = Arbiter::new();
     registry.place(arbiter.handle());
-    let (go_on, wait) = std::sync::mpsc::channel::<()>();
-    // Its thread stands still while a call is on the way.
+    let (resume, wait) = std::sync::mpsc::channel::<()>();
+    // Block the actor's thread while a call is in flight.
     arbiter.spawn_fn(move || wait.recv().unwrap());
     let mut call = registry.call(command("u1"));
     assert!(poll!(&mut call).is_pending());
     let mailbox = Arc::clone(&registry.mailboxes.get(&user("u1")).unwrap());
-    assert!(!registry.let_go(&user("u1"), &mailbox));
-    go_on.send(()).unwrap();
+    assert!(!registry.remove_idle(&user("u1"), &mailbox));
+    resume.send(()).unwrap();
     assert!(call.await.is_ok());
-    until("nothing waits", || mailbox.nobody_waits()).await;
-    assert!(registry.let_go(&user("u1"), &mailbox));
-    assert!(!registry.let_go(&user("u1"), &mailbox));
+    until("the mailbox is empty", || mailbox.nobody_waits()).await;
+    assert!(registry.remove_idle(&user("u1"), &mailbox));
+    assert!(!registry.remove_idle(&user("u1"), &mailbox));
     arbiter.stop();
     arbiter.join().unwrap();
 }
 
 #[actix_web::test]
-async fn there_are_only_so_many_actors() {
+async fn actor_count_is_limited() {
     tokio::time::pause();
     let registry = registry(FakeLedger::agreeable(), Limits { actors_max: 2, actor_idle_ms: 20, ..Limits::default() });
     let call = |name: &str| registry.call(command(name));
     assert!(call("u1").await.is_ok() && call("u2").await.is_ok());
     assert_eq!(call("u3").await, Err(CallError::Overloaded));
     assert!(call("u1").await.is_ok());
-    until("they leave", || registry.actor_count() == 0).await;
+    until("the actors stop", || registry.actor_count() == 0).await;
     assert!(call("u3").await.is_ok());
 }
 
 #[actix_web::test]
-async fn the_commands_of_a_shard_are_not_for_callers() {
+async fn call_rejects_shard_commands() {
     let registry = registry(FakeLedger::agreeable(), Limits::default());
     assert_eq!(registry.call(Command::Advance).await, Err(CallError::Unavailable));
 }
 
 #[actix_web::test]
-async fn an_actor_whose_thread_died_is_replaced() {
+async fn actor_on_dead_thread_is_replaced() {
     let registry = registry(FakeLedger::agreeable(), Limits::default());
     let arbiter = Arbiter::new();
     registry.place(arbiter.handle());

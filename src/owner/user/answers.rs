@@ -1,5 +1,6 @@
-//! What the ledger says to a command: told to who asked, before the effects. A result that isn't known is not told: all connections are sent back to their edges, which
-//! ask anew with all that is not answered.
+//! Handles ledger results. The requester gets its response before the effects run.
+//!
+//! If a result is unknown, all connections re-attach, and their edges resend the pending requests.
 
 use actix::{ActorFutureExt as _, AsyncContext as _, Context, WrapFuture as _};
 
@@ -16,8 +17,8 @@ use crate::ports::session::{AttachRefused, Attempt, Hold, Item};
 
 impl User {
     pub(super) fn decided(&mut self, decided: Decided, context: &mut Context<Self>) {
-        let Decided { reign, asker, result } = decided;
-        if reign != self.reign {
+        let Decided { reign: epoch, asker, result } = decided;
+        if epoch != self.epoch {
             return late(asker, result);
         }
         self.in_flight -= 1;
@@ -31,8 +32,8 @@ impl User {
         self.last_at = applied.at;
         let mut step = Step::default();
         match (asker, applied.reply) {
-            (ReplyTo::Attach { attempt, .. }, Reply::Merged(led_on)) => self.lead_on(attempt, *led_on, context),
-            (ReplyTo::Device { .. }, Reply::Merged(led_on)) => self.pass_on(*led_on),
+            (ReplyTo::Attach { attempt, .. }, Reply::Merged(forwarded)) => self.forward_hello(attempt, *forwarded, context),
+            (ReplyTo::Device { .. }, Reply::Merged(forwarded)) => self.forward_command(*forwarded),
             (ReplyTo::Attach { attempt, word }, Reply::Attach(reply)) => self.attached(&mut step, attempt, word, reply),
             (ReplyTo::Device { attempt, device, number }, Reply::Ack(reply)) => {
                 self.remember(&reply, &device);
@@ -41,7 +42,7 @@ impl User {
                 }
             }
             (ReplyTo::Call { answer, .. }, Reply::NotYet) => {
-                // A caller who is gone needs no answer.
+                // The caller may be gone.
                 let _ = answer.send(Err(CallError::Unavailable));
             }
             (ReplyTo::Call { device, answer }, reply) => {
@@ -49,23 +50,23 @@ impl User {
                     self.remember(reply, &poster.device);
                     self.note(&mut step, poster, reply);
                 }
-                // A caller who is gone needs no answer.
+                // The caller may be gone.
                 let _ = answer.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
             }
             (ReplyTo::Visible { connection, visibility, .. }, _) => self.shown(connection, visibility),
             (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
             (ReplyTo::Attach { .. } | ReplyTo::Device { .. }, reply) => {
-                unreachable!("the ledger answers each command in its own way, not with {reply:?}")
+                unreachable!("reply does not match the command: {reply:?}")
             }
         }
         self.carry_out(&mut step, applied.effects);
-        self.speak(step);
+        self.send_step(step);
     }
 
-    /// The person goes by another id. What a hello brings along is said for that one, then the connection ends.
-    fn lead_on(&mut self, attempt: Attempt, led_on: Command, context: &mut Context<Self>) {
-        let Command::Attach { user, attach } = led_on else { unreachable!("an attach is led on as one") };
-        let (everyone, reign) = (self.shared.everyone.users(), self.reign);
+    /// Handles a hello for a merged ID: forwards its acks to the new ID, then ends the connection.
+    fn forward_hello(&mut self, attempt: Attempt, forwarded: Command, context: &mut Context<Self>) {
+        let Command::Attach { user, attach } = forwarded else { unreachable!("a forwarded attach is an attach") };
+        let (everyone, epoch) = (self.shared.everyone.users(), self.epoch);
         let by = By::posted(attach.device);
         let said = async move {
             let mut acks = Vec::with_capacity(attach.acks.len());
@@ -78,13 +79,13 @@ impl User {
         };
         self.retries += 1;
         let told = said.into_actor(self).map(move |acks, user, context| {
-            if user.reign != reign {
+            if user.epoch != epoch {
                 return;
             }
             user.retries -= 1;
             match acks {
                 Some(acks) => user.tell_one(attempt, Item::Refused { why: AttachRefused::Merged, acks }),
-                // It is attached anew after a while, with all that it brought.
+                // The edge retries the same hello after a backoff.
                 None => user.send_back(attempt.connection),
             }
             user.leave_when_idle(context);
@@ -92,15 +93,15 @@ impl User {
         context.spawn(told);
     }
 
-    /// What was under way on a connection when the person got another id: the connection has ended, and nobody waits for an answer.
-    fn pass_on(&self, led_on: Command) {
+    /// Forwards a command that was in flight during a merge. Its connection has ended, so the result is discarded.
+    fn forward_command(&self, forwarded: Command) {
         if let Some(everyone) = self.shared.everyone.users() {
-            actix_rt::spawn(async move { everyone.call(led_on).await.map(drop) });
+            actix_rt::spawn(async move { everyone.call(forwarded).await.map(drop) });
         }
     }
 
     fn attached(&mut self, step: &mut Step, attempt: Attempt, word: AttachNotice, reply: AttachReply) {
-        // It may have gone meanwhile; then the ledger hears of that next. Or its edge has asked anew.
+        // The connection may have re-attached or ended. If it ended, a detach command follows.
         if self.attached.of_attempt(attempt).is_none() {
             return;
         }
@@ -125,7 +126,7 @@ impl User {
             AttachReply::Replaced => refused(AttachRefused::Replaced, Vec::new()),
             AttachReply::Late => refused(AttachRefused::Late, Vec::new()),
             AttachReply::SignedOut => {
-                // The ledger may have it all the same: by an earlier token, which was good.
+                // The ledger may still have the connection attached under an earlier, valid token.
                 let device = attached.device.clone();
                 self.tell_gone(device, attempt.connection, Departure::Closed, 0);
                 refused(AttachRefused::SignedOut, Vec::new())
@@ -134,14 +135,15 @@ impl User {
         step.tell(attempt.connection, item);
     }
 
-    /// Notes what was confirmed as settled.
+    /// Records the confirm of a settled delivery.
     fn remember(&mut self, reply: &AckReply, device: &DeviceId) {
         if let AckReply::Confirm(confirm) = reply {
             self.settled.confirmed(confirm, device);
         }
     }
 
-    /// The edge of the device that posted hears what became of it: the ledger tells the others only.
+    /// Reports a posted ack or dismiss to the edge of the device that posted it. The ledger notifies only other
+    /// devices.
     fn note(&self, step: &mut Step, poster: &Poster, reply: &AckReply) {
         let AckReply::Confirm(confirm) = reply else { return };
         let Some(attached) = self.attached.of_device(&poster.device).filter(|attached| attached.is_attached) else { return };
@@ -150,7 +152,7 @@ impl User {
         step.tell(attached.connection, Item::Noted { key, step: confirm.step, hold });
     }
 
-    /// The ledger knows this of the device; perhaps the device has changed its mind since.
+    /// Handles a committed visibility change, and proposes another if the visibility has changed since.
     fn shown(&mut self, connection: ConnectionId, told: Visibility) {
         let Some(attached) = self.attached.get_mut(connection) else { return };
         attached.is_telling = attached.visibility != told;
@@ -161,7 +163,7 @@ impl User {
 
     fn failed(&mut self, asker: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
         match asker {
-            // The edge keeps what was asked, and asks again with the next attach; or gives up on it in time.
+            // The edge keeps the request and resends it with the next attach, until it times out.
             ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => {
                 if self.attached.of_attempt(attempt).is_some() {
                     self.send_back(attempt.connection);
@@ -174,23 +176,23 @@ impl User {
             ReplyTo::Nobody => {}
         }
         if error == ProposeError::Unknown {
-            self.start_anew();
+            self.reattach_all();
         }
     }
 
-    /// A command whose result isn't known may have had effects that never came. Rather than guess which, all connections are attached anew: then the ledger tells each
-    /// what it misses.
-    fn start_anew(&mut self) {
+    /// Re-attaches all connections. A command with an unknown result may have had effects that never arrived, and the
+    /// ledger responds to each attach with everything that the connection missed.
+    fn reattach_all(&mut self) {
         for attached in self.attached.take() {
             self.sent_back(attached);
         }
     }
 }
 
-/// What was proposed when the shard was owned before. Who called is told what became of it; it means nothing to who is connected now.
+/// Handles a result from an earlier epoch. A caller still gets it, but it does not affect current connections.
 fn late(asker: ReplyTo, result: Result<Applied, ProposeError>) {
     if let ReplyTo::Call { answer, .. } = asker {
-        // A caller who is gone needs no answer.
+        // The caller may be gone.
         let _ = answer.send(result.map(|applied| Applied { effects: Vec::new(), ..applied }).map_err(Into::into));
     }
 }

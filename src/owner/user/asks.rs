@@ -1,4 +1,4 @@
-//! What comes in from edges and callers: made into commands, or refused where too much waits.
+//! Turns requests from edges and callers into commands, or rejects them if the queue is full.
 
 use metrics::counter;
 
@@ -21,7 +21,7 @@ use crate::telemetry::names;
 impl User {
     pub(super) fn attach(&mut self, arrival: AttachRequest) {
         let attempt = Attempt { connection: arrival.attach.connection, number: arrival.attempt };
-        // The shard may have been lost since it came.
+        // The shard may have been lost since the request arrived.
         if self.shared.terms.of(self.mailbox.shard) != Some(arrival.term) {
             let _ = arrival.sender.deliver(not_now(attempt, self.mailbox.shard, arrival.term));
             return;
@@ -31,20 +31,20 @@ impl User {
         }
         let AttachRequest { attach, said, .. } = arrival;
         let word = if attach.greeting == Greeting::Hello { AttachNotice::Welcome } else { AttachNotice::Resumed };
-        let room = self.shared.limits.user_queue_max.saturating_sub(self.queue.len());
+        let free_slots = self.shared.limits.user_queue_max.saturating_sub(self.queue.len());
         let command = Command::Attach { user: self.user.clone(), attach };
         let attach = Work { command, asker: ReplyTo::Attach { attempt, word } };
         match word {
-            AttachNotice::Welcome if room == 0 => {
+            AttachNotice::Welcome if free_slots == 0 => {
                 self.tell_one(attempt, Item::Refused { why: AttachRefused::Overloaded, acks: Vec::new() })
             }
             AttachNotice::Welcome => {
                 self.queue.push_back(attach);
                 self.said(attempt, said);
             }
-            AttachNotice::Resumed if room <= said.len() => self.send_back(attempt.connection),
+            AttachNotice::Resumed if free_slots <= said.len() => self.send_back(attempt.connection),
             AttachNotice::Resumed => {
-                // First what the client said, so that it is not told again what it has done with.
+                // Apply the client's acks first, so that it is not offered deliveries that it has finished.
                 self.said(attempt, said);
                 self.queue.push_back(attach);
             }
@@ -66,10 +66,10 @@ impl User {
                 }
             }
         }
-        self.speak(step);
+        self.send_step(step);
     }
 
-    /// Takes an ack or a dismiss on.
+    /// Queues an ack or dismiss, or rejects it if the queue is full.
     fn ask(&mut self, step: &mut Step, work: Work) {
         match work.asker {
             ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => step.tell(attempt.connection, Item::NotTaken { number }),
@@ -83,7 +83,8 @@ impl User {
         }
     }
 
-    /// The ledger hears of it also where this actor knows nothing of the connection: it may have sent it back to its edge, or be a new one.
+    /// Detaches a connection in the ledger even if this actor does not have it. The actor may be new, or may have asked
+    /// the edge to re-attach.
     pub(super) fn gone(&mut self, device: DeviceId, attempt: Attempt, departure: Departure) {
         if let Some(attached) = self.attached.remove(attempt.connection) {
             attached.leave();
@@ -91,7 +92,7 @@ impl User {
         self.tell_gone(device, attempt.connection, departure, 0);
     }
 
-    /// The link to a node broke.
+    /// Marks all connections on `node` as lost after its link broke.
     pub(super) fn edge_lost(&mut self, node: NodeId) {
         for attached in self.attached.take_of(node) {
             self.tell_gone(attached.device.clone(), attached.connection, Departure::Lost, 0);
@@ -99,24 +100,24 @@ impl User {
         }
     }
 
-    /// Another node owns the user, or none: what is connected goes there by itself, and who waits is told what is known.
+    /// Handles loss of the shard. Edges re-attach to the next owner without being asked, and queued calls fail.
     pub(super) fn disowned(&mut self) {
         self.attached.take().into_iter().for_each(AttachedConnection::leave);
         for Work { asker, .. } in std::mem::take(&mut self.queue) {
             if let ReplyTo::Call { answer, .. } = asker {
-                // A caller who is gone needs no answer.
+                // The caller may be gone.
                 let _ = answer.send(Err(CallError::Unavailable));
             }
         }
-        self.reign += 1;
+        self.epoch += 1;
         (self.in_flight, self.retries) = (0, 0);
-        self.unheard = Vec::new();
+        self.unsent_reattaches = Vec::new();
     }
 
     pub(super) fn call(&mut self, call: Call) {
         let Call { command, answer } = call;
         if self.queue_is_full() {
-            // A caller who is gone needs no answer.
+            // The caller may be gone.
             let _ = answer.send(Err(CallError::Overloaded));
             return;
         }
@@ -141,11 +142,11 @@ impl User {
             match (said, attempt) {
                 (DeviceMessage::Visible(visibility), Some(attempt)) => {
                     self.show(attempt.connection, visibility);
-                    // Its edge says it again with each later attach.
+                    // The edge includes the visibility in every later attach.
                     self.tell_one(attempt, Item::Visible(visibility));
                 }
                 (DeviceMessage::Seen(id), _) => self.seen(device, id),
-                // Acks without a connection come as calls.
+                // Posted acks arrive as calls instead.
                 _ => {}
             }
         }
@@ -161,7 +162,7 @@ impl User {
         let Notice { id, payload, targets, answer } = notice;
         let targets = self.attached.targets(targets);
         if targets.is_empty() && !self.attached.is_empty() {
-            // Whoever is there is being attached: asked again in a moment, it is sent.
+            // All connections are still attaching, so a retry will succeed shortly.
             let _ = answer.send(Err(CallError::Unavailable));
             return;
         }
@@ -170,10 +171,10 @@ impl User {
         for connection in &targets {
             step.tell(*connection, Item::Notice { id: id.clone(), payload: payload.clone(), at });
         }
-        self.speak(step);
+        self.send_step(step);
         let mut device_count = 0;
         for connection in targets {
-            // Who was cut by it did not get it.
+            // A connection that was dropped by this send did not get the notice.
             let Some(attached) = self.attached.get(connection) else { continue };
             let device = attached.device.clone();
             device_count += 1;
@@ -191,7 +192,7 @@ impl User {
         }
     }
 
-    /// For the feed of outcomes; the first thing to go when too much waits.
+    /// Records a notice outcome in the outcome feed. Skipped if the queue is full.
     fn report(&mut self, id: EngagementId, device: DeviceId, outcome: NoticeOutcome) {
         if !self.queue_is_full() {
             let command = Command::Notice { user: self.user.clone(), id, device: Some(device), outcome };

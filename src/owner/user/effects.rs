@@ -1,4 +1,6 @@
-//! What the connections are told: all of one step in one delivery to each. One that can't be told is dropped; the ledger still has what it misses.
+//! Sends each step's items to the connections, as one message per connection.
+//!
+//! A connection is dropped if a send fails. The ledger keeps the deliveries that it missed.
 
 use metrics::counter;
 use tracing::{debug, error};
@@ -16,7 +18,7 @@ use crate::telemetry::names;
 impl User {
     pub(super) fn carry_out(&mut self, step: &mut Step, effects: Vec<Effect>) {
         for Effect { connection, action, .. } in effects {
-            // One whose attach is not answered is told all of it then.
+            // A connection that is still attaching gets its full state with the attach result.
             let Some(attached) = self.attached.get(connection).filter(|attached| attached.is_attached) else { continue };
             if let Action::Offer(offer) = &action {
                 self.watch(&attached.device, offer);
@@ -28,12 +30,12 @@ impl User {
     fn watch(&self, device: &DeviceId, offer: &Offer) {
         if self.settled.forbids(offer, device) {
             counter!(names::REDELIVERY_AFTER_ACK_TOTAL).increment(1);
-            error!(user_device = %device, window = %offer.window, "the ledger offers what was confirmed as settled");
+            error!(user_device = %device, window = %offer.window, "ledger offered a delivery that was already confirmed as settled");
         }
     }
 
-    /// Tells all of a step, connection by connection. A closed connection gets nothing.
-    pub(super) fn speak(&mut self, step: Step) {
+    /// Sends a step's items, skipping closed connections.
+    pub(super) fn send_step(&mut self, step: Step) {
         for part in step.parts {
             let (connection, is_end) = (part.connection, part.is_end());
             let Part { items, .. } = part;
@@ -46,32 +48,33 @@ impl User {
         }
     }
 
-    /// The same, for one word.
+    /// Sends a single item.
     pub(super) fn tell_one(&mut self, attempt: Attempt, item: Item) {
         let mut step = Step::default();
         step.tell(attempt.connection, item);
-        self.speak(step);
+        self.send_step(step);
     }
 
-    /// Drops a connection that the ledger does not have, or has let go of.
+    /// Drops a connection that the ledger has rejected or detached.
     fn leave(&mut self, connection: ConnectionId) {
         if let Some(attached) = self.attached.remove(connection) {
             attached.leave();
         }
     }
 
-    /// Drops a connection that could not be told something.
+    /// Drops a connection after a failed send.
     fn lose(&mut self, connection: ConnectionId, why: NotDelivered) {
         let Some(attached) = self.attached.remove(connection) else { return };
-        debug!(%connection, ?why, "a connection is lost");
+        debug!(%connection, ?why, "connection lost");
         self.tell_gone(attached.device.clone(), connection, Departure::Lost, 0);
         match why {
             NotDelivered::Cut => attached.leave(),
-            NotDelivered::NotSent => self.unheard.extend(attached.send_back()),
+            NotDelivered::NotSent => self.unsent_reattaches.extend(attached.send_back()),
         }
     }
 
-    /// Has the edge of a connection ask anew. Until it does, the ledger has it as lost: its edge may die before.
+    /// Asks a connection's edge to re-attach. The ledger marks the connection as lost until then, in case the edge
+    /// dies.
     pub(super) fn send_back(&mut self, connection: ConnectionId) {
         if let Some(attached) = self.attached.remove(connection) {
             self.sent_back(attached);
@@ -80,6 +83,6 @@ impl User {
 
     pub(super) fn sent_back(&mut self, attached: AttachedConnection) {
         self.tell_gone(attached.device.clone(), attached.connection, Departure::Lost, 0);
-        self.unheard.extend(attached.send_back());
+        self.unsent_reattaches.extend(attached.send_back());
     }
 }

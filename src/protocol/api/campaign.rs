@@ -1,4 +1,4 @@
-//! A campaign: `{"engagement":{…}, "audience":…, …}` (CONTRACT §7), read into what the ledger takes.
+//! Parses a campaign, `{"engagement":{…}, "audience":…, …}`, into ledger types.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -16,7 +16,7 @@ use crate::protocol::kinds::Fault;
 
 /// The fields of a campaign.
 pub const FIELDS: &[&str] = &["engagement", "audience", "starts_at", "ends_at", "stop_after", "again"];
-/// The fields of its engagement. `scope` and `mode` may say only what is so anyway.
+/// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
 pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "payload",
     "steps",
@@ -34,28 +34,28 @@ pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "scope",
     "mode",
 ];
-/// Most people who are named in one call.
+/// Maximum number of users added in one request.
 pub const USERS_MAX: usize = 10_000;
-/// Most keys that an audience may ask for, values of one, and bytes of all of them.
+/// Limits on an audience's tags: keys, values per key, and total bytes.
 const KEYS_MAX: usize = 16;
 const VALUES_MAX: usize = 100;
 const WORDS_MAX_BYTES: usize = 2 * 1024;
-/// A goal that a campaign may have.
+/// The allowed range of a `stop_after` count.
 const GOAL: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 
-/// Reads the body of a PUT. With it comes what its publisher may have meant otherwise.
+/// Parses the body of a PUT, with warnings about likely mistakes.
 ///
 /// # Errors
 /// [`BodyError`], which names the field.
 pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
     let fields = Fields::read(body, FIELDS)?;
-    let of_it = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is needed"))?;
+    let of_it = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is required"))?;
     let engagement = Fields::read(of_it.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|of_it| {
         if of_it.word("mode", &[("standard", true), ("fire_and_forget", false)])? == Some(false) {
-            return Err(BodyError::bad("mode", "must be \"standard\": a campaign reaches each person once; hint: leave it out"));
+            return Err(BodyError::bad("mode", "must be \"standard\", because a campaign reaches each user once; hint: omit it"));
         }
         if of_it.word("scope", &[("user", Scope::User), ("device", Scope::Device)])? == Some(Scope::Device) {
-            return Err(BodyError::bad("scope", "must be \"user\": a campaign reaches each person once; hint: leave it out"));
+            return Err(BodyError::bad("scope", "must be \"user\", because a campaign reaches each user once; hint: omit it"));
         }
         Ok((engagement_of(&of_it, id.clone(), Purpose::Campaign)?, not_before(&of_it)?))
     });
@@ -63,38 +63,39 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
     if let (Some(starts_at), Some(ends_at)) = (starts_at, ends_at)
         && ends_at <= starts_at
     {
-        return Err(BodyError::bad("ends_at", "must lie behind `starts_at`"));
+        return Err(BodyError::bad("ends_at", "must be after `starts_at`"));
     }
     let not_before = engagement.as_ref().ok().and_then(|(_, not_before)| *not_before);
     if let (Some(not_before), Some(ends_at)) = (not_before, ends_at)
         && ends_at <= not_before
     {
-        return Err(BodyError::bad("engagement.not_before", "must lie before `ends_at`: nobody would be offered it"));
+        return Err(BodyError::bad("engagement.not_before", "must be before `ends_at`, or the campaign would never be offered"));
     }
     let audience = fields.raw("audience").filter(|audience| audience.get() != "null");
     let ((engagement, mut warnings), _) = engagement.map_err(|error| error.under("engagement"))?;
     for fault in &mut warnings {
-        // Neither `settle_on` nor the steps, which may be others then, can change while it lives.
+        // The fix would change `settle_on` or `steps`, which are immutable while the campaign exists.
         if fault.field != UNSEEN_AFTER {
-            fault.must.push_str("; hint: to change that, take the campaign back and PUT it anew");
+            fault.must.push_str("; hint: to change this, delete the campaign and PUT it again");
         }
         fault.field = format!("engagement.{}", fault.field);
     }
-    let wanted = CampaignSpec {
+    let spec = CampaignSpec {
         engagement,
         audience: audience.map_or_else(|| Err(BodyError::bad("audience", AUDIENCES)), audience_of)?,
-        // A delivery that was made before would live for nothing meanwhile, could be over before it was offered, and wouldn't follow an edit of that time. 0 means at once.
+        // Treat `not_before` as the start time. A delivery created earlier would sit idle, could expire before it is
+        // offered, and would not follow edits to that time. 0 means immediately.
         starts_at: starts_at.max(not_before.filter(|at| at.0 > 0)),
         ends_at,
         stop_after: fields.raw("stop_after").filter(|goals| goals.get() != "null").map_or(Ok(Vec::new()), goals)?,
         again: fields.flag("again")?,
     };
-    Ok((wanted, warnings))
+    Ok((spec, warnings))
 }
 
 const AUDIENCES: &str = "must be \"everyone\", \"listed\" or {\"tags\":{\"plan\":[\"pro\",\"team\"]}}";
 
-/// When it starts. 0 means at once, as it does in `not_before`.
+/// Parses `starts_at`. As in `not_before`, 0 means immediately.
 fn start(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
     const NAME: &str = "starts_at";
     if fields.integer(NAME, NOT_BEFORE)? == Some(0) { Ok(None) } else { time(fields, NAME) }
@@ -103,7 +104,7 @@ fn start(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
 fn time(fields: &Fields<'_>, name: &'static str) -> Result<Option<LedgerTime>, BodyError> {
     let at = fields.integer(name, NOT_BEFORE)?;
     if at.is_some_and(|at| at < NOT_BEFORE_LEAST) {
-        return Err(BodyError::bad(name, "lies before 2001; hint: it is in ms since the epoch, and this looks like seconds"));
+        return Err(BodyError::bad(name, "is before 2001; hint: the value looks like seconds, but must be in ms since the epoch"));
     }
     Ok(at.map(|at| LedgerTime(at.cast_unsigned())))
 }
@@ -118,28 +119,28 @@ fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
     let audience: Value = serde_json::from_str(audience.get()).map_err(|_| bad())?;
     let object = audience.as_object().filter(|audience| audience.len() == 1).ok_or_else(bad)?;
     let tags = object.get("tags").and_then(Value::as_object).ok_or_else(bad)?;
-    let mut wanted = BTreeMap::new();
+    let mut required = BTreeMap::new();
     for (key, values) in tags {
         let values = if let Value::Array(values) = values { values.as_slice() } else { std::slice::from_ref(values) };
         let words: Option<BTreeSet<String>> = values.iter().map(word).collect();
-        let words = words.ok_or_else(|| BodyError::bad("audience.tags", "has a value that is no text"))?;
+        let words = words.ok_or_else(|| BodyError::bad("audience.tags", "has a value that is not a string"))?;
         if words.is_empty() {
-            return Err(BodyError::bad("audience.tags", "has a key without values, which nobody could have"));
+            return Err(BodyError::bad("audience.tags", "has a key without values, which no user can match"));
         }
-        wanted.insert(key.clone(), words);
+        required.insert(key.clone(), words);
     }
-    if wanted.is_empty() {
-        return Err(BodyError::bad("audience.tags", "has no key; hint: \"audience\":\"everyone\""));
+    if required.is_empty() {
+        return Err(BodyError::bad("audience.tags", "has no keys; hint: \"audience\":\"everyone\""));
     }
-    let bytes: usize = wanted.iter().flat_map(|(key, words)| words.iter().chain([key])).map(String::len).sum();
-    if wanted.len() > KEYS_MAX || wanted.values().any(|words| words.len() > VALUES_MAX) || bytes > WORDS_MAX_BYTES {
-        let must = format!("may have up to {KEYS_MAX} keys, {VALUES_MAX} values of each, and {WORDS_MAX_BYTES} bytes together");
+    let bytes: usize = required.iter().flat_map(|(key, words)| words.iter().chain([key])).map(String::len).sum();
+    if required.len() > KEYS_MAX || required.values().any(|words| words.len() > VALUES_MAX) || bytes > WORDS_MAX_BYTES {
+        let must = format!("is limited to {KEYS_MAX} keys, {VALUES_MAX} values per key and {WORDS_MAX_BYTES} bytes in total");
         return Err(BodyError::TooLarge { field: "audience.tags".to_owned(), must });
     }
-    Ok(Audience::Tags(wanted))
+    Ok(Audience::Tags(required))
 }
 
-/// A value as a token's tags have it.
+/// Converts a tag value to a string, in the same way as for a token's tags.
 fn word(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
@@ -159,13 +160,13 @@ fn goals(goals: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
     Ok(goals)
 }
 
-/// The people of a call that names them, each with what is wrong where it is no id.
+/// Parses the list of users to add to a campaign. Each invalid ID gets its own error.
 ///
 /// # Errors
-/// [`BodyError`], when the body as a whole is wrong.
+/// [`BodyError`] if the body as a whole is invalid.
 pub fn users(body: &[u8]) -> Result<Vec<Result<UserId, BodyError>>, BodyError> {
     let fields = Fields::read(body, &["users"])?;
-    let users = fields.list("users", USERS_MAX)?.ok_or_else(|| BodyError::bad("users", "is needed"))?;
+    let users = fields.list("users", USERS_MAX)?.ok_or_else(|| BodyError::bad("users", "is required"))?;
     let user = |(index, user): (usize, &RawValue)| {
         let text = text_of(user).ok_or_else(|| "must be a string".to_owned());
         text.and_then(|text| new_id(&text, UserId::parse)).map_err(|must| BodyError::bad(format!("users[{index}]"), must))

@@ -1,5 +1,7 @@
-//! The cursor of the outcome feed: `<shard>-<sequence>.<positions>`. What stands before the dot names one outcome, for ever, and serves to deduplicate; what stands
-//! behind it are the positions of all shards, from which the feed goes on. Opaque to readers.
+//! The outcome feed's cursor: `<shard>-<sequence>.<positions>`.
+//!
+//! The part before the dot permanently identifies one outcome and can be used to deduplicate. The part after it is
+//! opaque to readers, and encodes the position from which each shard resumes.
 
 use std::fmt;
 
@@ -8,41 +10,41 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
 use crate::ledger::model::ids::ShardId;
 
-/// A place in the feed: behind one outcome of one shard.
+/// A position in the feed, just after one outcome of one shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cursor {
-    /// The shard of that outcome. Invariant: it has a position.
+    /// The shard of that outcome. Invariant: it is a valid index into `positions`.
     shard: ShardId,
-    /// For each shard, the sequence number after which it is read on.
+    /// For each shard, the sequence number after which reading resumes.
     positions: Vec<u64>,
 }
 
-/// A text is no cursor, or none of this cluster.
+/// The string is not a cursor, or belongs to another cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("this is not a cursor that this cluster gave out")]
+#[error("this is not a valid cursor for this cluster")]
 pub struct CursorError;
 
 impl Cursor {
-    /// The cursor of the outcome that `positions` holds of `shard`.
+    /// Creates the cursor for the outcome at `shard`'s entry in `positions`.
     #[must_use]
     pub fn new(shard: ShardId, positions: Vec<u64>) -> Cursor {
         assert!(usize::from(shard.0) < positions.len(), "shard {shard} has no position");
         Cursor { shard, positions }
     }
 
-    /// Reads a cursor of a cluster with that many shards.
+    /// Parses a cursor from a cluster with `shard_count` shards.
     ///
     /// # Errors
-    /// [`CursorError`], unless it is exactly what such a cluster writes.
+    /// [`CursorError`] unless the text is a canonical cursor with that many positions.
     pub fn parse(text: &str, shard_count: u16) -> Result<Cursor, CursorError> {
         let cursor = Cursor::of_any_cluster(text)?;
         if cursor.positions.len() == usize::from(shard_count) { Ok(cursor) } else { Err(CursorError) }
     }
 
-    /// Reads a cursor, whichever cluster gave it out. One of a cluster with another number of shards has another number of positions.
+    /// Parses a cursor with any number of shards.
     ///
     /// # Errors
-    /// [`CursorError`], unless it is exactly what some cluster writes.
+    /// [`CursorError`] unless the text is a canonical cursor.
     pub fn of_any_cluster(text: &str) -> Result<Cursor, CursorError> {
         let (name, encoded) = text.split_once('.').ok_or(CursorError)?;
         let (shard, _) = name.split_once('-').ok_or(CursorError)?;
@@ -53,17 +55,17 @@ impl Cursor {
             return Err(CursorError);
         }
         let cursor = Cursor { shard, positions };
-        // One text for one place: it also checks the sequence number in the name.
+        // Accept only the canonical form. This also checks the sequence number before the dot.
         if cursor.to_string() == text { Ok(cursor) } else { Err(CursorError) }
     }
 
-    /// The shard of the outcome that it names.
+    /// Returns the shard of the cursor's outcome.
     #[must_use]
     pub fn shard(&self) -> ShardId {
         self.shard
     }
 
-    /// For each shard, the sequence number after which it is read on.
+    /// Returns, for each shard, the sequence number after which reading resumes.
     #[must_use]
     pub fn positions(&self) -> &[u64] {
         &self.positions
@@ -78,7 +80,7 @@ impl fmt::Display for Cursor {
     }
 }
 
-/// Seven bits in a byte, the lowest first; the top bit says that more follow.
+/// Writes LEB128: seven bits per byte, lowest first, with the top bit set if more bytes follow.
 fn write_varint(bytes: &mut Vec<u8>, mut number: u64) {
     while number > 0x7f {
         bytes.push((number & 0x7f) as u8 | 0x80);
@@ -124,7 +126,7 @@ mod tests {
         #![proptest_config(seeded())]
 
         #[test]
-        fn a_cursor_reads_as_it_is_written(cursor in cursor()) {
+        fn cursor_round_trips(cursor in cursor()) {
             let shard_count = u16::try_from(cursor.positions.len()).unwrap();
             prop_assert_eq!(Cursor::parse(&cursor.to_string(), shard_count), Ok(cursor.clone()));
             prop_assert_eq!(Cursor::parse(&cursor.to_string(), shard_count + 1), Err(CursorError));
@@ -132,7 +134,7 @@ mod tests {
         }
 
         #[test]
-        fn a_damaged_cursor_is_refused_or_is_another_whole_cursor(cursor in cursor(), place: prop::sample::Index, byte in 33u8..127) {
+        fn corrupted_cursor_is_rejected_or_canonical(cursor in cursor(), place: prop::sample::Index, byte in 33u8..127) {
             let shard_count = u16::try_from(cursor.positions.len()).unwrap();
             let mut text = cursor.to_string().into_bytes();
             let place = place.index(text.len());
@@ -144,20 +146,20 @@ mod tests {
         }
 
         #[test]
-        fn no_text_makes_it_panic(text in "[0-9]{0,3}-?[0-9]{0,3}\\.?[A-Za-z0-9_=-]{0,24}", shard_count in 0u16..20) {
+        fn parse_never_panics(text in "[0-9]{0,3}-?[0-9]{0,3}\\.?[A-Za-z0-9_=-]{0,24}", shard_count in 0u16..20) {
             let _ = Cursor::parse(&text, shard_count);
         }
     }
 
     #[test]
-    fn the_part_before_the_dot_names_the_outcome() {
+    fn prefix_identifies_outcome() {
         let cursor = Cursor::new(ShardId(1), vec![7, 300, 0]);
         assert!(cursor.to_string().starts_with("1-300."));
         assert_eq!(cursor.positions(), [7, 300, 0]);
     }
 
     #[test]
-    fn a_cursor_whose_name_and_positions_differ_is_refused() {
+    fn inconsistent_cursor_is_rejected() {
         let text = Cursor::new(ShardId(1), vec![7, 300, 0]).to_string().replace("1-300", "1-301");
         assert_eq!(Cursor::parse(&text, 3), Err(CursorError));
         for text in ["", ".", "-.", "0-0", "0-0.", "0-0.AA", "a-b.AAAA", "3-0.AAAA", "0-0.AAAA=", "+0-0.AAAA", "0-00.AAAA"] {

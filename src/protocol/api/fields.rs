@@ -1,5 +1,6 @@
-//! The strict reader of one JSON object of the API: it knows the fields that may come, and says by name which one is unknown, wrong or missing.
-//! It keeps values as the text that was sent, so that a payload is never copied through a tree, and it never recurses into what it keeps.
+//! A strict reader for one JSON object. Errors name the field that is unknown, invalid or missing.
+//!
+//! Values are kept as raw text, so a payload is never copied through a tree, and the reader never recurses into them.
 
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::error::Category;
@@ -13,34 +14,34 @@ use crate::ledger::model::time::Millis;
 use crate::protocol::code::Code;
 use crate::protocol::duration;
 
-/// The most of an unknown field's name that an error repeats, in characters.
+/// Maximum number of characters of an unknown field's name that an error repeats.
 const NAME_SHOWN_MAX: usize = 64;
 
-/// Why a body is refused. Sending it again as it is can't help.
+/// Why a body is rejected. Retrying it unchanged cannot succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BodyError {
-    /// It is no JSON at all, or not of the form that every body has.
+    /// The body is not JSON, or has the wrong overall shape.
     #[error("{0}")]
     Malformed(String),
-    /// A field that the contract doesn't have.
-    #[error("there is no field `{field}`; hint: {known}")]
+    /// The API does not define this field.
+    #[error("unknown field `{field}`; hint: {known}")]
     UnknownField { field: String, known: String },
     /// A field is missing, of the wrong type, or outside its range.
     #[error("`{field}` {must}")]
     BadField { field: String, must: String },
-    /// A field passes its bound.
+    /// A field exceeds its size limit.
     #[error("`{field}` {must}")]
     TooLarge { field: String, must: String },
 }
 
 impl BodyError {
-    /// A field that is not as it must be.
+    /// Creates a [`BodyError::BadField`].
     #[must_use]
     pub fn bad(field: impl Into<String>, must: impl Into<String>) -> BodyError {
         BodyError::BadField { field: field.into(), must: must.into() }
     }
 
-    /// The code that it is answered with.
+    /// Returns the error code for the response.
     #[must_use]
     pub fn code(&self) -> Code {
         match self {
@@ -50,7 +51,7 @@ impl BodyError {
         }
     }
 
-    /// The field that it is about, by its path from the body's root.
+    /// Returns the field's path from the root of the body.
     #[must_use]
     pub fn field(&self) -> Option<&str> {
         match self {
@@ -59,7 +60,7 @@ impl BodyError {
         }
     }
 
-    /// The same error of an object that stands at `path` in a larger body.
+    /// Prefixes the field's path with `path`, for an object nested in a larger body.
     #[must_use]
     pub fn under(mut self, path: &str) -> BodyError {
         match &mut self {
@@ -73,18 +74,18 @@ impl BodyError {
     }
 }
 
-/// The fields of one object, each as the text that was sent. `null` counts as left out, but for [`Fields::raw`].
+/// The raw fields of one object. `null` counts as absent, except in [`Fields::raw`].
 #[derive(Debug)]
 pub struct Fields<'a> {
-    /// Invariant: no name stands here twice.
+    /// Invariant: names are unique.
     values: Vec<(&'static str, &'a RawValue)>,
 }
 
 impl<'a> Fields<'a> {
-    /// Reads an object that has no other fields than `known`.
+    /// Parses an object whose fields are all in `known`.
     ///
     /// # Errors
-    /// [`BodyError`], when it is not JSON, not an object, or has a field twice or one that isn't known.
+    /// [`BodyError`] if the text is not a JSON object, or has a duplicate or unknown field.
     pub fn read(text: &'a [u8], known: &'static [&'static str]) -> Result<Fields<'a>, BodyError> {
         let mut json = serde_json::Deserializer::from_slice(text);
         let object = ObjectSeed { known }.deserialize(&mut json).and_then(|object| json.end().map(|()| object));
@@ -98,12 +99,12 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The names of the fields that came with a value.
+    /// Returns the names of the non-null fields.
     pub fn given(&self) -> impl Iterator<Item = &'static str> + '_ {
         self.values.iter().filter(|(_, value)| !is_null(value)).map(|(name, _)| *name)
     }
 
-    /// A field's text, `null` included.
+    /// Returns a field's raw value, including `null`.
     #[must_use]
     pub fn raw(&self, name: &str) -> Option<&'a RawValue> {
         self.values.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
@@ -113,27 +114,27 @@ impl<'a> Fields<'a> {
         self.raw(name).filter(|value| !is_null(value))
     }
 
-    /// A string.
+    /// Reads an optional string.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is something else.
+    /// [`BodyError::BadField`] for any other value.
     pub fn text(&self, name: &str) -> Result<Option<Cow<'a, str>>, BodyError> {
         self.value(name).map(|value| text_of(value).ok_or_else(|| BodyError::bad(name, "must be a string"))).transpose()
     }
 
-    /// An id, which must be there.
+    /// Reads a required ID.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is missing or not an id.
+    /// [`BodyError::BadField`] if the ID is missing or invalid.
     pub fn id<T>(&self, name: &str, parse: fn(&str) -> Result<T, IdError>) -> Result<T, BodyError> {
-        let text = self.text(name)?.ok_or_else(|| BodyError::bad(name, "is needed"))?;
+        let text = self.text(name)?.ok_or_else(|| BodyError::bad(name, "is required"))?;
         new_id(&text, parse).map_err(|must| BodyError::bad(name, must))
     }
 
-    /// An integer within a range.
+    /// Reads an optional integer within `range`.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is something else.
+    /// [`BodyError::BadField`] for any other value.
     pub fn integer(&self, name: &str, range: RangeInclusive<i64>) -> Result<Option<i64>, BodyError> {
         let Some(value) = self.value(name) else { return Ok(None) };
         match serde_json::from_str::<i64>(value.get()) {
@@ -142,10 +143,10 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A duration within a range.
+    /// Reads an optional duration within `range`.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is something else.
+    /// [`BodyError::BadField`] for any other value.
     pub fn duration(&self, name: &str, range: RangeInclusive<Millis>) -> Result<Option<Millis>, BodyError> {
         let Some(value) = self.value(name) else { return Ok(None) };
         match text_of(value).and_then(|text| duration::parse(&text).ok()) {
@@ -163,10 +164,10 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// One of a few words.
+    /// Reads an optional string that must be one of `words`.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is something else.
+    /// [`BodyError::BadField`] for any other value.
     pub fn word<T: Copy>(&self, name: &str, words: &[(&str, T)]) -> Result<Option<T>, BodyError> {
         let Some(value) = self.value(name) else { return Ok(None) };
         let found = text_of(value).and_then(|text| words.iter().find(|(word, _)| *word == text));
@@ -176,10 +177,10 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// True or false; false when left out.
+    /// Reads a boolean that defaults to `false`.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is something else.
+    /// [`BodyError::BadField`] for any other value.
     pub fn flag(&self, name: &str) -> Result<bool, BodyError> {
         match self.value(name).map(RawValue::get) {
             None | Some("false") => Ok(false),
@@ -188,24 +189,24 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A list of at most `max_count` values of any kind.
+    /// Reads an optional array of at most `max_count` raw values.
     ///
     /// # Errors
-    /// [`BodyError::BadField`], when it is no list; [`BodyError::TooLarge`], when it is too long.
+    /// [`BodyError::BadField`] if the value is not an array, or [`BodyError::TooLarge`] if it is too long.
     pub fn list(&self, name: &str, max_count: usize) -> Result<Option<Vec<&'a RawValue>>, BodyError> {
         let Some(value) = self.value(name) else { return Ok(None) };
         let mut json = serde_json::Deserializer::from_str(value.get());
         match (ListSeed { max_count }).deserialize(&mut json) {
             Ok(Some(list)) => Ok(Some(list)),
-            Ok(None) => Err(BodyError::TooLarge { field: name.to_owned(), must: format!("may have up to {max_count} entries") }),
-            Err(_) => Err(BodyError::bad(name, "must be a list")),
+            Ok(None) => Err(BodyError::TooLarge { field: name.to_owned(), must: format!("must not have more than {max_count} entries") }),
+            Err(_) => Err(BodyError::bad(name, "must be an array")),
         }
     }
 }
 
-/// The string that a value is, if it is one.
+/// Returns the value as a string, if it is one.
 pub(super) fn text_of(value: &RawValue) -> Option<Cow<'_, str>> {
-    /// Takes a string as it stands in the text, where nothing in it is escaped.
+    /// Borrows the string if it has no escapes.
     struct Text;
     impl<'de> Visitor<'de> for Text {
         type Value = Cow<'de, str>;
@@ -226,7 +227,7 @@ fn is_null(value: &RawValue) -> bool {
     value.get() == "null"
 }
 
-/// What an object held, and why it is refused all the same: errors of form come first, whatever else is wrong.
+/// An object's fields and its first field error. The error is deferred so that syntax errors take precedence.
 struct HeldObject<'a> {
     values: Vec<(&'static str, &'a RawValue)>,
     refused: Option<BodyError>,
@@ -260,7 +261,7 @@ impl<'de> Visitor<'de> for ObjectSeed {
             };
             let value = map.next_value::<&RawValue>()?;
             if object.values.iter().any(|(known, _)| known == name) {
-                object.refused.get_or_insert_with(|| BodyError::bad(*name, "stands there twice"));
+                object.refused.get_or_insert_with(|| BodyError::bad(*name, "appears more than once"));
             } else {
                 object.values.push((name, value));
             }
@@ -270,11 +271,11 @@ impl<'de> Visitor<'de> for ObjectSeed {
 }
 
 fn unknown(key: &str, known: &[&str]) -> BodyError {
-    let known = if known.is_empty() { "this takes none".to_owned() } else { format!("it may be one of {}", known.join(", ")) };
+    let known = if known.is_empty() { "no fields are accepted".to_owned() } else { format!("expected one of {}", known.join(", ")) };
     BodyError::UnknownField { field: key.chars().take(NAME_SHOWN_MAX).collect(), known }
 }
 
-/// Reads a list; `None` when it is too long, without keeping what is too much.
+/// Reads an array. Yields `None` if it is too long, without storing the excess.
 struct ListSeed {
     max_count: usize,
 }
@@ -309,13 +310,14 @@ impl<'de> Visitor<'de> for ListSeed {
     }
 }
 
-/// Reads an id under which something is to be kept. The error is worded to follow the name of its field.
+/// Parses an ID under which data will be stored. The error message is worded to follow the field name.
 ///
 /// # Errors
-/// It is no id, or `.` or `..`: URL parsers take those for steps and drop them, percent-encoded too, and what was kept under one could hardly be asked for again.
+/// The ID is invalid, or is `.` or `..`. URL parsers remove those path segments even when they are percent-encoded, so
+/// the data could not be requested again.
 pub fn new_id<T>(text: &str, parse: fn(&str) -> Result<T, IdError>) -> Result<T, String> {
     if matches!(text, "." | "..") {
-        return Err(format!("can't be `{text}`, which URLs take for a step in a path; hint: any other text"));
+        return Err(format!("cannot be `{text}`, which URLs treat as a relative path segment; hint: choose another ID"));
     }
-    parse(text).map_err(|error| format!("is not an id: {error}"))
+    parse(text).map_err(|error| format!("is not a valid ID: {error}"))
 }

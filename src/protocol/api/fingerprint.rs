@@ -1,13 +1,14 @@
-//! The fingerprint of an engagement: one number for all that makes its content, so that a second publish of a key can be told to say the same or something else.
-//! It goes into the ledger's log: what is hashed, and how, must not change between versions.
+//! An engagement's fingerprint: a hash of its content, which shows whether a repeated publish is identical.
+//!
+//! Fingerprints are stored in the ledger's log, so the hashed input and the algorithm must never change.
 
 use serde_json::Value;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::ledger::model::engagement::{Engagement, Scope, SettleOn, Targets};
 
-/// Hashes the content: the payload by its meaning (the order of keys and white space don't matter), and every option after its default.
-/// The id is no part of it, and neither is `engagement.fingerprint`.
+/// Hashes the parsed payload and every option after defaults are applied. Key order and whitespace do not matter. The
+/// ID and `engagement.fingerprint` are excluded.
 #[must_use]
 pub fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
     let mut hash = Xxh3::new();
@@ -40,12 +41,12 @@ pub fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
         engagement.snooze.map(|span| span.0),
     ];
     for time in times {
-        // No time reaches the greatest number, so it can stand for none.
+        // No valid time equals `u64::MAX`, so it can represent `None`.
         number(&mut hash, time.unwrap_or(u64::MAX));
     }
     number(&mut hash, i64::from(engagement.priority).cast_unsigned());
     number(&mut hash, u64::from(engagement.max_offers));
-    // What came later is hashed only where it says something.
+    // Options added later are hashed only if set, which keeps older fingerprints unchanged.
     if engagement.is_forever {
         hash.update(b"forever");
     }
@@ -72,7 +73,8 @@ fn text(hash: &mut Xxh3, text: &str) {
     hash.update(text.as_bytes());
 }
 
-/// A tag before each value and a length before each text and list: no two values give the same bytes. The parser bounds how deep this goes.
+/// Hashes a value unambiguously, with a tag before each value and a length before each string and collection. The
+/// parser limits the recursion depth.
 fn value(hash: &mut Xxh3, json: &Value) {
     match json {
         Value::Null => hash.update(b"n"),
@@ -96,7 +98,7 @@ fn value(hash: &mut Xxh3, json: &Value) {
         Value::Object(object) => {
             hash.update(b"{");
             number(hash, object.len() as u64);
-            // Sorted here, not trusted to be: the map keeps the order of the text when a dependency asks for that.
+            // Sort explicitly, because the map keeps insertion order if any dependency enables `preserve_order`.
             let mut entries: Vec<(&String, &Value)> = object.iter().collect();
             entries.sort_unstable_by_key(|(key, _)| *key);
             for (key, item) in entries {

@@ -1,5 +1,7 @@
-//! A publish to many: `{"users":[…], "engagement":{…}}` or `{"items":[{"user":…, …}]}`, up to [`ITEMS_MAX`]. What is wrong with the body as a whole, or with the one
-//! engagement, refuses all of it; an item that is wrong fails alone. Items are read one at a time, as they are published.
+//! Parses a batch publish of up to [`ITEMS_MAX`] items, given as `users` and one `engagement`, or as `items`.
+//!
+//! An invalid body or shared engagement rejects the whole request. An invalid item fails alone. Items are parsed
+//! lazily, as they are published.
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -12,31 +14,31 @@ use super::fields::new_id;
 use super::fields::{BodyError, Fields, text_of};
 use super::publish::{FIELDS, ITEM_FIELDS, Publish};
 
-/// Most users or items of one body.
+/// Maximum number of users or items per body.
 pub const ITEMS_MAX: usize = 10_000;
 
 const MANY_FIELDS: &[&str] = &["users", "engagement", "items"];
 
-/// The body, before its items are read.
+/// A body whose items have not been parsed yet.
 #[derive(Debug)]
 pub enum Many<'a> {
-    /// One engagement for each of these users, with what the ready-made views can't draw of it.
+    /// One engagement for all users, with its warnings.
     Users { users: Vec<&'a RawValue>, publish: Publish, warnings: Vec<Fault> },
-    /// Each item its own. Those without a window live for `window_length`.
+    /// A separate engagement per item. `window_length` is the default window.
     Items { items: Vec<&'a RawValue>, window_length: Millis },
 }
 
-/// One item: what is known of it, and what is to be published to whom.
+/// One parsed item.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Item {
-    /// As far as it could be read.
+    /// Set if readable, even when the item is invalid.
     pub user: Option<UserId>,
     pub id: Option<EngagementId>,
     pub publish: Result<(UserId, Publish), BodyError>,
 }
 
 impl<'a> Many<'a> {
-    /// Reads the body as a whole. An engagement without a window of its own lives for `window_length`.
+    /// Parses the outer body. `window_length` is the default window.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
@@ -52,15 +54,15 @@ impl<'a> Many<'a> {
                 let warnings = publish.take_warnings();
                 Ok(Many::Users { users, publish, warnings })
             }
-            (Some(_), None, None) => Err(BodyError::bad("engagement", "is needed with `users`")),
-            (None, Some(_), None) => Err(BodyError::bad("users", "is needed with `engagement`")),
+            (Some(_), None, None) => Err(BodyError::bad("engagement", "is required with `users`")),
+            (None, Some(_), None) => Err(BodyError::bad("users", "is required with `engagement`")),
             (None, None, Some(items)) => Ok(Many::Items { items, window_length }),
-            (None, None, None) => Err(BodyError::Malformed("the body needs `users` and `engagement`, or `items`".to_owned())),
-            (_, _, Some(_)) => Err(BodyError::bad("items", "can't stand beside `users` and `engagement`")),
+            (None, None, None) => Err(BodyError::Malformed("the body requires either `users` and `engagement`, or `items`".to_owned())),
+            (_, _, Some(_)) => Err(BodyError::bad("items", "cannot be combined with `users` or `engagement`")),
         }
     }
 
-    /// Takes out what the ready-made views can't draw of the one engagement. Items have theirs.
+    /// Removes and returns the shared engagement's warnings. Items carry their own.
     pub fn take_warnings(&mut self) -> Vec<Fault> {
         match self {
             Many::Users { warnings, .. } => std::mem::take(warnings),
@@ -68,7 +70,7 @@ impl<'a> Many<'a> {
         }
     }
 
-    /// The items, in their order, each read when it is asked for.
+    /// Parses the items lazily, in order.
     pub fn items(&self) -> Box<dyn ExactSizeIterator<Item = Item> + Send + '_> {
         match self {
             Many::Users { users, publish, .. } => Box::new(users.iter().enumerate().map(|(index, user)| item_for(index, user, publish))),
@@ -88,7 +90,7 @@ fn item_for(index: usize, user: &RawValue, publish: &Publish) -> Item {
     Item { user: user.as_ref().ok().cloned(), id: Some(publish.id().clone()), publish: user.map(|user| (user, publish.clone())) }
 }
 
-/// What names an item, read from one that is wrong otherwise.
+/// The fields that identify an otherwise invalid item.
 #[derive(Default, Deserialize)]
 struct Named<'a> {
     #[serde(borrow)]

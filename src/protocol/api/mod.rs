@@ -1,7 +1,8 @@
-//! The bodies of the HTTP API (CONTRACT §7): what a publisher may send, read strictly. Unknown fields are refused by name, values by the range that is allowed.
+//! Strict parsing of HTTP API request bodies. An error names the unknown field or the allowed range.
 //!
-//! [`publish`] reads one publish, [`many`] the two forms of a publish to many, [`campaign`] a campaign; all stand on [`fields`], the strict reader of a JSON object, and make the
-//! fingerprint by [`fingerprint`]. [`cursor`] is the cursor of the outcome feed.
+//! Start with [`publish`], which parses a single publish. [`many`] parses batch publishes, and [`campaign`] parses
+//! campaigns. All three use the object reader in [`fields`] and hash the content with [`fingerprint`]. [`cursor`]
+//! encodes positions in the outcome feed.
 
 pub mod fields;
 pub mod fingerprint;

@@ -1,4 +1,4 @@
-//! One publish: `{"id", "payload", "steps", …}` (CONTRACT §7), read into what the ledger takes. Every bound of the contract is checked here and nowhere behind.
+//! Parses a single publish, `{"id", "payload", "steps", …}`, into ledger types. Field limits are checked only here.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::protocol::kinds::{self, Fault};
 use super::fields::{BodyError, Fields};
 use super::fingerprint::fingerprint;
 
-/// The fields of one item of a publish to many.
+/// The fields of one item in a batch publish.
 pub const ITEM_FIELDS: &[&str] = &[
     "user",
     "id",
@@ -41,37 +41,38 @@ pub const ITEM_FIELDS: &[&str] = &[
 ];
 /// The fields of a publish.
 pub const FIELDS: &[&str] = ITEM_FIELDS.split_at(1).1;
-/// What a fire-and-forget publish may say.
+/// The fields allowed in a fire-and-forget publish.
 const NOTICE_FIELDS: [&str; 5] = ["user", "id", "payload", "targets", "mode"];
 
-/// The span that an engagement's own window may have.
+/// The allowed range of `window`.
 pub const WINDOW: RangeInclusive<Millis> = Millis(1_000)..=Millis(366 * DAY);
-/// Or this: never again for the person.
+/// The `window` value that blocks repeats for the user permanently.
 pub const FOREVER: &str = "forever";
-/// The span that a `ttl` or a `snooze` may have.
+/// The allowed range of `ttl`, `snooze` and `unseen_after`.
 pub const WAIT: RangeInclusive<Millis> = Millis(1)..=Millis(366 * DAY);
-/// `spacing`.
+/// The allowed range of `spacing`.
 pub const SPACING: RangeInclusive<Millis> = Millis(1_000)..=SPACING_MAX;
-/// `revision`.
+/// The allowed range of `revision`.
 pub const REVISION: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
-/// `priority`.
+/// The allowed range of `priority`.
 pub const PRIORITY: RangeInclusive<i64> = -100..=100;
-/// `steps`.
+/// The allowed range of `steps`.
 pub const STEPS: RangeInclusive<i64> = 1..=STEPS_MAX as i64;
-/// `max_offers`.
+/// The allowed range of `max_offers`.
 pub const MAX_OFFERS: RangeInclusive<i64> = 0..=u32::MAX as i64;
-/// `not_before`: to the end of the year 9999.
+/// The allowed range of `not_before`, up to the end of the year 9999.
 pub const NOT_BEFORE: RangeInclusive<i64> = 0..=253_402_300_799_999;
 pub(super) const UNSEEN_AFTER: &str = "unseen_after";
-/// A `not_before` between 0, which means at once, and this, the year 2001, is in seconds.
+/// The start of 2001. An earlier non-zero `not_before` is assumed to be in seconds by mistake.
 pub(super) const NOT_BEFORE_LEAST: i64 = 978_307_200_000;
 
-/// What is published, by its mode.
+/// A parsed publish.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Publish {
-    /// `mode: "standard"`: into the ledger. Shared, so that a publish to many has one payload. With what the ready-made views can't draw of it, since it may be meant for others.
+    /// `mode: "standard"`, recorded in the ledger. The engagement is shared, so a batch publish has one copy of the
+    /// payload. Payload problems are only warnings, because the app may render the payload itself.
     Standard(Arc<Engagement>, Vec<Fault>),
-    /// `mode: "fire_and_forget"`: to whom is connected, once.
+    /// `mode: "fire_and_forget"`, sent once to connected devices.
     FireAndForget(Notice),
 }
 
@@ -90,7 +91,7 @@ enum Mode {
 }
 
 impl Publish {
-    /// Reads the body of a publish to one user. One without a window of its own lives for `window_length`.
+    /// Parses the body of a publish to one user. `window_length` is the default window.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
@@ -98,7 +99,7 @@ impl Publish {
         Publish::from_fields(&Fields::read(text, FIELDS)?, window_length)
     }
 
-    /// Makes a publish of the fields of an object.
+    /// Builds a publish from an object's fields.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
@@ -113,7 +114,7 @@ impl Publish {
         }
     }
 
-    /// The publisher's name for it.
+    /// Returns the engagement's ID.
     #[must_use]
     pub fn id(&self) -> &EngagementId {
         match self {
@@ -122,7 +123,7 @@ impl Publish {
         }
     }
 
-    /// The same, as it stands at `path` in a larger body.
+    /// Prefixes the warnings' field paths with `path`, for a publish nested in a larger body.
     pub(super) fn under(mut self, path: impl Fn() -> String) -> Publish {
         if let Publish::Standard(_, warnings) = &mut self {
             warnings.iter_mut().for_each(|fault| fault.field = format!("{}.{}", path(), fault.field));
@@ -130,7 +131,7 @@ impl Publish {
         self
     }
 
-    /// Takes out what the ready-made views can't draw of it.
+    /// Removes and returns the warnings.
     pub fn take_warnings(&mut self) -> Vec<Fault> {
         match self {
             Publish::Standard(_, warnings) => std::mem::take(warnings),
@@ -139,16 +140,17 @@ impl Publish {
     }
 }
 
-/// What an engagement is made for.
+/// The context in which an engagement is parsed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// One person. It lives for `window_length` where it has no window of its own, and its payload may be anything: programs have kinds of their own.
+    /// A publish to one user. `window_length` is the default window. Any payload is accepted, because apps define their
+    /// own kinds.
     Publish { window_length: Millis },
-    /// Many people, each once for ever. A payload of a known kind must be right, and says by itself how many steps it has.
+    /// A campaign, delivered once per user by default. A payload of a known kind must be valid and determines `steps`.
     Campaign,
 }
 
-/// Makes an engagement of this id of all other fields. With it comes what its publisher may have meant otherwise.
+/// Builds an engagement from `id` and the other fields, with warnings about likely mistakes.
 pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purpose) -> Result<(Engagement, Vec<Fault>), BodyError> {
     let (payload, meaning) = payload(fields.raw("payload"))?;
     let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
@@ -172,15 +174,15 @@ pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purp
     let window = if is_forever { Some(*WINDOW.end()) } else { fields.duration("window", WINDOW)? };
     let group = fields
         .text("group")?
-        .map(|group| GroupName::parse(&group).map_err(|error| BodyError::bad("group", format!("is no name of one: {error}"))));
+        .map(|group| GroupName::parse(&group).map_err(|error| BodyError::bad("group", format!("is not a valid name: {error}"))));
     let spacing = fields.duration("spacing", SPACING)?;
     if spacing.is_some() && group.is_none() {
-        return Err(BodyError::bad("spacing", "needs a `group`: it is the time since another one of it was shown"));
+        return Err(BodyError::bad("spacing", "requires `group`, because it sets the minimum time between engagements of a group"));
     }
     let scope = fields.word("scope", &[("user", Scope::User), ("device", Scope::Device)])?.unwrap_or(Scope::User);
     let unseen_after = fields.duration(UNSEEN_AFTER, WAIT)?;
     if unseen_after.is_some() && scope == Scope::Device {
-        return Err(BodyError::bad(UNSEEN_AFTER, "means nothing with scope \"device\"; hint: leave one of them out"));
+        return Err(BodyError::bad(UNSEEN_AFTER, "cannot be combined with scope \"device\"; hint: omit one of them"));
     }
     let mut engagement = Engagement {
         steps,
@@ -189,7 +191,7 @@ pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purp
         targets: targets(fields)?,
         window,
         ttl: fields.duration("ttl", WAIT)?,
-        // A campaign's is when it starts.
+        // A campaign's `not_before` becomes its start time.
         not_before: if purpose == Purpose::Campaign { None } else { not_before(fields)? },
         priority: fields.integer("priority", PRIORITY)?.map_or(0, |priority| i8::try_from(priority).expect("PRIORITY fits")),
         max_offers: fields.integer("max_offers", MAX_OFFERS)?.map_or(0, |count| u32::try_from(count).expect("MAX_OFFERS fits")),
@@ -206,7 +208,8 @@ pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purp
     Ok((engagement, warnings))
 }
 
-/// The same engagement in the other words for "at once": with a `not_before` of 0, or without. None, where it has a time. Each has a fingerprint of its own, and logs hold both.
+/// Returns the equivalent engagement with the other spelling of "immediately": `not_before` of 0 or absent. The two
+/// have different fingerprints, and logs contain both. Returns `None` if `not_before` is a real time.
 #[must_use]
 pub fn in_other_words(engagement: &Engagement) -> Option<Engagement> {
     let not_before = match engagement.not_before {
@@ -220,7 +223,7 @@ pub fn in_other_words(engagement: &Engagement) -> Option<Engagement> {
     Some(other)
 }
 
-/// The times of an engagement that reach beyond its end.
+/// Warns about durations that extend past the end of the engagement.
 fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
     let Engagement { window, ttl, unseen_after, .. } = *engagement;
     let mut faults = Vec::new();
@@ -231,7 +234,7 @@ fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
             if let Some(ttl) = ttl.filter(|ttl| *ttl > window_length) {
                 let (offered_for, ttl) = (duration::format(window_length), duration::format(ttl));
                 let must =
-                    format!("is longer than it is offered, {offered_for} (`window.length`); hint: give it {{\"window\":\"{ttl}\"}} too");
+                    format!("exceeds the default window of {offered_for} (`window.length`); hint: also set {{\"window\":\"{ttl}\"}}");
                 faults.push(Fault { field: "ttl".to_owned(), must });
             }
             window_length
@@ -240,24 +243,24 @@ fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
     let ends_after = ttl.unwrap_or(window).min(window);
     if unseen_after.is_some_and(|unseen_after| unseen_after >= ends_after) {
         let ends_after = duration::format(ends_after);
-        let must = format!("would never be told: it ends after {ends_after}; hint: make it shorter, or `window` and `ttl` longer");
+        let must = format!("would never fire, because the engagement ends after {ends_after}; hint: shorten it, or extend `window` and `ttl`");
         faults.push(Fault { field: UNSEEN_AFTER.to_owned(), must });
     }
     faults
 }
 
-/// `not_before`, where it is said.
+/// Parses the optional `not_before`.
 pub(super) fn not_before(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
     let at = fields.integer("not_before", NOT_BEFORE)?;
     if at.is_some_and(|at| (1..NOT_BEFORE_LEAST).contains(&at)) {
-        return Err(BodyError::bad("not_before", "lies before 2001; hint: it is in ms since the epoch, and this looks like seconds"));
+        return Err(BodyError::bad("not_before", "is before 2001; hint: the value looks like seconds, but must be in ms since the epoch"));
     }
     Ok(at.map(|at| LedgerTime(at.cast_unsigned())))
 }
 
 fn notice(fields: &Fields<'_>) -> Result<Notice, BodyError> {
     if let Some(name) = fields.given().find(|name| !NOTICE_FIELDS.contains(name)) {
-        return Err(BodyError::bad(name, "means nothing with mode \"fire_and_forget\"; hint: leave it out"));
+        return Err(BodyError::bad(name, "is not supported with mode \"fire_and_forget\"; hint: omit it"));
     }
     let id = fields.id("id", EngagementId::parse)?;
     let (payload, _) = payload(fields.raw("payload"))?;
@@ -269,18 +272,18 @@ fn targets(fields: &Fields<'_>) -> Result<Targets, BodyError> {
     Ok(targets.unwrap_or(Targets::Active))
 }
 
-/// The payload as it was sent, and what it means. Parsing it finds what a reader of mere text lets pass (a lone surrogate, a number without end); its depth is bounded as that of
-/// an ack's data is, since an offer puts it two levels down for a parser that may stop at 128.
+/// Returns the payload verbatim and parsed. Parsing catches lone surrogates and out-of-range numbers. The depth is
+/// limited like an ack's data, because an offer adds two levels and some parsers stop at 128.
 fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
-    let text = raw.ok_or_else(|| BodyError::bad("payload", "is needed"))?.get();
+    let text = raw.ok_or_else(|| BodyError::bad("payload", "is required"))?.get();
     if text.len() > PAYLOAD_MAX_BYTES {
-        let must = format!("has {} bytes of JSON text; it may have up to {PAYLOAD_MAX_BYTES}", text.len());
+        let must = format!("has {} bytes of JSON, but the limit is {PAYLOAD_MAX_BYTES}", text.len());
         return Err(BodyError::TooLarge { field: "payload".to_owned(), must });
     }
     let meaning =
-        serde_json::from_str(text).map_err(|error| BodyError::bad("payload", format!("is not JSON that can be kept: {error}")))?;
+        serde_json::from_str(text).map_err(|error| BodyError::bad("payload", format!("is not valid JSON: {error}")))?;
     if !json::is_sound(text) {
-        return Err(BodyError::bad("payload", format!("nests too deep; it may have up to {} levels", json::DEPTH_MAX)));
+        return Err(BodyError::bad("payload", format!("is nested too deeply; the limit is {} levels", json::DEPTH_MAX)));
     }
     Ok((Payload(Bytes::copy_from_slice(text.as_bytes())), meaning))
 }

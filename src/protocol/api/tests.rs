@@ -1,4 +1,4 @@
-//! What a publisher may send, and every bound of it.
+//! Tests of request body parsing and its limits.
 
 use serde_json::{Value, json};
 
@@ -18,18 +18,18 @@ fn read(body: &Value) -> Result<Publish, BodyError> {
     Publish::read(body.to_string().as_bytes(), WINDOW_LENGTH)
 }
 
-/// A publish of `{"id", "payload"}` and these fields.
+/// Builds a publish with `id`, `payload` and the given fields.
 fn with(fields: &Value) -> Value {
     let mut body = json!({"id": "nps", "payload": {"text": "hi"}});
     let fields = fields.as_object().expect("fields are an object");
-    body.as_object_mut().expect("it is an object").extend(fields.clone());
+    body.as_object_mut().expect("the body is an object").extend(fields.clone());
     body
 }
 
 fn standard(publish: Result<Publish, BodyError>) -> Engagement {
-    match publish.expect("it is valid") {
+    match publish.expect("the body is valid") {
         Publish::Standard(engagement, _) => (*engagement).clone(),
-        Publish::FireAndForget(_) => panic!("it is standard"),
+        Publish::FireAndForget(_) => panic!("expected a standard publish"),
     }
 }
 
@@ -37,7 +37,7 @@ fn accepted(fields: &Value) -> Engagement {
     standard(read(&with(fields)))
 }
 
-/// Checks that a body is refused with this code, and that the error names this field.
+/// Asserts that a body is rejected with this code and field.
 fn refused(body: &[u8], code: Code, field: Option<&str>) {
     let shown = String::from_utf8_lossy(&body[..body.len().min(200)]).into_owned();
     let error = Publish::read(body, WINDOW_LENGTH).expect_err(&shown);
@@ -52,7 +52,7 @@ fn refused_field(name: &str, value: &Value) {
 }
 
 #[test]
-fn an_id_and_a_payload_are_enough_and_the_rest_has_the_defaults_of_the_contract() {
+fn optional_fields_have_defaults() {
     let engagement = accepted(&json!({}));
     assert_eq!(engagement.id.as_str(), "nps");
     assert_eq!(&engagement.payload.0[..], br#"{"text":"hi"}"#);
@@ -63,7 +63,7 @@ fn an_id_and_a_payload_are_enough_and_the_rest_has_the_defaults_of_the_contract(
 }
 
 #[test]
-fn every_field_is_read() {
+fn all_fields_parse() {
     let engagement = accepted(&json!({
         "steps": 5, "settle_on": "shown", "scope": "device", "targets": "all", "mode": "standard", "window": "2m", "ttl": "90s",
         "not_before": 1_700_000_000_000u64, "priority": -100, "max_offers": 3, "snooze": "4h",
@@ -76,13 +76,13 @@ fn every_field_is_read() {
 }
 
 #[test]
-fn an_engagement_of_several_steps_settles_when_it_is_completed() {
+fn multi_step_engagement_settles_on_completion() {
     assert_eq!(accepted(&json!({"steps": 2})).settle_on, SettleOn::Completed);
     assert_eq!(accepted(&json!({"steps": 1, "settle_on": "completed"})).settle_on, SettleOn::Completed);
 }
 
 #[test]
-fn bounds_are_taken_and_what_lies_beyond_them_is_refused() {
+fn ranges_are_inclusive_and_enforced() {
     let bounds = [
         ("steps", [json!(1), json!(100)], [json!(0), json!(101)]),
         ("priority", [json!(-100), json!(100)], [json!(-101), json!(101)]),
@@ -105,7 +105,7 @@ fn bounds_are_taken_and_what_lies_beyond_them_is_refused() {
 }
 
 #[test]
-fn wrong_types_and_words_are_refused_by_the_name_of_their_field() {
+fn invalid_values_name_their_field() {
     for name in ["steps", "priority", "max_offers", "not_before"] {
         for value in [json!("1"), json!(1.5), json!(1.0), json!(true), json!([1]), json!({}), json!(1e300)] {
             refused_field(name, &value);
@@ -126,9 +126,9 @@ fn wrong_types_and_words_are_refused_by_the_name_of_their_field() {
 }
 
 #[test]
-fn times_that_reach_beyond_the_end_are_pointed_out() {
+fn durations_past_end_produce_warnings() {
     let warned = |times: Value| {
-        let warnings = read(&with(&times)).expect("it is valid").take_warnings();
+        let warnings = read(&with(&times)).expect("the body is valid").take_warnings();
         warnings.into_iter().map(|fault| fault.field).collect::<Vec<_>>()
     };
     for times in [
@@ -144,7 +144,7 @@ fn times_that_reach_beyond_the_end_are_pointed_out() {
         json!({"unseen_after": "23h", "ttl": "1d"}),
         json!({"unseen_after": "2d", "window": "7d"}),
         json!({"unseen_after": "30d", "window": "forever"}),
-        // It may stay on a screen for so long.
+        // The delivery may stay on screen that long.
         json!({"ttl": "2d", "window": "1h"}),
     ] {
         assert_eq!(warned(times.clone()), [""; 0], "{times}");
@@ -152,35 +152,35 @@ fn times_that_reach_beyond_the_end_are_pointed_out() {
 }
 
 #[test]
-fn a_campaign_is_told_of_such_times_and_may_change_them() {
-    let id = EngagementId::parse("nps").expect("it is an id");
+fn campaign_duration_warning_does_not_suggest_deleting() {
+    let id = EngagementId::parse("nps").expect("the ID is valid");
     let warned = |engagement: Value| {
         let body = json!({"audience": "everyone", "engagement": engagement}).to_string();
-        campaign::read(body.as_bytes(), &id).expect("it is valid").1
+        campaign::read(body.as_bytes(), &id).expect("the body is valid").1
     };
     for engagement in
         [json!({"payload": 1, "unseen_after": "7d", "window": "7d"}), json!({"payload": 1, "unseen_after": "2h", "ttl": "1h"})]
     {
         let faults = warned(engagement);
-        let [fault] = &faults[..] else { panic!("there is one: {faults:?}") };
-        assert!(fault.field == "engagement.unseen_after" && !fault.must.contains("take the campaign back"), "{fault}");
+        let [fault] = &faults[..] else { panic!("expected one warning: {faults:?}") };
+        assert!(fault.field == "engagement.unseen_after" && !fault.must.contains("delete the campaign"), "{fault}");
     }
     assert_eq!(warned(json!({"payload": 1, "unseen_after": "7d", "ttl": "30d"})), []);
 }
 
 #[test]
-fn a_campaign_that_starts_at_0_starts_at_once_and_none_ends_then() {
-    let id = EngagementId::parse("nps").expect("it is an id");
+fn campaign_accepts_zero_start_but_not_zero_end() {
+    let id = EngagementId::parse("nps").expect("the ID is valid");
     let read = |name: &str| {
         let body = json!({"audience": "everyone", "engagement": {"payload": 1}, name: 0}).to_string();
-        campaign::read(body.as_bytes(), &id).map(|(wanted, _)| wanted)
+        campaign::read(body.as_bytes(), &id).map(|(spec, _)| spec)
     };
-    assert_eq!(read("starts_at").expect("it is valid").starts_at, None);
-    assert_eq!(read("ends_at").expect_err("it would be over").field(), Some("ends_at"));
+    assert_eq!(read("starts_at").expect("the body is valid").starts_at, None);
+    assert_eq!(read("ends_at").expect_err("the campaign would have ended").field(), Some("ends_at"));
 }
 
 #[test]
-fn both_words_for_at_once_lead_to_each_other() {
+fn zero_and_absent_not_before_convert_both_ways() {
     let (zero, none) = (accepted(&json!({"not_before": 0})), accepted(&json!({})));
     assert_eq!(in_other_words(&zero).as_ref(), Some(&none));
     assert_eq!(in_other_words(&none), Some(zero));
@@ -188,7 +188,7 @@ fn both_words_for_at_once_lead_to_each_other() {
 }
 
 #[test]
-fn null_counts_as_left_out() {
+fn null_counts_as_absent() {
     let nulls =
         json!({"steps": null, "settle_on": null, "window": null, "mode": null, "priority": null, "not_before": null, "scope": null});
     assert_eq!(accepted(&nulls), accepted(&json!({})));
@@ -197,7 +197,7 @@ fn null_counts_as_left_out() {
 }
 
 #[test]
-fn an_id_must_be_there_and_be_one() {
+fn id_is_required_and_validated() {
     refused(br#"{"payload":1}"#, Code::BadRequest, Some("id"));
     refused(br#"{"id":null,"payload":1}"#, Code::BadRequest, Some("id"));
     for id in ["".to_owned(), "x".repeat(129), "a\u{0}b".to_owned(), "tab\t".to_owned(), "ä".repeat(65)] {
@@ -211,30 +211,30 @@ fn an_id_must_be_there_and_be_one() {
 }
 
 #[test]
-fn a_payload_must_be_there_and_may_be_any_json() {
+fn payload_is_required_and_may_be_any_json() {
     refused(br#"{"id":"a"}"#, Code::BadRequest, Some("payload"));
     for payload in ["null", "false", "0", "\"\"", "[]", "{}", "[ 1 , {\"b\" : 2,\n\"a\":1} ]"] {
         let engagement = standard(Publish::read(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), WINDOW_LENGTH));
-        assert_eq!(&engagement.payload.0[..], payload.as_bytes(), "it is kept as it was sent");
+        assert_eq!(&engagement.payload.0[..], payload.as_bytes(), "the payload is kept verbatim");
     }
 }
 
 #[test]
-fn a_payload_has_up_to_16_kib_of_text() {
+fn payload_is_limited_to_16_kib() {
     let body = |bytes: usize| format!("{{\"id\":\"a\",\"payload\":\"{}\"}}", "x".repeat(bytes - 2));
     assert_eq!(standard(Publish::read(body(PAYLOAD_MAX_BYTES).as_bytes(), WINDOW_LENGTH)).payload.0.len(), 16 * 1024);
     refused(body(PAYLOAD_MAX_BYTES + 1).as_bytes(), Code::TooLarge, Some("payload"));
 }
 
 #[test]
-fn a_payload_that_no_reader_could_take_is_refused() {
+fn non_portable_payload_is_rejected() {
     for payload in [r#""\ud800""#, "1e999", r#"{"a":"\udc00x"}"#] {
         refused(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), Code::BadRequest, Some("payload"));
     }
 }
 
 #[test]
-fn json_that_is_too_deep_is_refused_wherever_it_stands_and_breaks_nothing() {
+fn deep_json_is_rejected_in_any_field() {
     for depth in [200, 8_000] {
         let deep = format!("{}{}", "[".repeat(depth), "]".repeat(depth));
         refused(format!("{{\"id\":\"a\",\"payload\":{deep}}}").as_bytes(), Code::BadRequest, Some("payload"));
@@ -253,23 +253,23 @@ fn json_that_is_too_deep_is_refused_wherever_it_stands_and_breaks_nothing() {
 }
 
 #[test]
-fn unknown_fields_are_refused_by_name() {
+fn unknown_fields_are_rejected_by_name() {
     refused(with(&json!({"stepz": 1})).to_string().as_bytes(), Code::UnknownField, Some("stepz"));
     refused(with(&json!({"user": "u1"})).to_string().as_bytes(), Code::UnknownField, Some("user"));
     refused(with(&json!({"": 1})).to_string().as_bytes(), Code::UnknownField, Some(""));
     let long = "x".repeat(1_000);
     let error = read(&with(&json!({ long: 1 }))).unwrap_err();
-    assert!(error.field().is_some_and(|field| field.len() == 64), "what is repeated is bounded");
+    assert!(error.field().is_some_and(|field| field.len() == 64), "the echoed name is truncated");
 }
 
 #[test]
-fn a_field_that_stands_there_twice_is_refused() {
+fn duplicate_field_is_rejected() {
     refused(br#"{"id":"a","payload":1,"id":"a"}"#, Code::BadRequest, Some("id"));
     refused(br#"{"id":"a","payload":1,"payload":1}"#, Code::BadRequest, Some("payload"));
 }
 
 #[test]
-fn what_is_no_json_object_is_refused() {
+fn non_object_body_is_rejected() {
     let bodies: [&[u8]; 14] = [
         b"",
         b" ",
@@ -292,9 +292,9 @@ fn what_is_no_json_object_is_refused() {
 }
 
 #[test]
-fn fire_and_forget_takes_an_id_a_payload_and_targets_only() {
+fn fire_and_forget_rejects_other_options() {
     let Ok(Publish::FireAndForget(notice)) = read(&with(&json!({"mode": "fire_and_forget", "targets": "all"}))) else {
-        panic!("it is a notice")
+        panic!("expected a notice")
     };
     assert_eq!((notice.id.as_str(), notice.targets), ("nps", Targets::All));
     assert_eq!(&notice.payload.0[..], br#"{"text":"hi"}"#);
@@ -307,16 +307,17 @@ fn fire_and_forget_takes_an_id_a_payload_and_targets_only() {
 }
 
 #[test]
-fn the_same_content_has_the_same_fingerprint_whatever_its_form() {
+fn fingerprint_ignores_formatting() {
     let one = br#"{"id":"a","payload":{"x":1,"y":{"b":[1,2],"a":"\u00e4"}},"steps":1,"targets":"active"}"#;
     let other = "{ \"payload\" : {\"y\":{\"a\":\"ä\",\n\"b\":[1, 2]},\"x\":1}, \"settle_on\":\"shown\", \"id\":\"a\", \"priority\":0 }";
     let fingerprint = |text: &[u8]| standard(Publish::read(text, WINDOW_LENGTH)).fingerprint;
     assert_eq!(fingerprint(one), fingerprint(other.as_bytes()));
 }
 
-/// The text `9012345678901234567890` and the nearest number's shortest text are one number; a reader that rounds otherwise takes them for two.
+/// `9012345678901234567890` and the shortest form of its nearest float are the same number. A parser that rounds
+/// imprecisely would treat them as different.
 #[test]
-fn a_number_has_the_same_fingerprint_in_every_spelling() {
+fn fingerprint_ignores_number_spelling() {
     let spelled = |number: &str| {
         let text = format!("{{\"id\":\"a\",\"payload\":[{number}]}}");
         standard(Publish::read(text.as_bytes(), WINDOW_LENGTH)).fingerprint
@@ -327,7 +328,7 @@ fn a_number_has_the_same_fingerprint_in_every_spelling() {
 }
 
 #[test]
-fn other_content_has_another_fingerprint() {
+fn fingerprint_differs_for_different_content() {
     let variants = [
         json!({}),
         json!({"payload": {"text": "ho"}}),
@@ -358,9 +359,9 @@ fn other_content_has_another_fingerprint() {
     assert_eq!(fingerprints.len(), variants.len());
 }
 
-/// Fingerprints are kept in the ledger's log: a version that hashes otherwise would take a repeated publish for another one.
+/// Fingerprints are stored in the log. If the hash changed, a repeated publish would look like different content.
 #[test]
-fn a_fingerprint_is_the_same_in_every_version() {
+fn fingerprint_is_stable_across_versions() {
     let engagement =
         accepted(&json!({"payload": {"b": [1, -2.5, "x", null, true, false], "a": {}}, "steps": 3, "window": "2m", "priority": -7}));
     assert_eq!(engagement.fingerprint, 744_798_038_897_784_242);
@@ -382,14 +383,14 @@ fn many(body: &Value) -> Result<Vec<Read>, (Code, Option<String>)> {
 }
 
 #[test]
-fn one_engagement_goes_to_many_users_and_a_user_that_is_none_fails_alone() {
+fn invalid_user_fails_alone() {
     let body = json!({"users": ["u1", "", 7, null, "ü/2"], "engagement": {"id": "a", "payload": 1}});
     let bad = |index: usize| Err((Code::BadRequest, format!("users[{index}]")));
     assert_eq!(many(&body).unwrap(), [Ok("u1 a".to_owned()), bad(1), bad(2), bad(3), Ok("ü/2 a".to_owned())]);
 }
 
 #[test]
-fn each_item_is_read_alone_and_its_error_has_the_path_to_the_field() {
+fn item_errors_have_field_paths() {
     let body = json!({"items": [
         {"user": "u1", "id": "a", "payload": 1},
         {"user": "u1", "id": "b", "payload": 1, "steps": 0},
@@ -415,7 +416,7 @@ fn each_item_is_read_alone_and_its_error_has_the_path_to_the_field() {
 }
 
 #[test]
-fn an_item_that_fails_still_says_whose_it_was_as_far_as_that_can_be_read() {
+fn invalid_item_keeps_user_and_id() {
     let text = json!({"items": [{"user": "u1", "id": "b", "payload": 1, "steps": 0}, {"user": 1, "id": "b", "payload": 1}]}).to_string();
     let many = Many::read(text.as_bytes(), WINDOW_LENGTH).unwrap();
     let named: Vec<_> = many.items().map(|item| (item.user.map(|user| user.to_string()), item.id.map(|id| id.to_string()))).collect();
@@ -423,7 +424,7 @@ fn an_item_that_fails_still_says_whose_it_was_as_far_as_that_can_be_read() {
 }
 
 #[test]
-fn a_body_for_many_that_is_wrong_as_a_whole_is_refused_as_a_whole() {
+fn invalid_batch_is_rejected_entirely() {
     let engagement = json!({"id": "a", "payload": 1});
     let whole =
         |body: Value, code: Code, field: Option<&str>| assert_eq!(many(&body).unwrap_err(), (code, field.map(str::to_owned)), "{body}");
@@ -441,7 +442,7 @@ fn a_body_for_many_that_is_wrong_as_a_whole_is_refused_as_a_whole() {
 }
 
 #[test]
-fn ten_thousand_items_are_taken_and_one_more_is_refused() {
+fn batch_is_limited_to_10000_items() {
     let body = |count: usize| json!({"users": vec!["u"; count], "engagement": {"id": "a", "payload": 1}});
     assert_eq!(many(&body(ITEMS_MAX)).unwrap().len(), 10_000);
     assert_eq!(many(&body(ITEMS_MAX + 1)).unwrap_err(), (Code::TooLarge, Some("users".to_owned())));
@@ -450,7 +451,7 @@ fn ten_thousand_items_are_taken_and_one_more_is_refused() {
 }
 
 #[test]
-fn an_item_that_is_wrong_is_named_as_far_as_it_can_be_read() {
+fn item_with_unknown_field_keeps_user_and_id() {
     let body = br#"{"items":[{"user":"u1","id":"nps","payload":1,"stepz":2},{"user":7,"id":"a","payload":1,"x":1}]}"#;
     let many = Many::read(body, WINDOW_LENGTH).unwrap();
     let items: Vec<_> = many.items().collect();

@@ -1,17 +1,17 @@
-//! What the contract promises about client messages, good and bad.
+//! Tests of parsing valid and invalid client messages.
 
 use super::*;
 use crate::ledger::model::ids::DeviceId;
 use crate::protocol::frame;
 
 fn one(text: &str) -> Result<ClientMessage, Refusal> {
-    let mut messages = frame::parse(text).expect("it is JSON");
+    let mut messages = frame::parse(text).expect("the frame is JSON");
     assert_eq!(messages.len(), 1);
     messages.remove(0)
 }
 
 fn code(text: &str) -> Code {
-    one(text).expect_err("it is refused").code
+    one(text).expect_err("the message is rejected").code
 }
 
 fn key(id: &str, window: &str) -> Key {
@@ -19,7 +19,7 @@ fn key(id: &str, window: &str) -> Key {
 }
 
 #[test]
-fn every_message_of_the_contract_is_read() {
+fn all_message_types_parse() {
     let ack = Ack {
         id: EngagementId::parse("nps").unwrap(),
         window: "w1a".parse().unwrap(),
@@ -37,9 +37,9 @@ fn every_message_of_the_contract_is_read() {
 }
 
 #[test]
-fn a_hello_has_defaults_and_bounds() {
+fn hello_has_defaults_and_limits() {
     let Ok(ClientMessage::Hello(hello)) = one(r#"{"type":"hello","device":"d1","token":"t","client":5,"more":[]}"#) else {
-        panic!("it is a hello")
+        panic!("expected a hello")
     };
     assert_eq!(hello.device, DeviceId::parse("d1").unwrap());
     assert_eq!((hello.visibility, hello.max_in_flight), (Visibility::Visible, 16));
@@ -68,10 +68,10 @@ fn a_hello_has_defaults_and_bounds() {
 }
 
 #[test]
-fn a_bad_ack_in_a_hello_is_answered_in_its_place() {
+fn invalid_ack_does_not_fail_hello() {
     let text = r#"{"type":"hello","device":"d","acks":[{"id":"a","window":"w1","step":1},{"id":"b","window":"no","step":1},{"id":"","window":"w1","step":1},7],
         "open":[{"id":"tour","window":"w2"},{"id":"tour","window":"?"}]}"#;
-    let Ok(ClientMessage::Hello(hello)) = one(text) else { panic!("it is a hello") };
+    let Ok(ClientMessage::Hello(hello)) = one(text) else { panic!("expected a hello") };
     let codes: Vec<_> = hello.acks.iter().map(|ack| ack.ack.as_ref().err().map(|refusal| refusal.code)).collect();
     assert_eq!(codes, [None, Some(Code::UnknownDelivery), Some(Code::BadMessage), Some(Code::BadMessage)]);
     assert_eq!(hello.acks[1].ack.as_ref().unwrap_err().id.as_deref(), Some("b"));
@@ -79,7 +79,7 @@ fn a_bad_ack_in_a_hello_is_answered_in_its_place() {
 }
 
 #[test]
-fn a_refusal_names_the_message_as_far_as_it_can_be_read() {
+fn error_identifies_message() {
     let refusal = one(r#"{"type":"ack","id":"nps","window":"w1","step":"two","ref":7}"#).unwrap_err();
     assert_eq!(
         (refusal.code, refusal.reference, refusal.id.as_deref(), refusal.window.as_deref()),
@@ -90,7 +90,7 @@ fn a_refusal_names_the_message_as_far_as_it_can_be_read() {
 }
 
 #[test]
-fn each_kind_of_bad_ack_has_its_code() {
+fn invalid_acks_get_specific_codes() {
     let ack = |rest: &str| format!(r#"{{"type":"ack",{rest}}}"#);
     assert_eq!(code(&ack(r#""id":"a","window":"w1""#)), Code::BadMessage);
     assert_eq!(code(&ack(r#""id":"a","step":1"#)), Code::BadMessage);
@@ -108,13 +108,13 @@ fn each_kind_of_bad_ack_has_its_code() {
 }
 
 #[test]
-fn fields_that_a_type_does_not_have_are_ignored_whatever_they_hold() {
+fn unused_fields_are_ignored() {
     let deep = format!("{}{}", "[".repeat(5_000), "]".repeat(5_000));
     assert_eq!(one(&format!(r#"{{"type":"ping","id":5,"acks":7,"x":{deep}}}"#)), Ok(ClientMessage::Ping { reference: None }));
 }
 
 #[test]
-fn a_frame_that_is_no_json_is_refused_as_a_whole() {
+fn invalid_json_rejects_whole_frame() {
     for text in [
         "",
         "{",
@@ -133,7 +133,7 @@ fn a_frame_that_is_no_json_is_refused_as_a_whole() {
 }
 
 #[test]
-fn a_message_that_must_come_behind_a_hello_is_known_by_its_type_alone() {
+fn missing_hello_is_detected_by_type() {
     for text in [
         r#"{"type":"ack","id":"x","window":"w","step":0}"#,
         r#"{"type":"ack"}"#,
@@ -150,7 +150,7 @@ fn a_message_that_must_come_behind_a_hello_is_known_by_its_type_alone() {
 }
 
 #[test]
-fn a_list_of_messages_keeps_its_order_and_has_a_bound() {
+fn frame_keeps_order_and_has_limit() {
     let messages = frame::parse(r#"[{"type":"ping","ref":1},5,{"type":"ping","ref":2}]"#).unwrap();
     assert_eq!(messages[0], Ok(ClientMessage::Ping { reference: Some(1) }));
     assert!(messages[1].is_err());
@@ -162,7 +162,7 @@ fn a_list_of_messages_keeps_its_order_and_has_a_bound() {
 }
 
 #[test]
-fn no_token_shows_in_a_log() {
+fn debug_output_hides_token() {
     let message = one(r#"{"type":"hello","device":"d1","token":"secret"}"#);
     assert!(!format!("{message:?}").contains("secret"));
 }

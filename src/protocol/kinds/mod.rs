@@ -1,7 +1,10 @@
-//! Payloads that the ready-made views draw: those with a known `kind`. `/schemas/engagement.json` describes them, and what is read here fits it; this reader also says what no schema can:
-//! that a question is followed by a later one, or that the ids of choices are there. All that is wrong is told at once, each by its place.
+//! Validates the payloads that the built-in views render: those with a known `kind`.
 //!
-//! [`message`] reads banners, toasts and modals, [`survey`] and [`tour`] the rest; all stand on [`object`].
+//! The rules match `/schemas/engagement.json`, and add checks that a schema cannot express, such as that a branch
+//! targets a later question or an existing choice. All problems are reported together, each with its field path.
+//!
+//! Start with [`read`]. `message` validates banners, toasts and modals, and `survey` and `tour` validate their kinds.
+//! All three use the helpers in `object`.
 
 mod object;
 mod message;
@@ -15,12 +18,12 @@ use serde_json::Value;
 use crate::ledger::model::engagement::SettleOn;
 use object::{Faults, PlacedObject};
 
-/// Something in a payload that the views can't draw, or would not draw as it was meant.
+/// A problem that prevents the views from rendering a payload as intended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fault {
-    /// Its place, from the engagement's fields on: `payload.questions[2].title`.
+    /// The field path relative to the engagement, such as `payload.questions[2].title`.
     pub field: String,
-    /// What follows the field's name in a sentence.
+    /// The message, worded to follow the field name.
     pub must: String,
 }
 
@@ -30,67 +33,68 @@ impl std::fmt::Display for Fault {
     }
 }
 
-/// What a payload that can be drawn asks of its engagement.
+/// The engagement options that a valid payload implies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Drawn {
     /// A survey has a step for each question, a tour one for each stop.
     pub steps: u8,
-    /// What counts as the end of it, unless somebody says otherwise.
+    /// The default for `settle_on`.
     pub settle_on: SettleOn,
-    /// Whether it would end before it is answered if showing it were the end of it.
+    /// Whether the payload has questions or stops, which `settle_on: "shown"` would cut short.
     is_answered: bool,
 }
 
 impl Drawn {
-    /// Something that is over with one look or one click.
+    /// A message that is finished after one view or one click.
     fn message(settle_on: SettleOn) -> Drawn {
         Drawn { steps: 1, settle_on, is_answered: false }
     }
 
-    /// Something with so many questions or stops.
+    /// A survey or tour with `count` questions or stops.
     fn steps(count: usize) -> Drawn {
-        let steps = u8::try_from(count).expect("a list of a payload is shorter than that");
+        let steps = u8::try_from(count).expect("the list length is validated");
         Drawn { steps, settle_on: SettleOn::Completed, is_answered: true }
     }
 
-    /// What of an engagement's options doesn't fit it.
+    /// Returns the engagement options that conflict with the payload.
     #[must_use]
     pub fn misfits(&self, steps: u8, settle_on: SettleOn) -> Vec<Fault> {
         let mut faults = Faults::default();
         if steps != self.steps {
-            faults.add("steps", format!("must be {}, one for each part of the payload; hint: {{\"steps\":{}}}", self.steps, self.steps));
+            faults.add("steps", format!("must be {}, to match the payload; hint: {{\"steps\":{}}}", self.steps, self.steps));
         }
         if self.is_answered && settle_on == SettleOn::Shown {
-            faults.add("settle_on", "must be \"completed\": else it ends unanswered once it was shown");
+            faults.add("settle_on", "must be \"completed\", or the engagement settles when it is shown, before the user can finish it");
         }
         faults.into()
     }
 
-    /// What of the options loses something that its publisher may count on. It is drawn all the same.
+    /// Warns if `settle_on` would discard button clicks. The payload is still rendered.
     #[must_use]
     pub fn loss(&self, settle_on: SettleOn) -> Option<Fault> {
         let has_buttons = !self.is_answered && self.settle_on == SettleOn::Completed;
         (has_buttons && settle_on == SettleOn::Shown).then(|| Fault {
             field: "settle_on".to_owned(),
-            must: "should be \"completed\": else it is over once it was shown, and clicks on its buttons are not counted".to_owned(),
+            must: "should be \"completed\", or the engagement settles when it is shown and button clicks are not counted".to_owned(),
         })
     }
 }
 
 const KINDS: [&str; 5] = ["banner", "toast", "modal", "survey", "tour"];
 
-/// What is wrong with a `kind` that is one of those drawn here but for its spelling: the app gets it, and knows nothing of it.
+/// Warns if `kind` differs from a built-in kind only in case or whitespace. Such a payload goes to the app, which
+/// probably does not handle it.
 #[must_use]
 pub fn misspelt(payload: &Value) -> Option<Fault> {
     let kind = payload.get("kind")?.as_str()?;
     let meant = KINDS.into_iter().find(|known| *known != kind && kind.trim().eq_ignore_ascii_case(known))?;
     Some(Fault {
         field: "payload.kind".to_owned(),
-        must: format!("is left to your app's own handlers; the ready-made views draw \"{meant}\""),
+        must: format!("is not a built-in kind and is left to your app's handlers; the built-in views render \"{meant}\""),
     })
 }
 
-/// What is wrong with a survey that takes the place of another one while people are in the midst of that: each of them goes on at the next place, whatever stands there now.
+/// Warns if an edit reorders a survey's questions. Users in progress resume by position, whichever question is there.
 #[must_use]
 pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
@@ -98,11 +102,11 @@ pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let place = now.iter().enumerate().position(|(place, id)| has_moved(place, id))?;
     Some(Fault {
         field: format!("payload.questions[{place}]"),
-        must: "stood at another place: who has begun sees a question twice, or one never; hint: PUT them in their order again".to_owned(),
+        must: "has moved, so users in progress may see a question twice or miss one; hint: PUT the questions in their original order".to_owned(),
     })
 }
 
-/// What is lost with a question that gives its place to one of another id, or gets another id itself: what people have answered stands under the id that it had.
+/// Warns if an edit puts a new question ID in an existing position. Earlier answers stay under the old ID.
 #[must_use]
 pub fn replaced(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
@@ -110,12 +114,12 @@ pub fn replaced(before: &Value, now: &Value) -> Option<Fault> {
     Some(Fault {
         field: format!("payload.questions[{place}]"),
         must: format!(
-            "stands where `{earlier}` stood: who has answered that is not asked this, and the answers stay under `{earlier}`; hint: the same question keeps its id"
+            "replaces `{earlier}`: users who answered `{earlier}` are not asked this question, and their answers stay under the old ID; hint: keep the ID if it is the same question"
         ),
     })
 }
 
-/// What the answers to a payload are called in the `data` that people send, in the order of its questions; none where the views ask nothing.
+/// Returns the keys under which `data` stores the answers, in question order. Empty if the views collect no answers.
 #[must_use]
 pub fn answer_names(payload: &Value) -> Vec<String> {
     match payload.get("kind").and_then(Value::as_str) {
@@ -125,10 +129,10 @@ pub fn answer_names(payload: &Value) -> Vec<String> {
     }
 }
 
-/// Reads a payload. `None`: its kind is not known here, and it is drawn by the app.
+/// Validates a payload. Returns `None` if its kind is not built in, so that the app renders it.
 ///
 /// # Errors
-/// All that is wrong with it, up to a bound.
+/// All problems found, up to a limit.
 #[must_use]
 pub fn read(payload: &Value) -> Option<Result<Drawn, Vec<Fault>>> {
     type Read = fn(&PlacedObject<'_>, &mut Faults) -> Drawn;

@@ -1,4 +1,4 @@
-//! The reader of one object of a payload. What is wrong is noted with its place, and the reader goes on.
+//! Validates the fields of one payload object. Each problem is recorded with its path, and validation continues.
 
 use std::ops::RangeInclusive;
 
@@ -6,20 +6,19 @@ use serde_json::{Map, Value};
 
 use super::Fault;
 
-/// So many faults are told of one payload.
+/// Maximum number of problems reported per payload.
 const FAULTS_MAX: usize = 10;
-/// The most of an unknown field's name that is repeated, in characters.
+/// Maximum number of characters of an unknown field's name that an error repeats.
 const NAME_SHOWN_MAX: usize = 64;
 const LANGUAGES_MAX: usize = 50;
 const TARGET_MAX: usize = 500;
 const HREF_MAX: usize = 2_000;
 
-/// What was found so far.
+/// The problems found so far.
 #[derive(Debug, Default)]
 pub(super) struct Faults(Vec<Fault>);
 
 impl Faults {
-    /// Notes one.
     pub(super) fn add(&mut self, field: impl Into<String>, must: impl Into<String>) {
         if self.0.len() < FAULTS_MAX {
             self.0.push(Fault { field: field.into(), must: must.into() });
@@ -33,16 +32,16 @@ impl From<Faults> for Vec<Fault> {
     }
 }
 
-/// An object, and where it stands.
+/// An object and its path in the payload.
 pub(super) struct PlacedObject<'a> {
     path: String,
     fields: &'a Map<String, Value>,
 }
 
-/// How many characters a text may have.
+/// Maximum string lengths, in characters.
 #[derive(Clone, Copy)]
 pub(super) enum Length {
-    /// A word on a button.
+    /// A button label.
     Label = 60,
     /// A heading.
     Title = 200,
@@ -51,7 +50,7 @@ pub(super) enum Length {
 }
 
 impl<'a> PlacedObject<'a> {
-    /// Reads an object that has no other fields than `known`. `None`: it is no object.
+    /// Reads an object and reports fields that are not in `known`. Returns `None` if the value is not an object.
     pub(super) fn read(value: &'a Value, path: &str, known: &[&str], faults: &mut Faults) -> Option<PlacedObject<'a>> {
         let Some(fields) = value.as_object() else {
             faults.add(path, "must be an object");
@@ -59,36 +58,35 @@ impl<'a> PlacedObject<'a> {
         };
         for name in fields.keys().filter(|name| !known.contains(&name.as_str())) {
             let shown: String = name.chars().take(NAME_SHOWN_MAX).collect();
-            faults.add(format!("{path}.{shown}"), format!("is no field of it; hint: it may be one of {}", known.join(", ")));
+            faults.add(format!("{path}.{shown}"), format!("is not a known field; hint: expected one of {}", known.join(", ")));
         }
         Some(PlacedObject { path: path.to_owned(), fields })
     }
 
-    /// Where a field of it stands.
+    /// Returns the path of a field.
     pub(super) fn path_of(&self, name: &str) -> String {
         format!("{}.{name}", self.path)
     }
 
-    /// Whether it has a field.
     pub(super) fn has(&self, name: &str) -> bool {
         self.fields.contains_key(name)
     }
 
-    /// Notes what is wrong with a field of it.
+    /// Records a problem with a field.
     pub(super) fn refuse(&self, name: &str, must: impl Into<String>, faults: &mut Faults) {
         faults.add(self.path_of(name), must);
     }
 
-    /// A text, where there is one.
+    /// Reads an optional string.
     pub(super) fn string(&self, name: &str, faults: &mut Faults) -> Option<&'a str> {
         let value = self.fields.get(name)?;
         if value.as_str().is_none() {
-            self.refuse(name, "must be a text", faults);
+            self.refuse(name, "must be a string", faults);
         }
         value.as_str()
     }
 
-    /// A text in one language or in several. What must be there is asked for by [`Object::needs`].
+    /// Validates an optional string or map of translations. Use [`PlacedObject::needs`] to require the field.
     pub(super) fn texts(&self, name: &str, length: Length, faults: &mut Faults) {
         match self.fields.get(name) {
             None => {}
@@ -97,24 +95,24 @@ impl<'a> PlacedObject<'a> {
                 for (lang, text) in texts {
                     let path = format!("{}.{}", self.path_of(name), lang.chars().take(NAME_SHOWN_MAX).collect::<String>());
                     match text.as_str() {
-                        _ if !is_language(lang) => faults.add(path, "is no language tag; hint: \"en\" or \"pt-BR\""),
+                        _ if !is_language(lang) => faults.add(path, "is not a language tag; hint: \"en\" or \"pt-BR\""),
                         Some(text) => check_length(text, &path, length, faults),
-                        None => faults.add(path, "must be a text"),
+                        None => faults.add(path, "must be a string"),
                     }
                 }
             }
-            Some(_) => self.refuse(name, "must be a text, or one for each language: {\"en\":\"…\",\"de\":\"…\"}", faults),
+            Some(_) => self.refuse(name, "must be a string, or an object with one string per language: {\"en\":\"…\",\"de\":\"…\"}", faults),
         }
     }
 
-    /// Notes each of these fields that it lacks.
+    /// Reports each of these fields that is missing.
     pub(super) fn needs(&self, names: &[&str], faults: &mut Faults) {
         for name in names.iter().filter(|name| !self.has(name)) {
-            self.refuse(name, "is needed", faults);
+            self.refuse(name, "is required", faults);
         }
     }
 
-    /// One of a few words.
+    /// Reads an optional string that must be one of `words`.
     pub(super) fn word(&self, name: &str, words: &[&str], faults: &mut Faults) -> Option<&'a str> {
         let found = self.fields.get(name)?.as_str().filter(|word| words.contains(word));
         if found.is_none() {
@@ -123,7 +121,7 @@ impl<'a> PlacedObject<'a> {
         found
     }
 
-    /// True or false; `unsaid` when it is left out.
+    /// Reads a boolean that defaults to `unsaid`.
     pub(super) fn is(&self, name: &str, unsaid: Flag, faults: &mut Faults) -> bool {
         match self.fields.get(name) {
             None => unsaid == Flag::On,
@@ -135,7 +133,7 @@ impl<'a> PlacedObject<'a> {
         }
     }
 
-    /// A whole number within a range.
+    /// Reads an optional integer within `range`.
     pub(super) fn integer(&self, name: &str, range: RangeInclusive<i64>, faults: &mut Faults) -> Option<i64> {
         let found = self.fields.get(name)?.as_i64().filter(|number| range.contains(number));
         if found.is_none() {
@@ -144,50 +142,50 @@ impl<'a> PlacedObject<'a> {
         found
     }
 
-    /// The entries of a list, each with its place. Nothing, when it is left out or no list of a good length.
+    /// Returns the entries of an array with their paths. Empty if the field is absent or invalid.
     pub(super) fn list(&self, name: &str, lengths: RangeInclusive<usize>, faults: &mut Faults) -> Vec<(String, &'a Value)> {
         let Some(value) = self.fields.get(name) else { return Vec::new() };
         let Some(list) = value.as_array().filter(|list| lengths.contains(&list.len())) else {
-            self.refuse(name, format!("must be a list of {} to {} entries", lengths.start(), lengths.end()), faults);
+            self.refuse(name, format!("must be an array of {} to {} entries", lengths.start(), lengths.end()), faults);
             return Vec::new();
         };
         list.iter().enumerate().map(|(index, value)| (format!("{}[{index}]", self.path_of(name)), value)).collect()
     }
 
-    /// A name that answers are kept by.
+    /// Reads `id`, the key under which answers are stored.
     pub(super) fn id(&self, faults: &mut Faults) -> Option<&'a str> {
         let id = self.string("id", faults)?;
         if is_name(id) {
             return Some(id);
         }
-        self.refuse("id", "must begin with a small letter and have up to 32 of a-z, 0-9 and _, since answers are kept by it", faults);
+        self.refuse("id", "must start with a lower-case letter and have at most 32 characters from a-z, 0-9 and _, because it is the key for answers", faults);
         None
     }
 
-    /// What all kinds have.
+    /// Validates the fields common to all kinds.
     pub(super) fn looks(&self, faults: &mut Faults) {
         self.texts("title", Length::Title, faults);
         self.texts("text", Length::Text, faults);
         if self.string("lang", faults).is_some_and(|lang| !is_language(lang)) {
-            self.refuse("lang", "is no language tag; hint: \"en\" or \"pt-BR\"", faults);
+            self.refuse("lang", "is not a language tag; hint: \"en\" or \"pt-BR\"", faults);
         }
         self.word("slot", &["top", "bottom", "corner", "center"], faults);
         self.page(faults);
     }
 
-    /// `where`.
+    /// Validates `where`.
     pub(super) fn page(&self, faults: &mut Faults) {
         let Some(path) = self.string("where", faults) else { return };
         if !path.starts_with(['/', '*']) || path.chars().count() > TARGET_MAX {
             self.refuse(
                 "where",
-                format!("must be a path of up to {TARGET_MAX} characters, with * for anything; hint: \"/reports/*\""),
+                format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\""),
                 faults,
             );
         }
     }
 
-    /// `target`.
+    /// Validates `target`.
     pub(super) fn target(&self, faults: &mut Faults) {
         let Some(target) = self.string("target", faults) else { return };
         if target.is_empty() || target.chars().count() > TARGET_MAX {
@@ -195,22 +193,22 @@ impl<'a> PlacedObject<'a> {
         }
     }
 
-    /// `href`.
+    /// Validates `href`.
     pub(super) fn href(&self, faults: &mut Faults) {
         if self.string("href", faults).is_some_and(|href| !is_link(href)) {
-            self.refuse("href", "must be a link that begins with https:, http:, mailto: or tel:, or one relative to the page", faults);
+            self.refuse("href", "must be a relative link or start with https:, http:, mailto: or tel:", faults);
         }
     }
 }
 
-/// What a flag is that nobody sets.
+/// The default of a boolean field.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Flag {
     On,
     Off,
 }
 
-/// Whether answers may be kept by it.
+/// Whether `text` is valid as a key for answers.
 pub(super) fn is_name(text: &str) -> bool {
     text.len() <= 32
         && text.starts_with(|first: char| first.is_ascii_lowercase())
@@ -220,9 +218,9 @@ pub(super) fn is_name(text: &str) -> bool {
 fn check_length(text: &str, path: &str, length: Length, faults: &mut Faults) {
     let (count, most) = (text.chars().count(), length as usize);
     if count == 0 {
-        faults.add(path, "must say something; hint: leave it out");
+        faults.add(path, "must not be empty; hint: omit it");
     } else if count > most {
-        faults.add(path, format!("has {count} characters; it may have up to {most}"));
+        faults.add(path, format!("has {count} characters, but the limit is {most}"));
     }
 }
 
@@ -234,7 +232,8 @@ fn is_language(tag: &str) -> bool {
         && parts.all(|part| matches!(part.len(), 1..=8) && part.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
-/// Whether a browser takes it for a link that leads somewhere and runs nothing. Browsers drop white space and control characters from links, so none may stand there.
+/// Whether `href` is a link that cannot run code. Whitespace and control characters are rejected, because browsers
+/// strip them from links.
 fn is_link(href: &str) -> bool {
     let is_plain = !href.chars().any(|char| char.is_whitespace() || char.is_control()) && href.chars().count() <= HREF_MAX;
     let scheme = href.find([':', '/', '?', '#']).filter(|at| href.as_bytes()[*at] == b':').map(|at| href[..at].to_ascii_lowercase());

@@ -1,4 +1,4 @@
-//! Surveys: questions, and where to go on by their answers.
+//! Validates surveys: questions and the branches between them.
 
 use std::collections::BTreeSet;
 
@@ -9,11 +9,11 @@ use super::object::{Faults, Flag, Length, PlacedObject, is_name};
 
 pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "questions", "thanks"];
 
-/// What follows the last question.
+/// The branch target that ends the survey.
 const END: &str = "end";
-/// Among the answers: the language that the questions were read in.
+/// The answer key for the language in which the survey was shown.
 const LANG: &str = "$lang";
-/// The choice that has words of its own.
+/// The ID of the free-text choice.
 const OTHER: &str = "other";
 const COMMON: [&str; 6] = ["id", "type", "title", "text", "optional", "next"];
 const TYPES: [(&str, &[&str]); 5] = [
@@ -24,7 +24,6 @@ const TYPES: [(&str, &[&str]); 5] = [
     ("info", &["href", "button"]),
 ];
 
-/// Reads one.
 pub(super) fn read(survey: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
     survey.looks(faults);
     survey.is("closable", Flag::On, faults);
@@ -34,7 +33,7 @@ pub(super) fn read(survey: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
     let ids: Vec<Option<&str>> = questions.iter().map(|(_, question)| question.get("id")?.as_str()).collect();
     for (index, (path, question)) in questions.iter().enumerate() {
         if ids[index].is_some() && ids[..index].contains(&ids[index]) {
-            faults.add(format!("{path}.id"), "stands at an earlier question too");
+            faults.add(format!("{path}.id"), "duplicates the ID of an earlier question");
         }
         read_question(question, path, &ids[index + 1..], faults);
     }
@@ -45,13 +44,13 @@ fn questions(survey: &Value) -> &[Value] {
     survey.get("questions").and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
-/// The ids of its questions in their order; none of what is no survey.
+/// Returns the question IDs in order. Empty if the payload is not a survey.
 pub(super) fn question_ids(payload: &Value) -> Vec<&str> {
     let is_survey = payload.get("kind").is_some_and(|kind| *kind == "survey");
     questions(payload).iter().filter(|_| is_survey).filter_map(|question| question.get("id")?.as_str()).collect()
 }
 
-/// The names of its answers, and of the language that it was read in.
+/// Returns the answer keys, followed by the language key.
 pub(super) fn answer_names(survey: &Value) -> Vec<String> {
     let of = |question: &Value| {
         let id = question["id"].as_str()?;
@@ -61,7 +60,7 @@ pub(super) fn answer_names(survey: &Value) -> Vec<String> {
     questions(survey).iter().filter_map(of).flatten().flatten().chain([LANG.to_owned()]).collect()
 }
 
-/// What an answer can be, as far as others refer to it.
+/// The possible answers to a question, as needed to validate its branches.
 enum Answers<'a> {
     Numbers,
     Choices(BTreeSet<&'a str>),
@@ -71,14 +70,14 @@ enum Answers<'a> {
 fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], faults: &mut Faults) {
     let own = question.get("type").and_then(|type_| TYPES.iter().find(|(name, _)| *type_ == *name));
     let Some((type_, fields)) = own else {
-        let must = if question.get("type").is_some() { "must be one of rating, one, some, text, info" } else { "is needed" };
+        let must = if question.get("type").is_some() { "must be one of rating, one, some, text, info" } else { "is required" };
         return faults.add(format!("{path}.type"), must);
     };
     let known: Vec<&str> = COMMON.iter().chain(*fields).copied().collect();
     let Some(question) = PlacedObject::read(question, path, &known, faults) else { return };
     question.needs(&["id", "title"], faults);
     if question.id(faults) == Some(END) {
-        question.refuse("id", "can't be `end`, which stands for the end in `next`", faults);
+        question.refuse("id", "cannot be `end`, which is reserved for ending the survey in `next`", faults);
     }
     question.texts("title", Length::Title, faults);
     question.texts("text", Length::Text, faults);
@@ -115,12 +114,12 @@ fn read_rating<'a>(rating: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a
     };
     for (name, said, meant) in [("from", from, least), ("to", to, most)] {
         if said.is_some_and(|said| said != meant) {
-            rating.refuse(name, format!("is {meant} with this `score`; hint: leave it out"), faults);
+            rating.refuse(name, format!("must be {meant} with this `score`; hint: omit it"), faults);
         }
     }
     match look {
-        Some("stars") if least == 0 => rating.refuse("look", "can't be stars where it begins at 0", faults),
-        Some("faces") if least == 0 || most > 5 => rating.refuse("look", "can be faces from 1 up to 5 only", faults),
+        Some("stars") if least == 0 => rating.refuse("look", "cannot be \"stars\" if the scale starts at 0", faults),
+        Some("faces") if least == 0 || most > 5 => rating.refuse("look", "can be \"faces\" only if the scale starts at 1 and ends at 5 or lower", faults),
         _ => {}
     }
     rating.texts("low", Length::Label, faults);
@@ -140,13 +139,13 @@ fn read_choices<'a>(question: &PlacedObject<'a>, faults: &mut Faults) -> Answers
         choice.needs(&["id", "text"], faults);
         choice.texts("text", Length::Title, faults);
         if choice.id(faults).is_some_and(|id| !ids.insert(id)) {
-            choice.refuse("id", "stands at another choice too", faults);
+            choice.refuse("id", "duplicates the ID of another choice", faults);
         }
     }
     let count = i64::try_from(ids.len()).unwrap_or(i64::MAX).max(1);
     let (min, max) = (question.integer("min", 0..=count, faults), question.integer("max", 1..=count, faults));
     if min.zip(max).is_some_and(|(min, max)| min > max) {
-        question.refuse("min", "is above `max`", faults);
+        question.refuse("min", "must not exceed `max`", faults);
     }
     Answers::Choices(ids)
 }
@@ -154,29 +153,29 @@ fn read_choices<'a>(question: &PlacedObject<'a>, faults: &mut Faults) -> Answers
 fn read_next(next: &PlacedObject<'_>, answers: &Answers<'_>, later: &[Option<&str>], faults: &mut Faults) {
     next.needs(&["to"], faults);
     if next.string("to", faults).is_some_and(|to| to != END && !later.contains(&Some(to))) {
-        next.refuse("to", "must be the id of a later question, or \"end\"", faults);
+        next.refuse("to", "must be the ID of a later question, or \"end\"", faults);
     }
     let known = match answers {
         Answers::Choices(ids) => Some(ids),
         Answers::Numbers | Answers::Others => None,
     };
     if next.has("is") && known.is_none() {
-        next.refuse("is", "means nothing here: the question has no choices", faults);
+        next.refuse("is", "applies only to questions with choices", faults);
     }
     for (path, choice) in next.list("is", 1..=21, faults) {
         let is_known = choice.as_str().is_some_and(|id| is_name(id) && known.is_none_or(|known| known.contains(id)));
         if !is_known {
-            faults.add(path, "must be the id of a choice");
+            faults.add(path, "must be the ID of a choice");
         }
     }
     let (min, max) = (next.integer("min", 0..=10, faults), next.integer("max", 0..=10, faults));
     for name in ["min", "max"].into_iter().filter(|name| next.has(name) && !matches!(answers, Answers::Numbers)) {
-        next.refuse(name, "means nothing here: the question is no rating", faults);
+        next.refuse(name, "applies only to rating questions", faults);
     }
     if min.zip(max).is_some_and(|(min, max)| min > max) {
-        next.refuse("min", "is above `max`", faults);
+        next.refuse("min", "must not exceed `max`", faults);
     }
     if next.has("skipped") && !next.is("skipped", Flag::Off, faults) {
-        next.refuse("skipped", "must be true; hint: leave it out", faults);
+        next.refuse("skipped", "must be true; hint: omit it", faults);
     }
 }

@@ -1,4 +1,4 @@
-//! What is read is what the schema describes, and what is wrong is told by its place.
+//! Tests of payload validation and the field paths in its errors.
 
 use serde_json::{Value, json};
 
@@ -10,12 +10,12 @@ fn drawn(payload: &Value) -> Drawn {
 }
 
 fn fields(payload: &Value) -> Vec<String> {
-    let faults = read(payload).expect("the kind is known").expect_err("it can't be drawn");
+    let faults = read(payload).expect("the kind is known").expect_err("the payload is invalid");
     faults.into_iter().map(|fault| fault.field).collect()
 }
 
 #[test]
-fn a_payload_of_another_kind_is_for_the_app() {
+fn unknown_kind_is_left_to_app() {
     for payload in
         [json!({"kind": "carousel", "questions": 3}), json!({"title": "no kind"}), json!("text"), json!({"kind": 7}), json!(null)]
     {
@@ -24,7 +24,7 @@ fn a_payload_of_another_kind_is_for_the_app() {
 }
 
 #[test]
-fn a_survey_has_a_step_for_each_question_and_is_done_when_it_is_completed() {
+fn survey_has_one_step_per_question() {
     let survey = json!({"kind": "survey", "slot": "corner", "thanks": {"en": "Thanks", "pt-BR": "Obrigado"}, "questions": [
         {"id": "nps", "type": "rating", "score": "nps", "title": "Would you recommend us?", "next": [{"min": 9, "to": "end"}, {"max": 6, "to": "why"}]},
         {"id": "what", "type": "some", "title": "What for?", "other": true, "min": 1, "max": 3, "choices": [{"id": "work", "text": "Work"}, {"id": "fun", "text": "Fun"}], "next": [{"is": ["other"], "to": "end"}]},
@@ -39,7 +39,7 @@ fn a_survey_has_a_step_for_each_question_and_is_done_when_it_is_completed() {
 }
 
 #[test]
-fn what_has_buttons_is_done_when_one_is_clicked_and_the_rest_when_it_was_shown() {
+fn message_settles_on_click_only_with_buttons() {
     assert_eq!(drawn(&json!({"kind": "banner", "title": "Maintenance"})).settle_on, SettleOn::Shown);
     let asks = json!({"kind": "modal", "text": "New terms", "closable": false, "buttons": [{"text": "I agree"}, {"text": "Read", "href": "https://engage.example/terms", "does": "dismiss"}]});
     assert_eq!(drawn(&asks).settle_on, SettleOn::Completed);
@@ -47,7 +47,7 @@ fn what_has_buttons_is_done_when_one_is_clicked_and_the_rest_when_it_was_shown()
 }
 
 #[test]
-fn buttons_whose_clicks_would_not_count_are_pointed_out() {
+fn uncounted_clicks_produce_warning() {
     let banner = |buttons: Value| drawn(&json!({"kind": "banner", "title": "Dark mode", "buttons": buttons}));
     let with_button = banner(json!([{"text": "Try it"}]));
     assert_eq!(with_button.loss(SettleOn::Shown).expect("clicks are lost").field, "settle_on");
@@ -55,28 +55,28 @@ fn buttons_whose_clicks_would_not_count_are_pointed_out() {
 }
 
 #[test]
-fn questions_that_change_places_or_ids_are_pointed_out() {
+fn reordered_or_replaced_questions_produce_warning() {
     let survey = |ids: &[&str]| {
         let questions: Vec<Value> = ids.iter().map(|id| json!({"id": id, "type": "text", "title": "?"})).collect();
         json!({"kind": "survey", "questions": questions})
     };
     let before = survey(&["a", "b", "c"]);
-    assert_eq!(reordered(&before, &survey(&["a", "c", "b"])).expect("two have").field, "payload.questions[1]");
+    assert_eq!(reordered(&before, &survey(&["a", "c", "b"])).expect("two questions moved").field, "payload.questions[1]");
     for now in [before.clone(), survey(&["a", "x", "c"]), json!({"kind": "banner", "title": "b"}), json!(7)] {
         assert_eq!(reordered(&before, &now), None, "{now}");
     }
     let new = replaced(&before, &survey(&["a", "x", "c"])).expect("`b` is gone");
-    assert!(new.field == "payload.questions[1]" && new.must.contains("where `b` stood"), "{new}");
+    assert!(new.field == "payload.questions[1]" && new.must.contains("replaces `b`"), "{new}");
     for now in [before.clone(), survey(&["a", "c", "b"]), json!({"kind": "banner", "title": "b"}), json!(7)] {
         assert_eq!(replaced(&before, &now), None, "{now}");
     }
 }
 
 #[test]
-fn each_fault_is_told_by_its_place() {
+fn faults_have_field_paths() {
     let question = |more: Value| {
         let mut question = json!({"id": "a", "type": "rating", "title": "A"});
-        question.as_object_mut().expect("it is one").extend(more.as_object().expect("it is one").clone());
+        question.as_object_mut().expect("an object").extend(more.as_object().expect("an object").clone());
         json!({"kind": "survey", "questions": [question, {"id": "b", "type": "text", "title": "B"}]})
     };
     let at = |place: &str| vec![format!("payload.questions[0].{place}")];
@@ -111,7 +111,7 @@ fn each_fault_is_told_by_its_place() {
 }
 
 #[test]
-fn a_link_leads_somewhere_and_runs_nothing() {
+fn links_cannot_run_code() {
     let banner = |href: &str| json!({"kind": "banner", "title": "A", "buttons": [{"text": "Go", "href": href}]});
     for good in [
         "https://engage.example/a?b=c:d",
@@ -143,9 +143,9 @@ fn a_link_leads_somewhere_and_runs_nothing() {
 }
 
 #[test]
-fn a_kind_that_is_nearly_right_is_pointed_out() {
+fn misspelt_kind_produces_warning() {
     for kind in ["Survey", "SURVEY", " survey "] {
-        let fault = misspelt(&json!({"kind": kind})).expect("the views would draw nothing");
+        let fault = misspelt(&json!({"kind": kind})).expect("the kind is misspelt");
         assert!(fault.to_string().contains("\"survey\""), "{fault}");
     }
     for kind in [json!("survey"), json!("quiz"), json!(7)] {
@@ -154,7 +154,7 @@ fn a_kind_that_is_nearly_right_is_pointed_out() {
 }
 
 #[test]
-fn answers_are_called_as_the_questions_are() {
+fn answer_names_follow_question_ids() {
     let questions = json!([{"id": "nps", "type": "rating"}, {"id": "tip", "type": "info"}, {"id": "why", "type": "one", "other": true}]);
     assert_eq!(answer_names(&json!({"kind": "survey", "questions": questions})), ["nps", "tip", "why", "why.other", "$lang"]);
     assert_eq!(answer_names(&json!({"kind": "modal"})), ["button"]);
@@ -162,7 +162,7 @@ fn answers_are_called_as_the_questions_are() {
 }
 
 #[test]
-fn only_so_many_faults_are_told() {
+fn fault_count_is_limited() {
     let stops: Vec<Value> = (0..20).map(|_| json!({})).collect();
     assert_eq!(fields(&json!({"kind": "tour", "stops": stops})).len(), 10);
 }

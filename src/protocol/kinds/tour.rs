@@ -1,11 +1,10 @@
-//! Tours: stops, each at something on the page.
+//! Validates tours: a sequence of stops, each pointing at an element on the page.
 
 use super::Drawn;
 use super::object::{Faults, Flag, Length, PlacedObject};
 
 pub(super) const FIELDS: &[&str] = &["kind", "title", "lang", "where", "closable", "stops"];
 
-/// Reads one.
 pub(super) fn read(tour: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
     tour.looks(faults);
     tour.is("closable", Flag::On, faults);
@@ -19,7 +18,7 @@ pub(super) fn read(tour: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
         stop.target(faults);
         stop.page(faults);
         if stop.word("advance", &["button", "click"], faults) == Some("click") && !stop.has("target") {
-            stop.refuse("advance", "can't be a click without a `target`", faults);
+            stop.refuse("advance", "cannot be \"click\" without a `target`", faults);
         }
     }
     Drawn::steps(stops.len())

@@ -1,4 +1,4 @@
-//! Each server message, letter for letter.
+//! Tests of the exact serialization of each server message.
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use crate::protocol::code::Code;
 fn written(message: &ServerMessage<'_>) -> String {
     let mut text = String::new();
     message.write(&mut text);
-    serde_json::from_str::<Value>(&text).expect("it is JSON");
+    serde_json::from_str::<Value>(&text).expect("the output is JSON");
     text
 }
 
@@ -28,7 +28,7 @@ fn confirm() -> Confirm {
 }
 
 #[test]
-fn an_offer_has_every_field_and_its_payload_unchanged() {
+fn offer_has_all_fields_and_verbatim_payload() {
     let mut offer = Offer {
         id: id("nps"),
         window: window_id(),
@@ -52,7 +52,7 @@ fn an_offer_has_every_field_and_its_payload_unchanged() {
 }
 
 #[test]
-fn a_confirm_echoes_the_ref_if_there_was_one() {
+fn confirm_echoes_ref() {
     let confirm = confirm();
     let text = r#"{"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"at":9,"ref":7}"#;
     assert_eq!(written(&ServerMessage::Confirm { confirm: &confirm, reference: Some(7) }), text);
@@ -60,7 +60,7 @@ fn a_confirm_echoes_the_ref_if_there_was_one() {
 }
 
 #[test]
-fn a_welcome_answers_the_acks_in_their_order() {
+fn welcome_keeps_ack_order() {
     let (user, device) = (UserId::parse("ü\"1").unwrap(), DeviceId::parse("d1").unwrap());
     let refused = Refusal::new(Code::UnknownDelivery, "x").with_key("b", "no");
     let acks = [(Answer::Confirm(confirm()), Some(41)), (Answer::Error(refused), None)];
@@ -84,7 +84,7 @@ fn a_welcome_answers_the_acks_in_their_order() {
 }
 
 #[test]
-fn the_other_messages_are_written_as_the_contract_shows_them() {
+fn other_messages_match_protocol() {
     let (tour, data) = (id("tour"), Payload(Bytes::from_static(b"{}")));
     let progress = ServerMessage::Progress { id: &tour, window: window_id(), step: 3, data: Some(&data) };
     assert_eq!(written(&progress), r#"{"type":"progress","id":"tour","window":"w1a","step":3,"data":{}}"#);
@@ -105,7 +105,7 @@ fn the_other_messages_are_written_as_the_contract_shows_them() {
 }
 
 #[test]
-fn what_a_client_named_is_echoed_as_valid_json() {
+fn client_input_is_escaped() {
     let refusal = Refusal::new(Code::BadMessage, "no").with_key("a\"\\\n\u{1}ä😀", "w");
     let value: Value = serde_json::from_str(&written(&ServerMessage::Error(&refusal))).unwrap();
     assert_eq!(value["id"], "a\"\\\n\u{1}ä😀");

@@ -1,4 +1,4 @@
-//! Tokens, good and forged. The keys below were made for these tests and guard nothing.
+//! Tests with valid and forged tokens. The keys below were generated for these tests and protect nothing.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
@@ -84,7 +84,7 @@ fn by_hand(header: &Value, claims: &Value, signature: &str) -> String {
 }
 
 #[test]
-fn a_minted_token_is_good_until_it_expires() {
+fn minted_token_is_valid_until_expiry() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
     let device = DeviceId::parse("d1").unwrap();
     let token = mint_hs256(SECRET, &user(), Some(&device), NOW_S + 1).unwrap();
@@ -95,7 +95,7 @@ fn a_minted_token_is_good_until_it_expires() {
 }
 
 #[test]
-fn tags_are_texts_of_which_a_key_may_have_several() {
+fn tags_accept_scalars_and_arrays() {
     let with = |tags: Value| {
         let mut claims = good();
         claims["tags"] = tags;
@@ -118,7 +118,7 @@ fn tags_are_texts_of_which_a_key_may_have_several() {
 }
 
 #[test]
-fn a_time_in_ms_is_refused_by_the_name_of_its_claim() {
+fn timestamp_in_ms_is_rejected_by_claim_name() {
     let with = |claim: &str, time: Value| {
         let mut claims = good();
         claims[claim] = time;
@@ -129,14 +129,14 @@ fn a_time_in_ms_is_refused_by_the_name_of_its_claim() {
         assert_eq!(error, TokenError::InMs { claim });
         assert!(error.to_string().contains(claim) && error.to_string().contains("hint: "), "{error}");
     }
-    // The year 9999, and what stands for "never" elsewhere.
+    // The year 9999, and values commonly used for "never".
     for far in [json!(253_402_300_799_u64), json!((1_u64 << 53) - 1), json!(i64::MAX)] {
         assert!(with("exp", far).is_ok());
     }
 }
 
 #[test]
-fn a_token_needs_a_user_and_an_expiry() {
+fn token_requires_sub_and_exp() {
     assert!(verify(&good()).is_ok());
     assert_eq!(verify(&json!({"sub": "u1"})), Err(TokenError::Claims));
     assert_eq!(verify(&json!({"exp": NOW_S + 60})), Err(TokenError::Claims));
@@ -151,7 +151,7 @@ fn a_token_needs_a_user_and_an_expiry() {
 }
 
 #[test]
-fn a_forged_token_is_not_taken() {
+fn forged_token_is_rejected() {
     let verifier = Verifier::from_secret(SECRET).unwrap();
     let other = EncodingKey::from_secret(b"another secret of the same length");
     assert_eq!(verifier.verify(&signed(Algorithm::HS256, &other, &good()), NOW_MS), Err(TokenError::Invalid));
@@ -166,14 +166,14 @@ fn a_forged_token_is_not_taken() {
 }
 
 #[test]
-fn a_token_cannot_choose_its_algorithm() {
+fn token_cannot_choose_algorithm() {
     let secret = Verifier::from_secret(SECRET).unwrap();
     for algorithm in ["none", "None", "NONE", "HS257"] {
         assert_eq!(secret.verify(&by_hand(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Invalid));
     }
     let key = EncodingKey::from_secret(SECRET);
     assert_eq!(secret.verify(&signed(Algorithm::HS512, &key, &good()), NOW_MS), Err(TokenError::Invalid));
-    // The classic: the public key, which everybody has, as an HMAC secret.
+    // Algorithm confusion: the public key used as an HMAC secret.
     for public in [RSA_PUBLIC, EC_PUBLIC, ED_PUBLIC] {
         let confused = signed(Algorithm::HS256, &EncodingKey::from_secret(public.as_bytes()), &good());
         assert_eq!(Verifier::from_public_pem(public).unwrap().verify(&confused, NOW_MS), Err(TokenError::Invalid));
@@ -189,7 +189,7 @@ fn a_token_cannot_choose_its_algorithm() {
 }
 
 #[test]
-fn public_keys_verify_what_their_private_keys_signed() {
+fn public_keys_verify_only_their_own_tokens() {
     let pairs = [
         (Algorithm::RS256, EncodingKey::from_rsa_pem(RSA_PRIVATE.as_bytes()).unwrap(), RSA_PUBLIC),
         (Algorithm::ES256, EncodingKey::from_ec_pem(EC_PRIVATE.as_bytes()).unwrap(), EC_PUBLIC),
@@ -204,7 +204,7 @@ fn public_keys_verify_what_their_private_keys_signed() {
 }
 
 #[test]
-fn a_key_set_goes_by_kid() {
+fn jwks_key_is_selected_by_kid() {
     let rsa = EncodingKey::from_rsa_pem(RSA_PRIVATE.as_bytes()).unwrap();
     let ec = EncodingKey::from_ec_pem(EC_PRIVATE.as_bytes()).unwrap();
     let ed = EncodingKey::from_ed_pem(ED_PRIVATE.as_bytes()).unwrap();
@@ -249,7 +249,7 @@ fn a_key_set_goes_by_kid() {
 }
 
 #[test]
-fn key_material_that_cannot_be_right_is_refused() {
+fn invalid_key_material_is_rejected() {
     assert_eq!(Verifier::from_secret(b"short").err(), Some(KeyError::ShortSecret));
     for private in [RSA_PRIVATE, EC_PRIVATE, ED_PRIVATE] {
         assert_eq!(Verifier::from_public_pem(private).err(), Some(KeyError::Private));
@@ -259,14 +259,14 @@ fn key_material_that_cannot_be_right_is_refused() {
 }
 
 #[test]
-fn an_rsa_key_that_is_longer_than_usual_verifies_as_any_other() {
+fn rsa_key_over_4096_bits_verifies() {
     let verifier = Verifier::from_public_pem(include_str!("../../../tests/support/keys/rsa4160.pub.pem")).unwrap();
     let token = include_str!("../../../tests/support/keys/rsa4160.token").trim_end();
     assert_eq!(verifier.verify(token, NOW_MS).unwrap().user.as_str(), "ann");
 }
 
 #[test]
-fn an_rsa_key_of_more_than_8192_bits_is_refused_since_no_token_could_be_verified_with_it() {
+fn rsa_key_over_8192_bits_is_rejected() {
     let long = include_str!("../../../tests/support/keys/rsa8208.pub.pem");
     assert_eq!(Verifier::from_public_pem(long).unwrap_err(), KeyError::LongRsa);
     let rsa = |kid: &str, bytes: usize| json!({"kty": "RSA", "kid": kid, "e": "AQAB", "n": BASE64.encode(vec![0xff; bytes])});
