@@ -1,4 +1,4 @@
-//! What stands in for the rest of a cluster where there is none: for tests, benches, and a node that has no peers.
+//! No-op ports for tests, benchmarks and nodes without peers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::state::replicated::{Replicated, SavedStateError};
 use crate::ports::CarryOut;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 
-/// Reaches nobody.
+/// A [`Peers`] implementation that fails every send.
 #[derive(Clone, Copy, Debug)]
 pub struct NoPeers;
 
@@ -26,7 +26,7 @@ impl Peers for NoPeers {
     }
 }
 
-/// Holds nothing.
+/// An empty [`Replicated`] state.
 #[derive(Clone, Copy, Debug)]
 pub struct Nothing;
 
@@ -45,7 +45,7 @@ impl Replicated for Nothing {
 }
 
 impl ShardPorts {
-    /// Of a node without peers.
+    /// Returns the ports for a node without peers.
     #[must_use]
     pub fn alone(effects: Arc<dyn CarryOut>) -> ShardPorts {
         ShardPorts { peers: Arc::new(NoPeers), effects, meta: Arc::new(Nothing) }

@@ -1,102 +1,102 @@
-//! What the shards of a node need to know, with defaults for everything that has a sensible one.
+//! Shard configuration and its defaults.
 
 use std::path::PathBuf;
 
 use super::error::ShardError;
 use crate::ledger::model::limits::Settings;
 
-/// How the shards of a node run.
+/// Configuration of a node's shards.
 #[derive(Clone, Debug)]
 pub struct ShardsConfig {
-    /// Where logs, snapshots and the node's identity are kept; `None`: in memory (`storage = "memory"`), gone with the process.
+    /// Directory for the log, snapshots and node identity. `None` keeps everything in memory (`storage = "memory"`).
     pub data_dir: Option<PathBuf>,
-    /// How many shards there are, fixed for the life of a cluster.
+    /// Number of shards, fixed for the life of a cluster.
     pub shard_count: u16,
-    /// What every leader puts in force when it takes over.
+    /// Ledger settings that a leader applies when it takes over.
     pub settings: Settings,
-    /// What the node is called in membership entries.
+    /// The node's name in membership entries.
     pub node_name: String,
     pub tuning: Tuning,
 }
 
-/// Numbers that can be left alone.
+/// Limits and timeouts whose defaults rarely need changing.
 #[derive(Clone, Debug)]
 pub struct Tuning {
-    /// Most commands that wait for one shard.
+    /// Maximum number of queued commands per shard.
     pub queue_commands_max: usize,
-    /// Most bytes of commands that wait for one shard.
+    /// Maximum size of the queued commands per shard.
     pub queue_bytes_max: u64,
-    /// Most commands in one log entry.
+    /// Maximum number of commands in one log entry.
     pub entry_commands_max: usize,
-    /// Bytes of commands after which an entry takes no more; one command may be larger.
+    /// Maximum size of the commands in one log entry. A single command may exceed it.
     pub entry_bytes_max: u64,
-    /// Entries of a shard that are proposed and not yet applied; all but the first are full.
+    /// Maximum number of proposed but unapplied entries per shard. All but the first are full.
     pub entries_in_flight_max: usize,
-    /// Publishes and acks wait up to that long for others to be committed with; 0: not at all.
+    /// Maximum time that publishes and acks wait to be batched. 0 disables the delay.
     pub commit_delay_ms: u64,
-    /// Most commands that one user's actor has proposed. So many don't wait: more may stand behind them, which the shard can't see.
+    /// Maximum number of commands that one user's actor has in flight. A queue of this length skips the commit delay,
+    /// because the actor may hold more commands that the shard cannot see.
     pub user_in_flight_max: usize,
-    /// Leaders beat that often.
+    /// Interval between a leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// A group without a leader elects one after that long, at least and at most.
+    /// Lower bound of the election timeout. `election_max_ms` is the upper bound.
     pub election_min_ms: u64,
     pub election_max_ms: u64,
-    /// Most memory that the synced entries take that a group keeps there (with a disk).
+    /// Maximum memory per group for caching entries that are already synced to disk.
     pub tail_bytes_max: u64,
-    /// A shard is snapshot when its log has grown by that much,
+    /// Log growth that triggers a snapshot.
     pub snapshot_log_bytes: u64,
-    /// or when it has grown at all and the last snapshot is that old.
+    /// Snapshot age that triggers a new snapshot, if the log has grown at all.
     pub snapshot_interval_ms: u64,
-    /// Log that is kept behind a snapshot, for replicas that lag: no more than either.
+    /// Maximum number of entries kept after a snapshot, for lagging replicas. `keep_log_bytes` limits their size.
     pub keep_log_entries: u64,
     pub keep_log_bytes: u64,
-    /// How often a group is looked at for the above, and for whether it has failed.
+    /// Interval at which a group is checked for failure and for a due snapshot.
     pub maintenance_interval_ms: u64,
-    /// A start that takes longer is given up.
+    /// Timeout for starting the shards.
     pub start_timeout_ms: u64,
-    /// A stop that takes longer is cut short.
+    /// Timeout for stopping a group.
     pub stop_timeout_ms: u64,
-    /// A read that takes longer fails.
+    /// Timeout for a read.
     pub read_timeout_ms: u64,
-    /// A change of a group's members that takes longer is given up; it may still happen.
+    /// Timeout for a membership change. A change that times out may still take effect.
     pub change_timeout_ms: u64,
-    /// A snapshot that the receiver has not installed by then is sent again.
+    /// Time for a receiver to install a snapshot before it is sent again.
     pub install_timeout_ms: u64,
 }
 
 impl ShardsConfig {
-    /// 16 shards with the default numbers for their storage.
+    /// Returns a configuration with 16 shards and the default tuning for the storage type.
     #[must_use]
     pub fn new(data_dir: Option<PathBuf>, node_name: &str, settings: Settings) -> ShardsConfig {
         let tuning = if data_dir.is_some() { Tuning::default() } else { Tuning::in_memory() };
         ShardsConfig { data_dir, shard_count: 16, settings, node_name: node_name.to_owned(), tuning }
     }
 
-    /// Refuses numbers that can't work.
     pub(super) fn validate(&self) -> Result<(), ShardError> {
         let wrong = |what: &str| Err(ShardError::Config(what.to_owned()));
         let tuning = &self.tuning;
         if self.shard_count == 0 || self.shard_count == u16::MAX {
-            return wrong("cluster.shards must be at least 1, and at most 65534");
+            return wrong("cluster.shards must be between 1 and 65534");
         }
         if tuning.queue_commands_max == 0 || tuning.entry_commands_max == 0 || tuning.entries_in_flight_max == 0 {
             return wrong("queue_commands_max, entry_commands_max and entries_in_flight_max must be at least 1");
         }
         if tuning.election_min_ms <= 2 * tuning.heartbeat_ms || tuning.election_max_ms <= tuning.election_min_ms {
-            return wrong("election_max_ms must be above election_min_ms, and that above twice heartbeat_ms");
+            return wrong("election_max_ms must exceed election_min_ms, which must exceed twice heartbeat_ms");
         }
         Ok(())
     }
 }
 
 impl Tuning {
-    /// Where the log itself takes memory, less of it is kept.
+    /// Defaults for in-memory storage, which keeps a shorter log.
     #[must_use]
     pub fn in_memory() -> Tuning {
         Tuning { snapshot_log_bytes: 4 * 1024 * 1024, keep_log_bytes: 512 * 1024, ..Tuning::default() }
     }
 
-    /// The most that is kept of a log for a replica that answers, and lags.
+    /// Maximum log size kept for a replica that responds but lags.
     #[must_use]
     pub fn lag_log_bytes(&self) -> u64 {
         2 * self.snapshot_log_bytes.max(self.keep_log_bytes)

@@ -1,20 +1,20 @@
-//! Which shard a user lives on: a hash that is fixed for ever, since changing it would lose every user.
+//! Maps users to shards. The hash must never change, or existing users would be looked up in the wrong shard.
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ledger::model::ids::{ShardId, UserId};
 
-/// The shard of a user among `shard_count` shards.
+/// Returns the shard that stores `user`.
 ///
 /// # Panics
-/// Where `shard_count` is 0.
+/// Panics if `shard_count` is 0.
 #[must_use]
 pub fn shard_of(user: &UserId, shard_count: u16) -> ShardId {
-    assert!(shard_count > 0, "there is at least one shard");
-    // The high half of the product spreads as evenly as a remainder and costs no division.
+    assert!(shard_count > 0, "shard_count must be at least 1");
+    // The high half of the product is as uniform as a remainder and avoids a division.
     let hash = u128::from(xxh3_64(user.as_str().as_bytes()));
     let shard = (hash * u128::from(shard_count)) >> 64;
-    ShardId(u16::try_from(shard).expect("it is below shard_count"))
+    ShardId(u16::try_from(shard).expect("result is less than shard_count"))
 }
 
 #[cfg(test)]
@@ -26,7 +26,7 @@ mod tests {
     }
 
     #[test]
-    fn users_stay_on_their_shard_for_ever() {
+    fn shard_assignment_is_stable() {
         assert_eq!(["u1", "alice", "ä survey"].map(|user| shard(user, 16)), [9, 4, 7]);
         assert_eq!(["u1", "alice", "ä survey"].map(|user| shard(user, 1)), [0, 0, 0]);
     }

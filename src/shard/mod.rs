@@ -1,16 +1,23 @@
-//! One Raft group for each shard: it takes commands, has them committed by a majority, applies them to the shard's ledger, and hands on what came of them.
+//! Replicated storage: one Raft group per shard, plus the metadata group.
 //!
-//! openraft's types stay in this room, so that a change of its version touches nothing else. What others see is [`Shards`] and the traits of
-//! [`crate::ports`] that it implements.
+//! A shard's group commits commands on a quorum, applies them to the shard's ledger and returns the results. Start
+//! reading at [`Shards`], which starts all groups and implements the traits in [`crate::ports`]. [`Home`] holds the
+//! node's data directory and identity. No openraft type leaves this module, so upgrading openraft affects nothing else.
 //!
-//! A node keeps what it is in [`home`], and starts a group for every shard, and the meta group, in [`shards`]. Their replicas on other nodes are reached through
-//! [`crate::ports::peers`]: [`network`] asks, [`service`] answers.
+//! A command takes this path:
 //!
-//! The way of a command: [`shards`] finds the shard, [`queue`] holds it, [`proposer`] makes entries of what waits, openraft replicates, [`log`] keeps the
-//! entries and [`committer`] syncs them, [`machine`] applies them, [`proposer`] hands the results on, in order.
+//! 1. [`Shards`] finds the user's shard and adds the command to its `group::queue`.
+//! 2. `group::proposer` batches queued commands into a log entry.
+//! 3. openraft replicates the entry through [`replication`], and `log::committer` syncs it to disk.
+//! 4. `state::machine` applies the committed entry to the ledger.
+//! 5. The proposer returns the results in order.
 //!
-//! Rules: nothing blocks the Raft runtime; all writes of all groups go through the one committer, in order; nothing is answered before it is synced; what is
-//! read from disk is checked, and what is damaged is never guessed at.
+//! Invariants:
+//!
+//! - Nothing blocks the Raft runtime.
+//! - One committer performs the log writes of all groups, in order.
+//! - No write is acknowledged before it is synced.
+//! - Data read from disk is verified. Damage is reported and never repaired by guessing.
 
 pub mod log;
 pub mod snapshot;

@@ -1,7 +1,7 @@
-//! The runtime that openraft is run on: tokio's, but for how it waits until a moment. Decides nothing about what is run.
+//! The async runtime for openraft: Tokio with aligned timers.
 //!
-//! Each group ticks several times in a heartbeat, at a moment of its own. On a node with many groups that would be a wake-up of a thread for every tick of every group, most of
-//! what an idle node costs. So the ticks of all groups of a process meet at common moments: each waits a little longer, until the next of them.
+//! Each group ticks several times per heartbeat. With many groups, waking a thread for each tick would be most of an
+//! idle node's CPU cost. Tick deadlines are therefore rounded up to an interval shared by all groups in the process.
 
 use std::future::Future;
 use std::sync::OnceLock;
@@ -15,19 +15,19 @@ use openraft_rt_tokio::TokioRuntime;
 use crate::clock;
 use crate::rng::{SharedRng, rng};
 
-/// What is as near as that is no tick, and does not wait for one.
+/// A deadline this close is not a tick and is not aligned.
 const NOW: Duration = Duration::from_micros(10);
 
-/// The time between two common moments; none before it is set.
-static APART_US: AtomicU64 = AtomicU64::new(u64::MAX);
+/// The alignment interval, or `u64::MAX` until it is set.
+static TICK_INTERVAL_US: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// Lets the ticks of groups meet that often. The shortest that was ever said counts, so that no group ticks more slowly than it has to.
-pub fn meet_every(apart: Duration) {
-    let apart_us = u64::try_from(apart.as_micros()).unwrap_or(u64::MAX).max(1);
-    APART_US.fetch_min(apart_us, Ordering::Relaxed);
+/// Sets the alignment interval. The shortest interval ever set wins, so that no group ticks too slowly.
+pub fn align_ticks(interval: Duration) {
+    let interval_us = u64::try_from(interval.as_micros()).unwrap_or(u64::MAX).max(1);
+    TICK_INTERVAL_US.fetch_min(interval_us, Ordering::Relaxed);
 }
 
-/// Waits that long, and then for the next common moment: what is looked at from time to time needs no wake-up of its own.
+/// Sleeps for `time` and then until the next aligned tick, so that periodic work needs no extra wake-up.
 pub async fn pause(time: Duration) {
     Runtime::sleep_until(Moment::now() + time).await;
 }
@@ -35,18 +35,18 @@ pub async fn pause(time: Duration) {
 type Tokio = TokioRuntime;
 type Moment = <Tokio as AsyncRuntime>::Instant;
 
-/// See the head of this file.
+/// Tokio's runtime with an aligned `sleep_until`.
 #[derive(Debug)]
 pub struct Runtime(Tokio);
 
-/// The first common moment that is not before `deadline`: moments are counted from `first`.
-fn common_moment(deadline: Moment, first: Moment, apart: Duration) -> Moment {
+/// Rounds `deadline` up to a multiple of `interval`, counted from `first`.
+fn aligned_deadline(deadline: Moment, first: Moment, interval: Duration) -> Moment {
     let since_us = deadline.saturating_duration_since(first).as_micros();
-    let late_us = since_us % apart.as_micros().max(1);
+    let late_us = since_us % interval.as_micros().max(1);
     if late_us == 0 {
         return deadline;
     }
-    deadline + Duration::from_micros(u64::try_from(apart.as_micros() - late_us).unwrap_or_default())
+    deadline + Duration::from_micros(u64::try_from(interval.as_micros() - late_us).unwrap_or_default())
 }
 
 impl AsyncRuntime for Runtime {
@@ -74,16 +74,16 @@ impl AsyncRuntime for Runtime {
         Tokio::sleep(duration)
     }
 
-    /// openraft's ticks wait by this, and nothing else for longer than a microsecond.
+    /// openraft uses this for ticks. Its other calls wait for at most a microsecond.
     fn sleep_until(deadline: Moment) -> Self::Sleep {
         static FIRST: OnceLock<Moment> = OnceLock::new();
-        let apart_us = APART_US.load(Ordering::Relaxed);
-        // In the simulation, waking up costs nothing, and no moment is common to several nodes.
-        if apart_us == u64::MAX || clock::is_simulated() || deadline <= Moment::now() + NOW {
+        let interval_us = TICK_INTERVAL_US.load(Ordering::Relaxed);
+        // In the simulation, wake-ups are free and nodes must not share tick times.
+        if interval_us == u64::MAX || clock::is_simulated() || deadline <= Moment::now() + NOW {
             return Tokio::sleep_until(deadline);
         }
         let first = *FIRST.get_or_init(Moment::now);
-        Tokio::sleep_until(common_moment(deadline, first, Duration::from_micros(apart_us)))
+        Tokio::sleep_until(aligned_deadline(deadline, first, Duration::from_micros(interval_us)))
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
@@ -119,11 +119,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn deadlines_of_one_tick_meet_and_none_comes_early_or_a_tick_late() {
-        let (first, apart) = (Moment::now(), Duration::from_millis(20));
+    fn deadlines_align_to_the_next_tick() {
+        let (first, interval) = (Moment::now(), Duration::from_millis(20));
         for part in 1..=4_u32 {
-            let deadline = first + apart * 7 + apart * part / 4;
-            assert_eq!(common_moment(deadline, first, apart), first + apart * 8, "{part}/4 of a tick later");
+            let deadline = first + interval * 7 + interval * part / 4;
+            assert_eq!(aligned_deadline(deadline, first, interval), first + interval * 8, "{part}/4 of a tick later");
         }
     }
 }

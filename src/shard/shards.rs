@@ -1,5 +1,6 @@
-//! All groups of a node: opens what they share, starts and stops them, and brings each command to its shard. Every node runs a group for every shard; the groups'
-//! members decide whose replicas count.
+//! Starts and stops a node's Raft groups and routes each command to its shard.
+//!
+//! Every node runs a group for every shard. Each group's membership determines which nodes hold a replica.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -30,13 +31,13 @@ use crate::ledger::model::version::Version;
 use crate::ports::peers::{NodeId, Peers, Serve};
 use crate::ports::{CarryOut, Done, Propose, ProposeError};
 
-/// What the shards are plugged into.
+/// The dependencies of [`Shards`].
 pub struct ShardPorts {
-    /// The way to the other nodes.
+    /// Transport to the other nodes.
     pub peers: Arc<dyn Peers>,
-    /// Carries out what the ledgers decide, where this node owns them.
+    /// Runs the ledger effects of the shards that this node owns.
     pub effects: Arc<dyn CarryOut>,
-    /// What the meta group replicates.
+    /// The state of the metadata group.
     pub meta: Arc<dyn Replicated>,
 }
 
@@ -47,7 +48,7 @@ pub struct Shards {
     pub(super) outcomes_changed: watch::Receiver<u64>,
     pub(super) ownership_changed: watch::Receiver<u64>,
     pub(super) read_timeout: Duration,
-    /// One search at a time: it looks at all users of a shard, and others want the processor too.
+    /// Allows one search at a time, because a search scans all users of a shard and is CPU-heavy.
     pub(super) searches: Semaphore,
     service: Arc<RaftService>,
     identity: Identity,
@@ -56,63 +57,65 @@ pub struct Shards {
 }
 
 impl Shards {
-    /// Starts all groups on `runtime`, and returns when they run. A node that founds its cluster makes them groups of itself alone; others wait until they are
-    /// added to groups, or go on with what they know.
+    /// Starts all groups on `runtime` and returns once they run.
+    ///
+    /// A bootstrap node initializes each group with itself as the only member. Any other node resumes from its stored
+    /// state or waits to be added.
     ///
     /// # Errors
-    /// [`ShardError`], when what is on disk can't be used. Nothing of it runs on then.
-    pub async fn start(config: ShardsConfig, home: Home, seams: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+    /// Returns [`ShardError`] if the stored data is unusable. No group is left running.
+    pub async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
         let starting = runtime.clone();
-        let started = runtime.spawn(async move { start(config, home, seams, starting).await }).await;
+        let started = runtime.spawn(async move { start(config, home, ports, starting).await }).await;
         started.map_err(|error| ShardError::Raft { shard: ShardId(0), reason: error.to_string() })?
     }
 
-    /// Who this node is in its cluster.
+    /// This node's identity.
     #[must_use]
     pub fn identity(&self) -> &Identity {
         &self.identity
     }
 
-    /// The id of the cluster that this node belongs to.
+    /// The ID of this node's cluster.
     #[must_use]
     pub fn cluster_id(&self) -> &str {
         &self.identity.cluster_id
     }
 
-    /// What tells this node from all others, past and future.
+    /// This node's globally unique ID.
     #[must_use]
     pub fn node_uuid(&self) -> &str {
         &self.identity.node_uuid
     }
 
-    /// This node's id in the groups.
+    /// This node's Raft ID.
     #[must_use]
     pub fn node_id(&self) -> NodeId {
         self.identity.node_id
     }
 
-    /// Counts the syncs of this node's disk, from its first day on; none in memory.
+    /// The number of syncs over the lifetime of this node's log. `None` with in-memory storage.
     #[must_use]
     pub fn sync_count(&self) -> Option<Arc<AtomicU64>> {
         self.home.sync_count()
     }
 
-    /// What answers the other nodes' messages to [`crate::ports::peers::Service::Raft`].
+    /// The handler for [`crate::ports::peers::Service::Raft`] messages from other nodes.
     #[must_use]
     pub fn raft_service(&self) -> Arc<dyn Serve> {
         self.service.clone()
     }
 
-    /// The meta group.
+    /// The metadata group.
     #[must_use]
     pub fn meta(&self) -> &Arc<MetaGroup> {
         &self.groups.meta
     }
 
-    /// Waits until this node leads all groups: to be used where it is their only member.
+    /// Waits until this node leads all groups. Use only when it is their only member.
     ///
     /// # Errors
-    /// [`ShardError::NotReady`], or why one has failed.
+    /// Returns [`ShardError::NotReady`] on timeout, or the error of a failed group.
     pub async fn wait_until_led(&self, timeout: Duration) -> Result<(), ShardError> {
         self.groups.meta.wait_until_led(timeout).await?;
         let groups: Vec<_> = self.groups.iter().collect();
@@ -122,23 +125,24 @@ impl Shards {
         Ok(())
     }
 
-    /// The newest rules that a ledger of this node goes by. One that is broken says nothing.
+    /// The highest rule version among this node's ledgers, ignoring any that panicked.
     #[must_use]
     pub fn version(&self) -> Version {
         self.groups.iter().filter_map(|group| group.ledger.version()).max().unwrap_or_default()
     }
 
-    /// Whether no group has failed for good. One that has must end the process.
+    /// Returns `false` if any group has failed permanently, in which case the process must exit.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         !self.groups.meta.is_failed() && !self.groups.iter().any(|group| group.core.is_failed())
     }
 
-    /// Refuses what comes, answers what is in flight, ends all groups, syncs the log and lets go of the data directory. Takes a bounded time.
+    /// Rejects new commands, completes those in flight, stops all groups, syncs the log and unlocks the data directory.
+    /// Each step has a timeout.
     pub async fn stop(self: Arc<Self>) {
         let runtime = self.runtime.clone();
         if let Err(error) = runtime.spawn(async move { self.stop_all().await }).await {
-            error!(%error, "stopping the shards failed");
+            error!(%error, "failed to stop shards");
         }
     }
 
@@ -152,14 +156,14 @@ impl Shards {
     }
 
     pub(super) fn count(&self) -> u16 {
-        u16::try_from(self.groups.shards.len()).expect("shards are counted by a u16")
+        u16::try_from(self.groups.shards.len()).expect("shard count fits in u16")
     }
 }
 
 impl Propose for Shards {
     fn propose(&self, command: Command, done: Done) {
         let shard = command.user().map(|user: &UserId| hash::shard_of(user, self.count()));
-        // The shards' own commands are theirs to propose.
+        // A command without a user has no shard to route to and is rejected.
         match shard.and_then(|shard| self.groups.peek(shard)) {
             Some(group) => group.queue.push(command, done),
             None => done(Err(ProposeError::Unavailable)),
@@ -178,11 +182,11 @@ fn stop_timeout(config: &ShardsConfig) -> Duration {
     Duration::from_millis(config.tuning.stop_timeout_ms)
 }
 
-async fn start(config: ShardsConfig, home: Home, seams: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
+async fn start(config: ShardsConfig, home: Home, ports: ShardPorts, runtime: Handle) -> Result<Arc<Shards>, ShardError> {
     config.validate()?;
     let identity = home.identity().ok_or(ShardError::NoCluster)?;
     let timeout = stop_timeout(&config);
-    match open(config, &home, seams, &identity).await {
+    match open(config, &home, ports, &identity).await {
         Ok(opened) => Ok(assemble(opened, home, identity, runtime)),
         Err(error) => {
             home.close(timeout).await;
@@ -191,7 +195,7 @@ async fn start(config: ShardsConfig, home: Home, seams: ShardPorts, runtime: Han
     }
 }
 
-/// What runs, before it is put together.
+/// The running groups, before they are assembled into [`Shards`].
 struct OpenedGroups {
     common: Arc<Common>,
     groups: Groups,
@@ -199,7 +203,7 @@ struct OpenedGroups {
     ownership_changed: watch::Receiver<u64>,
 }
 
-async fn open(config: ShardsConfig, home: &Home, seams: ShardPorts, identity: &Identity) -> Result<OpenedGroups, ShardError> {
+async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &Identity) -> Result<OpenedGroups, ShardError> {
     let started_at = clock::monotonic();
     if identity.shards != config.shard_count {
         let path = config.data_dir.clone().unwrap_or_default();
@@ -207,7 +211,7 @@ async fn open(config: ShardsConfig, home: &Home, seams: ShardPorts, identity: &I
     }
     let (outcomes_sender, outcomes_changed) = watch::channel(0);
     let (ownership_sender, ownership_changed) = watch::channel(0);
-    let ShardPorts { peers, effects, meta } = seams;
+    let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
@@ -224,7 +228,7 @@ async fn open(config: ShardsConfig, home: &Home, seams: ShardPorts, identity: &I
     let groups = start_groups(meta, &common).await?;
     let took_ms = clock::monotonic().saturating_duration_since(started_at).as_millis() as u64;
     let (shards, node_id, cluster_id) = (groups.shards.len(), identity.node_id.0, &identity.cluster_id);
-    info!(shards, node_id, cluster_id, took_ms, "shards run");
+    info!(shards, node_id, cluster_id, took_ms, "shards started");
     Ok(OpenedGroups { common, groups, outcomes_changed, ownership_changed })
 }
 
@@ -271,22 +275,23 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         tokio::spawn(spill::spill_all(Arc::downgrade(&shards.groups), folder));
     }
     if shards.common.is_founding {
-        tokio::spawn(note_founded(Arc::downgrade(&shards)));
+        tokio::spawn(record_bootstrap(Arc::downgrade(&shards)));
     }
     shards
 }
 
-/// Once all groups of a new cluster are on the disk, a log that is missing is a loss. Tries until that is noted.
-async fn note_founded(shards: std::sync::Weak<Shards>) {
+/// Records that bootstrap is complete once all groups are on disk, retrying until the write succeeds. From then on, a
+/// missing log counts as data loss.
+async fn record_bootstrap(shards: std::sync::Weak<Shards>) {
     const LOOK: Duration = Duration::from_millis(100);
     let (mut was_led, mut has_failed) = (false, false);
     while let Some(shards) = shards.upgrade() {
-        // Once is enough: by the time that the disk takes the note, others may lead.
+        // Leading once is enough. Leadership may have moved by the time the write succeeds.
         was_led = was_led || shards.wait_until_led(LOOK).await.is_ok();
         if was_led {
             match blocking::run(move || shards.home.founded()).await {
                 Ok(Err(error)) if !has_failed => {
-                    error!(%error, "that the cluster is founded can't be noted yet; it is tried until it can");
+                    error!(%error, "failed to record that bootstrap is complete; retrying");
                     has_failed = true;
                 }
                 Ok(Err(_)) => {}

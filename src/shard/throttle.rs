@@ -1,4 +1,4 @@
-//! Says whether it is time to say something again that could be said all the time.
+//! Rate limiting for repeated log messages.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -6,15 +6,15 @@ use crate::clock;
 
 const INTERVAL_MS: u64 = 10_000;
 
-/// At most once in ten seconds.
+/// Allows one message every ten seconds.
 #[derive(Debug, Default)]
 pub struct LogThrottle {
-    /// Monotonic ms; 0: never.
+    /// Earliest monotonic time of the next message. 0 before the first.
     next_ms: AtomicU64,
 }
 
 impl LogThrottle {
-    /// Whether to say it now; who gets a yes must.
+    /// Returns whether to log now. Returning `true` starts the next interval.
     pub fn is_due(&self) -> bool {
         let now_ms = clock::monotonic_ms();
         let next_ms = self.next_ms.load(Ordering::Relaxed);
@@ -27,9 +27,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_said_at_once_and_then_seldom() {
-        let seldom = LogThrottle::default();
-        assert!(seldom.is_due());
-        assert!(!seldom.is_due());
+    fn throttle_allows_only_the_first_call() {
+        let throttle = LogThrottle::default();
+        assert!(throttle.is_due());
+        assert!(!throttle.is_due());
     }
 }

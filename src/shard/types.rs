@@ -1,4 +1,4 @@
-//! The types that openraft is run with, and short names for those of its own. Nothing outside this room may name them.
+//! The openraft type configuration, log entry payloads and type aliases. Private to the `shard` module.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::{Applied, Command};
 
 openraft::declare_raft_types!(
-    /// Standard Raft: one leader in a term, so that a term fences what an old leader still has to say.
+    /// Standard Raft, with one leader per term, so that the term fences messages from an old leader.
     pub TypeConfig:
         D = Data,
         R = Replies,
@@ -34,40 +34,40 @@ pub type WriteReceiver = openraft::alias::OneshotReceiverOf<TypeConfig, WriteRes
 pub type Raft = openraft::Raft<TypeConfig, super::state::machine::Machine>;
 pub type Metrics = openraft::RaftMetrics<TypeConfig>;
 
-/// The number of the meta group, which no shard has.
+/// Group ID of the metadata group. No shard has this ID.
 pub const META_GROUP: ShardId = ShardId(u16::MAX);
 
-/// What a group is called in a sentence.
+/// Names a group in an error message.
 pub fn named(group: ShardId) -> String {
-    if group == META_GROUP { "the meta group".to_owned() } else { format!("shard {group}") }
+    if group == META_GROUP { "the metadata group".to_owned() } else { format!("shard {group}") }
 }
 
-/// What a group is called in logs, metrics and folders.
+/// Names a group in log fields, metric labels and folder names.
 pub fn group_name(group: ShardId) -> String {
     if group == META_GROUP { "meta".to_owned() } else { group.to_string() }
 }
 
-/// A member of a group, as its membership entries hold it.
+/// A group member, as stored in membership entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Node {
-    /// What it was called when it became a member; for people. Links find it by its id.
+    /// The node's name when it joined, for display only. Links address a node by its ID.
     pub name: String,
 }
 
-/// What the ids of a command take for being texts of their own.
+/// Estimated heap memory of the ID strings in one command.
 const TEXTS_BYTES: usize = 64;
 
-/// What one log entry holds.
+/// The payload of a log entry.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Data {
-    /// A shard's.
+    /// Commands for a shard.
     Commands(Batch),
-    /// The meta group's: one command that only what it is for can read.
+    /// One command for the metadata group, which this module does not decode.
     Opaque(Bytes),
 }
 
 impl Data {
-    /// About the bytes of the entry.
+    /// Approximate encoded size.
     pub fn bytes(&self) -> u64 {
         match self {
             Data::Commands(batch) => batch.bytes(),
@@ -75,7 +75,8 @@ impl Data {
         }
     }
 
-    /// About the memory that it takes beside those: each command has room for the largest, and texts of its own.
+    /// Approximate memory used in addition to [`Data::bytes`]. Each command is as large as the largest variant and owns
+    /// its strings.
     pub fn held_bytes(&self) -> u64 {
         match self {
             Data::Commands(batch) => (batch.commands.len() * (size_of::<Command>() + TEXTS_BYTES)) as u64,
@@ -99,16 +100,16 @@ impl fmt::Display for Data {
     }
 }
 
-/// Commands that were waiting together. They are applied in this order, all at the same ledger time.
+/// Commands that share a log entry. They are applied in order, all at the same ledger time.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
     pub at: LedgerTime,
-    /// Shared, so that the log's tail, the replication and the machine hold one copy.
+    /// Shared, so that the log tail, replication and the state machine use one copy.
     pub commands: Arc<Vec<Command>>,
 }
 
 impl Batch {
-    /// About the bytes of the entry.
+    /// Approximate encoded size.
     pub fn bytes(&self) -> u64 {
         self.commands.iter().map(command_bytes).sum()
     }
@@ -126,7 +127,7 @@ impl fmt::Display for Batch {
     }
 }
 
-/// About the bytes that a command takes in an entry; cheap, and the same on every node.
+/// Approximate encoded size of a command. Cheap to compute and identical on every node.
 pub fn command_bytes(command: &Command) -> u64 {
     let user = command.user().map_or(0, |user| user.as_str().len());
     let rest = match command {
@@ -152,7 +153,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::Reset { .. } => 32,
         Command::Merge { other, step, .. } => 32 + other.as_str().len() + if let MergeStep::Take(part) = step { part.bytes() } else { 0 },
         Command::DismissWithData { data, .. } => 32 + data.0.len(),
-        Command::ChangeCampaign { change: Change::Put(wanted), .. } => campaign_bytes(wanted),
+        Command::ChangeCampaign { change: Change::Put(spec), .. } => campaign_bytes(spec),
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(&campaign.wanted),
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),
@@ -160,25 +161,25 @@ pub fn command_bytes(command: &Command) -> u64 {
     (8 + user + rest) as u64
 }
 
-fn campaign_bytes(wanted: &CampaignSpec) -> usize {
-    let words = match &wanted.audience {
+fn campaign_bytes(spec: &CampaignSpec) -> usize {
+    let words = match &spec.audience {
         Audience::Tags(tags) => tags.iter().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum(),
         Audience::Everyone | Audience::Listed => 0,
     };
-    256 + wanted.engagement.payload.0.len() + words
+    256 + spec.engagement.payload.0.len() + words
 }
 
 fn ack_bytes(ack: &crate::ledger::model::command::Ack) -> usize {
     24 + ack.id.as_str().len() + ack.data.as_ref().map_or(0, |data| data.0.len())
 }
 
-/// What became of an entry. It stays on the node that applied it: other nodes compute their own.
+/// The result of applying an entry. It is never replicated, because each node computes its own.
 #[derive(Default)]
 pub enum Replies {
     /// The entry held no command.
     #[default]
     None,
-    /// Of each command, in their order.
+    /// One result per command, in order.
     Applied(Vec<Applied>),
     Opaque(Bytes),
 }
@@ -191,12 +192,12 @@ impl fmt::Debug for Replies {
 
 impl Serialize for Replies {
     fn serialize<S: Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
-        Err(serde::ser::Error::custom("replies stay on the node that applied the entry"))
+        Err(serde::ser::Error::custom("replies cannot be serialized"))
     }
 }
 
 impl<'de> Deserialize<'de> for Replies {
     fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
-        Err(serde::de::Error::custom("replies stay on the node that applied the entry"))
+        Err(serde::de::Error::custom("replies cannot be deserialized"))
     }
 }

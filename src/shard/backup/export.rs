@@ -1,4 +1,4 @@
-//! Copies a shard for a backup: a snapshot of what its owner has applied, straight to whoever asked, past the one that the group keeps.
+//! Streams a snapshot of a shard from its owner for a backup. The group's stored snapshot is not used or changed.
 
 use std::io::{self, Write};
 
@@ -14,9 +14,10 @@ use crate::shard::group::read::confirm_ownership;
 use crate::shard::shards::Shards;
 use crate::shard::snapshot::format::{self, Header};
 
-/// Pieces that wait for the reader; with the one that is being filled, all that a slow reader makes this node hold beside the ledger's state of that moment.
-const PIECES_MAX: usize = 4;
-const PIECE_BYTES: usize = 256 * 1024;
+/// Maximum number of buffered chunks. A slow reader costs only these, the chunk being filled and the frozen ledger
+/// view.
+const CHUNKS_MAX: usize = 4;
+const CHUNK_BYTES: usize = 256 * 1024;
 
 #[async_trait]
 impl Backup for Shards {
@@ -25,31 +26,31 @@ impl Backup for Shards {
         let confirmed = tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await;
         confirmed.ok().and_then(Result::ok).ok_or(BackupError::Unavailable)?;
         let (meta, view) = group.core.machine.freeze();
-        let (pieces, receiver) = mpsc::channel(PIECES_MAX);
+        let (chunks, receiver) = mpsc::channel(CHUNKS_MAX);
         self.runtime.spawn_blocking(move || {
             let started = clock::monotonic();
-            let mut out = ChunkWriter { pieces, next: Vec::with_capacity(PIECE_BYTES) };
+            let mut out = ChunkWriter { chunks, next: Vec::with_capacity(CHUNK_BYTES) };
             let written = format::write(&mut out, &Header { shard, meta }, view.chunks());
             let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
             match written.and_then(|bytes| out.flush().map(|()| bytes)) {
-                Ok(bytes) => info!(shard = shard.0, bytes, took_ms, "shard copied for a backup"),
-                Err(error) => warn!(shard = shard.0, %error, took_ms, "a copy of a shard ended early"),
+                Ok(bytes) => info!(shard = shard.0, bytes, took_ms, "shard exported for a backup"),
+                Err(error) => warn!(shard = shard.0, %error, took_ms, "shard export failed"),
             }
         });
         Ok(receiver)
     }
 }
 
-/// Makes pieces of what is written. Blocks while the reader is behind; fails when there is none.
+/// Splits the written bytes into chunks. Blocks while the reader is behind and fails if the reader is gone.
 struct ChunkWriter {
-    pieces: Sender<Bytes>,
+    chunks: Sender<Bytes>,
     next: Vec<u8>,
 }
 
 impl Write for ChunkWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.next.extend_from_slice(bytes);
-        if self.next.len() >= PIECE_BYTES {
+        if self.next.len() >= CHUNK_BYTES {
             self.flush()?;
         }
         Ok(bytes.len())
@@ -59,7 +60,7 @@ impl Write for ChunkWriter {
         if self.next.is_empty() {
             return Ok(());
         }
-        let piece = std::mem::replace(&mut self.next, Vec::with_capacity(PIECE_BYTES));
-        self.pieces.blocking_send(Bytes::from(piece)).map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "nobody reads it any more"))
+        let chunk = std::mem::replace(&mut self.next, Vec::with_capacity(CHUNK_BYTES));
+        self.chunks.blocking_send(Bytes::from(chunk)).map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the backup reader disconnected"))
     }
 }

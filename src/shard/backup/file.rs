@@ -1,5 +1,5 @@
-//! The file of a backup: a header, then for each shard in turn its snapshot as the owner sent it, in pieces with a checksum each, then a checksum over all. So a file that
-//! was cut, damaged or put together from two is told from a whole one, at every length.
+//! The backup file format: a header, each shard's snapshot in checksummed chunks, then an overall checksum. The
+//! checksums detect a file that is truncated, corrupted or spliced from two backups.
 
 use std::io::{self, Read, Write};
 
@@ -8,33 +8,33 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 const MAGIC: [u8; 4] = *b"ENGB";
 const VERSION: u16 = 1;
-/// No piece of ours comes near; a longer one is damage.
-const PIECE_BYTES_MAX: u32 = 16 * 1024 * 1024;
+/// Far above any real chunk size. A longer chunk indicates damage.
+const CHUNK_BYTES_MAX: u32 = 16 * 1024 * 1024;
 
-/// What a backup is of.
+/// The header of a backup file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHeader {
-    /// The cluster that it was made of. One that is restored from it is another cluster.
+    /// The source cluster. A restored cluster gets a new ID.
     pub cluster_id: String,
     pub shards: u16,
-    /// By the clock of the machine on which it was made, in ms since the epoch.
+    /// Creation time in ms since the Unix epoch, by the clock of the machine that wrote the file.
     pub made_at_ms: u64,
 }
 
-/// Why a file is not a whole backup.
+/// An error reading a backup file.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
     #[error("{0}")]
     Io(io::Error),
-    #[error("it is no backup")]
+    #[error("not a backup file")]
     NoBackup,
-    #[error("it has format version {found}, and this program reads {VERSION}; hint: restore it with the version that made it")]
+    #[error("file has format version {found}, but this program reads version {VERSION}; hint: restore it with the release that created it")]
     Version { found: u16 },
-    #[error("it ends early; hint: it was cut, use another one")]
+    #[error("file is truncated; hint: use another backup")]
     Cut,
-    #[error("its {0} is damaged; hint: use another one")]
+    #[error("damaged {0}; hint: use another backup")]
     Damaged(&'static str),
-    #[error("something follows its end; hint: use another one")]
+    #[error("unexpected data after the end of the backup; hint: use another backup")]
     TooLong,
 }
 
@@ -51,10 +51,10 @@ pub struct Writer<W> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Begins one.
+    /// Writes the header.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// Returns any I/O error from `out`.
     pub fn begin(mut out: W, header: &BackupHeader) -> io::Result<Writer<W>> {
         out.write_all(&MAGIC)?;
         out.write_all(&VERSION.to_le_bytes())?;
@@ -63,31 +63,31 @@ impl<W: Write> Writer<W> {
         Ok(writer)
     }
 
-    /// Adds to the shard whose turn it is.
+    /// Appends bytes to the current shard.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// Returns any I/O error from `out`.
     pub fn piece(&mut self, bytes: &[u8]) -> io::Result<()> {
-        for bytes in bytes.chunks(PIECE_BYTES_MAX as usize) {
-            let length = u32::try_from(bytes.len()).expect("no piece is longer than PIECE_BYTES_MAX");
+        for bytes in bytes.chunks(CHUNK_BYTES_MAX as usize) {
+            let length = u32::try_from(bytes.len()).expect("chunk length is at most CHUNK_BYTES_MAX");
             self.sealed(length, xxh3_64(bytes))?;
             self.out.write_all(bytes)?;
         }
         Ok(())
     }
 
-    /// The shard whose turn it is, is complete.
+    /// Ends the current shard.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// Returns any I/O error from `out`.
     pub fn end_shard(&mut self) -> io::Result<()> {
         self.sealed(0, 0)
     }
 
-    /// Ends it, and gives back what it was written to.
+    /// Writes the overall checksum and returns the underlying writer.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// Returns any I/O error from `out`.
     pub fn finish(mut self) -> io::Result<W> {
         self.out.write_all(&self.all.digest().to_le_bytes())?;
         self.out.flush()?;
@@ -111,7 +111,7 @@ pub struct BackupReader<R> {
 }
 
 impl<R: Read> BackupReader<R> {
-    /// Reads what it is of.
+    /// Reads the header.
     ///
     /// # Errors
     /// [`FileError`].
@@ -124,24 +124,24 @@ impl<R: Read> BackupReader<R> {
         if found != VERSION {
             return Err(FileError::Version { found });
         }
-        let header = reader.piece()?.ok_or(FileError::Damaged("header"))?;
+        let header = reader.chunk()?.ok_or(FileError::Damaged("header"))?;
         let header = postcard::from_bytes(&header).map_err(|_| FileError::Damaged("header"))?;
         Ok((reader, header))
     }
 
-    /// The snapshot of the next shard, to be read to its end.
+    /// Returns a reader for the next shard's snapshot. It must be read to the end.
     pub fn shard(&mut self) -> Shard<'_, R> {
-        Shard { reader: self, piece: io::Cursor::new(Vec::new()), is_over: false }
+        Shard { reader: self, chunk: io::Cursor::new(Vec::new()), is_over: false }
     }
 
-    /// All shards have been read: checks the end.
+    /// Verifies the overall checksum. Call after reading all shards.
     ///
     /// # Errors
     /// [`FileError`].
     pub fn end(mut self) -> Result<(), FileError> {
         let digest = self.all.digest().to_le_bytes();
         if self.bytes::<8>()? != digest {
-            return Err(FileError::Damaged("end"));
+            return Err(FileError::Damaged("trailer"));
         }
         match self.input.read(&mut [0])? {
             0 => Ok(()),
@@ -149,8 +149,8 @@ impl<R: Read> BackupReader<R> {
         }
     }
 
-    /// None at the end of a shard.
-    fn piece(&mut self) -> Result<Option<Vec<u8>>, FileError> {
+    /// Returns `None` at the end of a shard.
+    fn chunk(&mut self) -> Result<Option<Vec<u8>>, FileError> {
         let (length, checksum) = (self.bytes::<4>()?, self.bytes::<8>()?);
         self.all.update(&length);
         self.all.update(&checksum);
@@ -158,15 +158,15 @@ impl<R: Read> BackupReader<R> {
         if length == 0 {
             return Ok(None);
         }
-        if length > PIECE_BYTES_MAX {
-            return Err(FileError::Damaged("length of a piece"));
+        if length > CHUNK_BYTES_MAX {
+            return Err(FileError::Damaged("chunk length"));
         }
-        let mut piece = Vec::new();
-        self.input.by_ref().take(u64::from(length)).read_to_end(&mut piece)?;
-        match piece.len() == length as usize {
+        let mut chunk = Vec::new();
+        self.input.by_ref().take(u64::from(length)).read_to_end(&mut chunk)?;
+        match chunk.len() == length as usize {
             false => Err(FileError::Cut),
-            true if xxh3_64(&piece).to_le_bytes() != checksum => Err(FileError::Damaged("piece")),
-            true => Ok(Some(piece)),
+            true if xxh3_64(&chunk).to_le_bytes() != checksum => Err(FileError::Damaged("chunk")),
+            true => Ok(Some(chunk)),
         }
     }
 
@@ -177,22 +177,22 @@ impl<R: Read> BackupReader<R> {
     }
 }
 
-/// The bytes of one shard.
+/// A reader for one shard's snapshot.
 pub struct Shard<'r, R> {
     reader: &'r mut BackupReader<R>,
-    piece: io::Cursor<Vec<u8>>,
+    chunk: io::Cursor<Vec<u8>>,
     is_over: bool,
 }
 
 impl<R: Read> Read for Shard<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while !self.is_over && self.piece.position() == self.piece.get_ref().len() as u64 {
-            match self.reader.piece().map_err(io::Error::other)? {
-                Some(piece) => self.piece = io::Cursor::new(piece),
+        while !self.is_over && self.chunk.position() == self.chunk.get_ref().len() as u64 {
+            match self.reader.chunk().map_err(io::Error::other)? {
+                Some(chunk) => self.chunk = io::Cursor::new(chunk),
                 None => self.is_over = true,
             }
         }
-        if self.is_over { Ok(0) } else { self.piece.read(buffer) }
+        if self.is_over { Ok(0) } else { self.chunk.read(buffer) }
     }
 }
 
@@ -206,8 +206,8 @@ mod tests {
 
     fn file() -> Vec<u8> {
         let mut writer = Writer::begin(Vec::new(), &header()).unwrap();
-        for piece in ["all of ", "shard 0"] {
-            writer.piece(piece.as_bytes()).unwrap();
+        for chunk in ["all of ", "shard 0"] {
+            writer.piece(chunk.as_bytes()).unwrap();
         }
         writer.end_shard().unwrap();
         writer.piece(b"shard 1").unwrap();
@@ -228,21 +228,21 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_is_read_shard_by_shard() {
+    fn backup_round_trips() {
         assert_eq!(read(&file()).unwrap(), ["all of shard 0", "shard 1"]);
         assert_eq!(BackupReader::begin(&file()[..]).unwrap().1, header());
     }
 
     #[test]
-    fn a_file_that_was_cut_anywhere_or_has_any_bit_changed_is_found_out() {
+    fn truncation_and_corruption_are_detected() {
         let file = file();
         for length in 0..file.len() {
             assert!(read(&file[..length]).is_err(), "cut at {length}");
         }
         for bit in 0..file.len() * 8 {
-            let mut bent = file.clone();
-            bent[bit / 8] ^= 1 << (bit % 8);
-            assert!(read(&bent).is_err(), "bit {bit}");
+            let mut corrupted = file.clone();
+            corrupted[bit / 8] ^= 1 << (bit % 8);
+            assert!(read(&corrupted).is_err(), "bit {bit}");
         }
         let mut longer = file;
         longer.push(0);
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_backup_or_one_of_another_version_is_named() {
+    fn wrong_magic_and_version_are_reported() {
         assert!(matches!(read(b"PK"), Err(FileError::NoBackup)));
         assert!(matches!(read(b"something else"), Err(FileError::NoBackup)));
         let mut newer = file();

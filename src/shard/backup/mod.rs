@@ -1,4 +1,7 @@
-//! Backup.
+//! Backup and restore.
+//!
+//! `export` streams a shard's snapshot from its owner. [`mod@file`] defines the file that holds the snapshots of all
+//! shards. [`restore`] turns that file into the data directory of a new single-node cluster.
 
 pub(super) mod export;
 pub mod file;

@@ -1,5 +1,5 @@
-//! Makes the data directory of a new cluster of one from a backup: the ledgers are the backup's, the identity is new. The old cluster, wherever a node of it still is, and
-//! the new one are strangers to each other.
+//! Creates the data directory of a new single-node cluster from a backup. The cluster gets a new identity, so it never
+//! connects to surviving nodes of the old one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -27,26 +27,28 @@ use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{LogId, Membership, Node, SnapshotMeta};
 
 const READ_BUFFER_BYTES: usize = 256 * 1024;
-/// By so much the outcomes of a restored shard are numbered higher than in the backup, drawn anew each time: more than any cluster has counted since. So neither a cursor of the
-/// cluster that was lost nor one of another restore is taken for a place in this one. After two thousand restores, each of the one before, JavaScript still counts them exactly.
+/// Range of the random offset added to a restored shard's outcome numbers. The offset exceeds anything that the old
+/// cluster can have counted since the backup, so a cursor from that cluster or from another restore is never valid
+/// here. The numbers stay exact in JavaScript for 2,000 chained restores.
 const OUTCOMES_MOVED_BY: std::ops::Range<u64> = 1 << 40..1 << 42;
 
-/// Why a backup can't be restored. What was made of it by then the next try removes; once there is any, no node starts there until one has succeeded.
+/// A failed restore. The next attempt removes any partial data. While partial data exists, no node starts in the
+/// directory.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    #[error("the backup {} can't be used: {error}", path.display())]
+    #[error("cannot read the backup {}: {error}", path.display())]
     File { path: PathBuf, error: FileError },
-    #[error("shard {shard} of the backup {} can't be used: {reason}", path.display())]
+    #[error("cannot read shard {shard} of the backup {}: {reason}", path.display())]
     Shard { path: PathBuf, shard: ShardId, reason: String },
-    #[error("the backup has {stored} shards, and the configuration says {configured}; hint: set cluster.shards to {stored}")]
+    #[error("the backup has {stored} shards, but {configured} are configured; hint: set cluster.shards to {stored}")]
     ShardCount { stored: u16, configured: u16 },
     #[error(
-        "the data directory {} is not empty: it holds {found}; hint: --set-aside keeps in a folder of its own what a node has left there; or give node.data_dir another name",
+        "the data directory {} is not empty: it contains {found}; hint: use --set-aside to move the old data into a subfolder, or choose another node.data_dir",
         path.display()
     )]
     NotEmpty { path: PathBuf, found: String },
-    /// The file system refused something.
-    #[error("{what} {} failed: {source}; hint: {}, and run the restore again", path.display(), remedy(source))]
+    /// A file system operation failed.
+    #[error("{what} {} failed: {source}; hint: {}, then run the restore again", path.display(), remedy(source))]
     Io { what: &'static str, path: PathBuf, source: io::Error },
     #[error(transparent)]
     SetAside(SetAsideError),
@@ -55,7 +57,7 @@ pub enum RestoreError {
 }
 
 impl From<ShardError> for RestoreError {
-    /// What a node says of the same failure is to start it again: here, there is none yet.
+    /// Replaces the hint of an I/O error, which would advise restarting a node that does not exist yet.
     fn from(error: ShardError) -> RestoreError {
         match error {
             ShardError::Io { what, path, source } => RestoreError::Io { what, path, source },
@@ -75,29 +77,31 @@ impl From<SetAsideError> for RestoreError {
 }
 
 fn remedy(error: &io::Error) -> &'static str {
-    error::remedy(error).unwrap_or("see what the system's log says of that disk")
+    error::remedy(error).unwrap_or("check the system log for disk errors")
 }
 
-/// The node that is to be made.
+/// The node that a restore creates.
 #[derive(Clone, Debug)]
 pub struct NewNode<'a> {
     pub data_dir: &'a Path,
     pub shard_count: u16,
     pub name: &'a str,
-    /// What becomes of a note whose places in the outcomes have moved, each shard's by so much; none: it stays as it is.
+    /// Rewrites a note that contains outcome positions, given each shard's offset. Returns `None` to keep the note
+    /// unchanged.
     pub new_note: fn(&NoteName, &Payload, &[u64]) -> Option<Payload>,
 }
 
-/// What a whole backup holds.
+/// The contents of a valid backup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Summary {
     pub header: BackupHeader,
     pub users: u64,
-    /// Deliveries that wait or are held.
+    /// Deliveries that are waiting or held.
     pub buffered_deliveries: u64,
 }
 
-/// Reads a backup to its end, and makes sure that it can be restored. `done` is told the number of shards so far. Blocks.
+/// Reads a whole backup and verifies that it can be restored. Calls `done` with the number of shards read so far.
+/// Blocks.
 ///
 /// # Errors
 /// [`RestoreError::File`] and [`RestoreError::Shard`].
@@ -105,20 +109,21 @@ pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError
     walk(path, |_| Ok(()), |_, _| Ok(()), done)
 }
 
-/// The same, for a node that is configured with so many shards.
+/// Like [`check`], but also verifies that the backup has `shard_count` shards.
 ///
 /// # Errors
-/// [`RestoreError::ShardCount`] too.
+/// The errors of [`check`], and [`RestoreError::ShardCount`].
 pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     walk(path, |header| fits(header, shard_count), |_, _| Ok(()), done)
 }
 
-/// Restores a backup into a data directory without a node's data. `done` is told the number of shards so far. Blocks.
+/// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
+/// far. Blocks.
 ///
 /// # Errors
 /// [`RestoreError`].
 pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    // A move of old data that was cut short ends here: the next start would end it, and move along what is made now.
+    // Finish an interrupted set-aside first. Otherwise the next start would finish it and move the restored data too.
     set_aside::finish(node.data_dir)?;
     let _lock = FolderLock::take(node.data_dir)?;
     let snapshots = node.data_dir.join("snapshots");
@@ -128,7 +133,8 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
         std::fs::remove_dir_all(&snapshots).map_err(failed("removing", &snapshots))?;
     }
     must_be_empty(node.data_dir)?;
-    // An earlier try was cut short. The folder itself stays: it keeps a node from starting here before there is a `node.json`.
+    // Clean up after an interrupted attempt. Keep the folder itself, which stops a node from starting until `node.json`
+    // exists.
     let restoring = node.data_dir.join(set_aside::RESTORING);
     let unfinished = restoring.join("snapshots");
     match std::fs::remove_dir_all(&unfinished) {
@@ -142,12 +148,12 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
         Ok(save(&unfinished, shard, &view, node)?)
     };
     let summary = walk(path, |header| fits(header, node.shard_count), take, done)?;
-    // Whole, or not there: a node that found half of them would take the others for empty.
+    // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
-    moved.and_then(|()| files::sync_folder(&snapshots)).map_err(failed("making", &snapshots))?;
-    // The meta group is made anew when it starts for the first time.
+    moved.and_then(|()| files::sync_folder(&snapshots)).map_err(failed("creating", &snapshots))?;
+    // The metadata group is initialized on the first start.
     IdentityFile::found(node.shard_count).write(node.data_dir)?;
-    // Beside a `node.json` it says nothing more.
+    // The marker folder has no effect once `node.json` exists.
     std::fs::remove_dir_all(&restoring).ok();
     Ok(summary)
 }
@@ -160,7 +166,7 @@ fn empty() -> LedgerCell {
     LedgerCell::new(Arc::new(watch::channel(0).0))
 }
 
-/// Of a node's data. What else is there, such as its secrets or what a killed process has left, is in nobody's way.
+/// Checks only for node data. Other files, such as secrets or leftovers of a killed process, are allowed.
 fn must_be_empty(data_dir: &Path) -> Result<(), RestoreError> {
     match set_aside::DATA.into_iter().find(|name| data_dir.join(name).exists()) {
         Some(found) => Err(RestoreError::NotEmpty { path: data_dir.to_owned(), found: found.to_owned() }),
@@ -173,7 +179,7 @@ fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> ShardError +
     move |source| ShardError::Io { what, path: path.clone(), source }
 }
 
-/// Reads all shards, one after the other, so that no more than one is in memory.
+/// Reads the shards one at a time, so that only one is in memory.
 fn walk(
     path: &Path,
     fits: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
@@ -186,10 +192,10 @@ fn walk(
     fits(&header)?;
     let mut summary = Summary { users: 0, buffered_deliveries: 0, header };
     for shard in (0..summary.header.shards).map(ShardId) {
-        // It reads to the end of the shard: what follows a snapshot is an error.
+        // `format::read` consumes the whole shard and rejects trailing data.
         let unreadable = |reason: String| RestoreError::Shard { path: path.to_owned(), shard, reason };
-        let (_, whole) = format::read(&mut reader.shard(), shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
-        let DetachedState::Ledger(ledger) = whole else { return Err(unreadable("it is no ledger".to_owned())) };
+        let (_, state) = format::read(&mut reader.shard(), shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
+        let DetachedState::Ledger(ledger) = state else { return Err(unreadable("snapshot does not contain a ledger".to_owned())) };
         summary.users += ledger.counts().users;
         summary.buffered_deliveries += ledger.counts().buffered_deliveries;
         take(shard, *ledger)?;
@@ -199,7 +205,7 @@ fn walk(
     Ok(summary)
 }
 
-/// Keeps a ledger as the snapshot of a group that has just been made: its first entry is its membership, and the ledger is what it had then.
+/// Saves a ledger as the snapshot of a new group whose only log entry is its initial membership.
 fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Result<(), ShardError> {
     let folder = folder.join(shard.0.to_string());
     let first = LogId::new(crate::shard::types::CommittedLeader::new(0), 0);
@@ -211,7 +217,7 @@ fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Resul
 fn alone(node: &NewNode<'_>) -> openraft::Membership<u64, Node> {
     let id = FIRST_NODE.0;
     let member = Node { name: node.name.to_owned() };
-    openraft::Membership::new(vec![BTreeSet::from([id])], BTreeMap::from([(id, member)])).expect("a group of one is valid")
+    openraft::Membership::new(vec![BTreeSet::from([id])], BTreeMap::from([(id, member)])).expect("a single-voter membership is valid")
 }
 
 #[cfg(test)]
@@ -219,13 +225,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_restores_onto_a_full_disk_is_told_to_restore_again_and_not_to_start_a_node() {
+    fn full_disk_hint_suggests_another_restore() {
         let full = || io::Error::from_raw_os_error(28);
         let writing = || ShardError::Io { what: "writing", path: "snapshots.unfinished".into(), source: full() };
         let moving = SetAsideError::Io { path: "set-aside".into(), source: full() };
         for error in [RestoreError::from(writing()), SetAsideError::Directory(writing()).into(), moving.into()] {
             let error = error.to_string();
-            assert!(error.ends_with("; hint: make room on that volume, and run the restore again"), "{error}");
+            assert!(error.ends_with("; hint: free up space on that volume, then run the restore again"), "{error}");
         }
     }
 }

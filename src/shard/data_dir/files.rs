@@ -1,16 +1,16 @@
-//! Files that are whole or not there: written beside, synced, renamed, the folder synced.
+//! Atomic file replacement: write a temporary file, sync it, rename it and sync the folder.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-/// A file that is written beside the one it is to replace.
+/// A temporary file next to the file that it will replace.
 pub struct Unfinished<'p> {
     path: &'p Path,
 }
 
 impl<'p> Unfinished<'p> {
-    /// Writes and syncs it. What was there before stays.
+    /// Writes and syncs the temporary file, leaving `path` unchanged.
     pub fn write<T>(path: &'p Path, write: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<(Unfinished<'p>, T)> {
         let mut out = BufWriter::with_capacity(256 * 1024, File::create(beside(path))?);
         let value = write(&mut out)?;
@@ -19,21 +19,21 @@ impl<'p> Unfinished<'p> {
         Ok((Unfinished { path }, value))
     }
 
-    /// Puts it in the place of the one before.
+    /// Renames the temporary file to its final path.
     pub fn publish(self) -> io::Result<()> {
         std::fs::rename(beside(self.path), self.path)?;
         sync_folder(self.path)
     }
 }
 
-/// Replaces `path` by what `write` writes. Where anything fails, what was there before stays.
+/// Atomically replaces `path` with the output of `write`. A failure never leaves a partial file at `path`.
 pub fn replace<T>(path: &Path, write: impl FnOnce(&mut BufWriter<File>) -> io::Result<T>) -> io::Result<T> {
     let (unfinished, value) = Unfinished::write(path, write)?;
     unfinished.publish()?;
     Ok(value)
 }
 
-/// Removes a file, if it is there, for good.
+/// Durably removes a file, if it exists.
 pub fn remove(path: &Path) -> io::Result<()> {
     match std::fs::remove_file(path) {
         Ok(()) => sync_folder(path),
@@ -42,7 +42,7 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Removes what a crash left of an unfinished [`replace`].
+/// Removes the temporary file of an interrupted [`replace`].
 pub fn remove_unfinished(path: &Path) -> io::Result<()> {
     match std::fs::remove_file(beside(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -56,7 +56,7 @@ fn beside(path: &Path) -> PathBuf {
     path.with_file_name(name)
 }
 
-/// Makes sure that what was made, renamed or removed under `path` is so after a power cut.
+/// Syncs the parent folder of `path`, so that creating, renaming or removing `path` survives a power loss.
 pub fn sync_folder(path: &Path) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
     File::open(folder)?.sync_all()

@@ -1,5 +1,5 @@
-//! What a node keeps of itself: its data directory, opened and locked, and who it is. Opened before the shards start, so that the links to other nodes can be
-//! made in between.
+//! A node's locked data directory and identity. It is opened before the shards start, so that the links to other nodes
+//! can be set up in between.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
@@ -20,35 +20,36 @@ use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
 
-/// A node at home: its directory, or nothing at all with `storage = "memory"`, where every start makes a new node.
+/// A node's data directory and identity. With `storage = "memory"` there is no directory, and every start creates a new
+/// node.
 pub struct Home {
-    /// None with `storage = "memory"`.
+    /// `None` with `storage = "memory"`.
     folder: Option<PathBuf>,
-    /// In the simulation, the log is kept here, and all the rest in the folder.
+    /// The simulated disk for the log. All other files stay in `folder`.
     ram: Option<RamDisk>,
-    /// None: an empty directory, and nothing decided yet.
-    papers: Mutex<Option<IdentityFile>>,
+    /// `None` until the node bootstraps a cluster or starts to join one.
+    stored: Mutex<Option<IdentityFile>>,
     lock: Mutex<Option<FolderLock>>,
-    /// None until the shards start, so that a directory in which nothing is decided stays empty; and none in memory.
+    /// Opened when the shards start, so that a directory without an identity stays empty. `None` with in-memory
+    /// storage.
     log: Mutex<Option<OpenLog>>,
 }
 
-/// The log, while the node runs on a disk.
 struct OpenLog {
     disk: LogDisk,
     thread: CommitterThread,
 }
 
 impl Home {
-    /// Opens the data directory, and reads who lives there. Blocks for a moment.
+    /// Locks the data directory and reads the node's identity. Blocks briefly.
     ///
     /// # Errors
-    /// [`ShardError`], when another process is in it, or what it holds can't be used.
+    /// Returns [`ShardError`] if another process uses the directory or its contents are unusable.
     pub fn open(data_dir: Option<&Path>) -> Result<Home, ShardError> {
         Home::open_with(data_dir, None)
     }
 
-    /// Opens the data directory of a simulated node, whose log is kept elsewhere.
+    /// Opens the data directory of a simulated node, whose log is stored in `log`.
     ///
     /// # Errors
     /// As [`Home::open`].
@@ -57,38 +58,39 @@ impl Home {
     }
 
     fn open_with(data_dir: Option<&Path>, ram: Option<RamDisk>) -> Result<Home, ShardError> {
-        let (lock, papers) = match data_dir {
+        let (lock, stored) = match data_dir {
             Some(folder) => open(folder, ram.as_ref())?,
             None => (None, None),
         };
         let folder = data_dir.map(Path::to_owned);
-        Ok(Home { folder, ram, papers: Mutex::new(papers), lock: Mutex::new(lock), log: Mutex::new(None) })
+        Ok(Home { folder, ram, stored: Mutex::new(stored), lock: Mutex::new(lock), log: Mutex::new(None) })
     }
 
-    /// Who this node is in its cluster; none while it belongs to none.
+    /// This node's identity, or `None` if it belongs to no cluster yet.
     #[must_use]
     pub fn identity(&self) -> Option<Identity> {
-        self.papers().as_ref().and_then(IdentityFile::identity).cloned()
+        self.stored().as_ref().and_then(IdentityFile::identity).cloned()
     }
 
-    /// Whether it was prepared to join a cluster, and has not been told yet that it did: the join goes on.
+    /// Whether a join has started and not yet completed.
     #[must_use]
     pub fn is_joining(&self) -> bool {
-        matches!(*self.papers(), Some(IdentityFile::Joining { .. }))
+        matches!(*self.stored(), Some(IdentityFile::Joining { .. }))
     }
 
-    /// Makes a cluster of this one node; of a node that belongs to a cluster already, it says who it is. Blocks for a sync.
+    /// Bootstraps a single-node cluster, or returns the existing identity if the node already belongs to a cluster.
+    /// Blocks for a sync.
     ///
     /// # Errors
-    /// [`ShardError::Joining`], [`ShardError::ShardCount`], or the disk's.
+    /// [`ShardError::Joining`], [`ShardError::ShardCount`] or an I/O error.
     pub fn found(&self, shard_count: u16) -> Result<Identity, ShardError> {
-        let mut papers = self.papers();
-        match &*papers {
-            None => *papers = Some(self.keep(IdentityFile::found(shard_count))?),
+        let mut stored = self.stored();
+        match &*stored {
+            None => *stored = Some(self.keep(IdentityFile::found(shard_count))?),
             Some(IdentityFile::Joining { .. }) => return Err(ShardError::Joining { path: self.folder.clone().unwrap_or_default() }),
             Some(IdentityFile::Founding(_) | IdentityFile::Joined(_) | IdentityFile::Member(_)) => {}
         }
-        let identity = papers.as_ref().and_then(IdentityFile::identity).cloned().ok_or(ShardError::NoCluster)?;
+        let identity = stored.as_ref().and_then(IdentityFile::identity).cloned().ok_or(ShardError::NoCluster)?;
         if identity.shards != shard_count {
             let path = self.folder.clone().unwrap_or_default();
             return Err(ShardError::ShardCount { path, stored: identity.shards, configured: shard_count });
@@ -96,75 +98,79 @@ impl Home {
         Ok(identity)
     }
 
-    /// This node was about to join, and nobody has taken it in: it belongs to nobody, as before.
+    /// Abandons a join that no cluster has accepted, leaving the node without an identity.
     ///
     /// # Errors
-    /// The disk's.
+    /// Returns an I/O error if `node.json` cannot be removed.
     pub fn give_up_join(&self) -> Result<(), ShardError> {
-        let mut papers = self.papers();
-        if matches!(*papers, Some(IdentityFile::Joining { .. })) {
+        let mut stored = self.stored();
+        if matches!(*stored, Some(IdentityFile::Joining { .. })) {
             if let Some(folder) = &self.folder {
                 IdentityFile::remove(folder)?;
             }
-            *papers = None;
+            *stored = None;
         }
         Ok(())
     }
 
-    /// The uuid under which this node asks to join a cluster: drawn and kept once, so that an interrupted join goes on under the same one. Blocks for a sync.
+    /// Returns the UUID for join requests. It is generated once and stored, so that an interrupted join resumes with
+    /// the same UUID. Blocks for a sync.
     ///
     /// # Errors
-    /// The disk's.
+    /// Returns an I/O error if `node.json` cannot be written.
     pub fn prepare_join(&self) -> Result<String, ShardError> {
-        let mut papers = self.papers();
-        if papers.is_none() {
-            *papers = Some(self.keep(IdentityFile::join())?);
+        let mut stored = self.stored();
+        if stored.is_none() {
+            *stored = Some(self.keep(IdentityFile::join())?);
         }
-        papers.as_ref().map(|papers| papers.node_uuid().to_owned()).ok_or(ShardError::NoCluster)
+        stored.as_ref().map(|stored| stored.node_uuid().to_owned()).ok_or(ShardError::NoCluster)
     }
 
-    /// The cluster has taken this node in. Again with the same words does nothing. Blocks for a sync.
+    /// Records that a cluster has accepted this node. Idempotent. Blocks for a sync.
     ///
     /// # Errors
-    /// [`ShardError::NoCluster`] without a [`Home::prepare_join`] before, [`ShardError::OtherCluster`], or the disk's.
+    /// [`ShardError::NoCluster`] if [`Home::prepare_join`] was not called, [`ShardError::OtherCluster`] or an I/O
+    /// error.
     pub fn joined(&self, cluster_id: &str, node_id: NodeId, shard_count: u16) -> Result<Identity, ShardError> {
-        let mut papers = self.papers();
-        let node_uuid = papers.as_ref().ok_or(ShardError::NoCluster)?.node_uuid().to_owned();
+        let mut stored = self.stored();
+        let node_uuid = stored.as_ref().ok_or(ShardError::NoCluster)?.node_uuid().to_owned();
         let identity = Identity { cluster_id: cluster_id.to_owned(), node_uuid, node_id, shards: shard_count };
-        match papers.as_ref().and_then(IdentityFile::identity) {
+        match stored.as_ref().and_then(IdentityFile::identity) {
             Some(known) if *known == identity => {}
             Some(known) => return Err(ShardError::OtherCluster { cluster_id: known.cluster_id.clone() }),
-            None => *papers = Some(self.keep(IdentityFile::Joined(identity.clone()))?),
+            None => *stored = Some(self.keep(IdentityFile::Joined(identity.clone()))?),
         }
         Ok(identity)
     }
 
-    /// This node has founded its cluster, or was restored as one, and has not seen yet that all groups are on the disk.
+    /// Whether this node was bootstrapped or restored and has not yet recorded that all groups are on disk.
     #[must_use]
     pub fn is_founding(&self) -> bool {
-        matches!(*self.papers(), Some(IdentityFile::Founding(_)))
+        matches!(*self.stored(), Some(IdentityFile::Founding(_)))
     }
 
-    /// All groups are on the disk: from now on a log that is gone is a loss, and never made anew. Blocks for a sync.
+    /// Records that all groups are on disk. From then on, a missing log counts as data loss and is never recreated.
+    /// Blocks for a sync.
     pub(crate) fn founded(&self) -> Result<(), ShardError> {
-        // Held, so that the directory is not let go of meanwhile. Once it is, it may be another node's.
-        let lock = self.lock.lock().expect("no holder panics");
+        // Keep the directory locked during the write. Once unlocked, it may belong to another node.
+        let lock = self.lock.lock().expect("lock poisoned");
         let is_closed = lock.is_none() && self.folder.is_some() && self.ram.is_none();
-        let mut papers = self.papers();
-        if let Some(IdentityFile::Founding(identity)) = &*papers
+        let mut stored = self.stored();
+        if let Some(IdentityFile::Founding(identity)) = &*stored
             && !is_closed
         {
-            *papers = Some(self.keep(IdentityFile::Member(identity.clone()))?);
+            *stored = Some(self.keep(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
 
-    /// Opens the log; none in memory.
+    /// Opens the log. Returns `None` with in-memory storage.
     pub(crate) async fn open_log(&self) -> Result<Option<LogDisk>, ShardError> {
         let Some(path) = self.folder.as_ref().map(|folder| folder.join("log")) else { return Ok(None) };
         let (opening, ram) = (path.clone(), self.ram.clone());
-        // Nothing was ever answered from it. Who founds a cluster serves before it is noted that all is on the disk.
-        let is_new = match &*self.papers() {
+        // A log is new only if nothing was ever acknowledged from it. A bootstrap node serves while it is still
+        // `Founding`, so its high-water mark decides.
+        let is_new = match &*self.stored() {
             Some(IdentityFile::Joined(_)) => true,
             Some(IdentityFile::Founding(_)) => high_water::is_blank(&path),
             _ => false,
@@ -172,7 +178,7 @@ impl Home {
         let opened = blocking::run(move || {
             let store: Arc<dyn LogStore> = match ram {
                 None => Arc::new(match Disk::open(&opening) {
-                    Err(_) if is_new => make_disk_anew(&opening)?,
+                    Err(_) if is_new => recreate_disk(&opening)?,
                     opened => opened?,
                 }),
                 Some(ram) => {
@@ -183,78 +189,78 @@ impl Home {
             let (committer, thread) = Committer::start(store.clone())?;
             Ok(OpenLog { disk: LogDisk { store, committer }, thread })
         });
-        // The database panics over some kinds of damage.
-        let gave_up = || Err(ShardError::Log { path, reason: "the database gave up reading it".to_owned() });
+        // The database panics on some kinds of damage.
+        let gave_up = || Err(ShardError::Log { path, reason: "the database panicked while reading it".to_owned() });
         let log = opened.await.unwrap_or_else(|_| gave_up())?;
         self.log_is_open()?;
         let disk = log.disk.clone();
-        *self.log.lock().expect("no holder panics") = Some(log);
+        *self.log.lock().expect("lock poisoned") = Some(log);
         Ok(Some(disk))
     }
 
-    /// Where files may lie that end with the process; none in memory, nor where the disk is simulated.
+    /// The folder for temporary files. `None` with in-memory storage or a simulated disk.
     pub(crate) fn spill_folder(&self) -> Option<PathBuf> {
         self.folder.clone().filter(|_| self.ram.is_none())
     }
 
-    /// Counts the syncs of the disk while the node runs; none in memory.
+    /// The sync counter of the open log. `None` with in-memory storage.
     pub(crate) fn sync_count(&self) -> Option<Arc<AtomicU64>> {
-        self.log.lock().expect("no holder panics").as_ref().map(|log| log.disk.committer.sync_count())
+        self.log.lock().expect("lock poisoned").as_ref().map(|log| log.disk.committer.sync_count())
     }
 
-    /// A log that is gone later is a loss, and never made anew.
+    /// Records that a joined node has a log. From then on, a missing log counts as data loss and is never recreated.
     fn log_is_open(&self) -> Result<(), ShardError> {
-        let mut papers = self.papers();
-        if let Some(IdentityFile::Joined(identity)) = &*papers {
-            *papers = Some(self.keep(IdentityFile::Member(identity.clone()))?);
+        let mut stored = self.stored();
+        if let Some(IdentityFile::Joined(identity)) = &*stored {
+            *stored = Some(self.keep(IdentityFile::Member(identity.clone()))?);
         }
         Ok(())
     }
 
-    /// Syncs the log and lets go of the directory. Again does nothing.
+    /// Syncs the log and unlocks the directory. Idempotent.
     pub(crate) async fn close(&self, timeout: Duration) {
-        let log = self.log.lock().expect("no holder panics").take();
+        let log = self.log.lock().expect("lock poisoned").take();
         if let Some(log) = log {
             log.close(timeout).await;
         }
-        self.lock.lock().expect("no holder panics").take();
+        self.lock.lock().expect("lock poisoned").take();
     }
 
-    fn papers(&self) -> MutexGuard<'_, Option<IdentityFile>> {
-        self.papers.lock().expect("no holder panics")
+    fn stored(&self) -> MutexGuard<'_, Option<IdentityFile>> {
+        self.stored.lock().expect("lock poisoned")
     }
 
-    fn keep(&self, papers: IdentityFile) -> Result<IdentityFile, ShardError> {
+    fn keep(&self, stored: IdentityFile) -> Result<IdentityFile, ShardError> {
         if let Some(folder) = &self.folder {
-            papers.write(folder)?;
+            stored.write(folder)?;
         }
-        Ok(papers)
+        Ok(stored)
     }
 }
 
-/// A process that was killed while it made a new database has left what can't be opened.
-fn make_disk_anew(path: &Path) -> Result<Disk, ShardError> {
+/// Replaces a database that cannot be opened because the process was killed while creating it.
+fn recreate_disk(path: &Path) -> Result<Disk, ShardError> {
     std::fs::remove_dir_all(path).map_err(|source| ShardError::Io { what: "removing", path: path.to_owned(), source })?;
     Disk::open(path)
 }
 
 fn open(data_dir: &Path, ram: Option<&RamDisk>) -> Result<(Option<FolderLock>, Option<IdentityFile>), ShardError> {
-    // What a simulated node that crashed has left open would lock it out.
+    // Simulated nodes take no lock, because a crashed one would still hold it.
     let lock = if ram.is_some() { None } else { Some(FolderLock::take(data_dir)?) };
-    let papers = IdentityFile::read(data_dir)?;
+    let stored = IdentityFile::read(data_dir)?;
     let restoring = data_dir.join(set_aside::RESTORING);
-    if papers.is_none() && restoring.exists() {
+    if stored.is_none() && restoring.exists() {
         return Err(ShardError::RestoreCutShort { path: restoring });
     }
     let log = data_dir.join("log");
-    match (&papers, ram.map_or_else(|| log.exists(), RamDisk::is_used)) {
-        // A log without an identity belongs to a node that this one is not.
+    match (&stored, ram.map_or_else(|| log.exists(), RamDisk::is_used)) {
+        // A log without an identity file belongs to some other node.
         (None, true) => {
-            let reason = format!("it is missing, but {} exists", log.display());
+            let reason = format!("file is missing, but {} exists", log.display());
             Err(ShardError::Identity { path: data_dir.join("node.json"), reason })
         }
         (Some(IdentityFile::Member(_)), false) => Err(ShardError::LogMissing { path: log }),
-        _ => Ok((lock, papers)),
+        _ => Ok((lock, stored)),
     }
 }
 
@@ -268,7 +274,7 @@ impl OpenLog {
             blocking::run(move || store.close()).await
         };
         if tokio::time::timeout(timeout, closed).await.is_err() {
-            error!("the log did not stop in time");
+            error!("timed out closing the Raft log");
         }
     }
 }

@@ -1,4 +1,7 @@
-//! Data_dir.
+//! A node's data directory.
+//!
+//! Start at [`home::Home`], which locks the directory and opens the log. [`identity`] reads and writes `node.json`,
+//! [`set_aside`] moves unusable data out of the way, and `files` replaces files atomically.
 
 pub mod home;
 pub mod identity;

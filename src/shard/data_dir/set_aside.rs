@@ -1,4 +1,5 @@
-//! Sets the data of a node aside that it can't go on with, so that it can be a new one in the same data directory. Deletes nothing: whether somebody still needs it, only people know.
+//! Moves a node's unusable data into a subfolder, so that a new node can start in the same data directory. Nothing is
+//! deleted: only an operator knows whether the data is still needed.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,21 +8,22 @@ use super::files;
 use super::identity::FolderLock;
 use crate::shard::error::ShardError;
 
-/// In the data directory; each time, the data goes into the next number in it.
+/// Folder in the data directory that gets one numbered subfolder per move.
 pub const FOLDER: &str = "set-aside";
-/// Where it is while it moves: a move that was cut short is finished by the next start.
+/// Subfolder for a move in progress. The next start finishes an interrupted move.
 const UNFINISHED: &str = "unfinished";
-/// Most that lies there at a time. A machine that gives its data up again and again is to fill no disk without anybody looking.
+/// Maximum number of numbered subfolders, so that a node that repeatedly sets its data aside cannot fill the disk
+/// unnoticed.
 const TIMES_MAX: usize = 4;
-/// All that a node keeps, but what it proves itself with and knows others by. Whatever else lies in the directory is not ours.
+/// The files and folders that make up a node's data. Secrets and unrelated files are excluded.
 pub const DATA: [&str; 7] = ["node.json", "members.json", "disks.json", "log", "log.witness", "snapshots", "left"];
-/// Where a restore gathers what it makes. While it lies there without a `node.json`, a restore was begun and has not ended. What a finished one has left of it says nothing.
+/// Staging folder of a restore. If it exists without `node.json`, a restore is unfinished. Otherwise it is ignored.
 pub const RESTORING: &str = "snapshots.unfinished";
 
-/// Why data was not set aside.
+/// An error while setting data aside.
 #[derive(Debug, thiserror::Error)]
 pub enum SetAsideError {
-    #[error("{} holds the data of {TIMES_MAX} nodes already; hint: remove what nobody needs any more", path.display())]
+    #[error("{} already contains the data of {TIMES_MAX} nodes; hint: delete the subfolders that you no longer need", path.display())]
     Full { path: PathBuf },
     #[error("moving the data to {} failed: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
@@ -29,20 +31,21 @@ pub enum SetAsideError {
     Directory(#[from] ShardError),
 }
 
-/// Moves all that a node keeps into a folder of its own, which it names; none where there is nothing. The secrets stay in use. No node may run there. Blocks for a moment.
+/// Moves the node's data into a new subfolder and returns its path, or `None` if there is no data. Secrets stay in
+/// place. No node may be running in the directory. Blocks briefly.
 ///
 /// # Errors
-/// [`SetAsideError`]; what has moved by then is moved on by [`finish`].
+/// Returns [`SetAsideError`]. [`finish`] completes a partial move.
 pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
     let _lock = FolderLock::take(data_dir)?;
-    let finished = go_on(data_dir)?;
-    // What an old restore has left goes first: by itself it would say that one was cut short.
+    let finished = resume(data_dir)?;
+    // Move an old staging folder first. Left alone in the directory, it would indicate an interrupted restore.
     let names: Vec<&str> = [RESTORING].into_iter().chain(DATA).collect();
     Ok(begin(data_dir, &names)?.or(finished))
 }
 
-/// The same for a restore that is about to begin. The directory says so from before anything moves: where the restore is cut short, what is left is not taken for that of a new
-/// node, in which an empty cluster could be made.
+/// Sets data aside before a restore. It first creates [`RESTORING`], so that after an interrupted restore the directory
+/// does not look new and no empty cluster is bootstrapped in it.
 ///
 /// # Errors
 /// As [`set_aside`].
@@ -51,11 +54,12 @@ pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
     let restoring = data_dir.join(RESTORING);
     let made = std::fs::create_dir_all(&restoring).and_then(|()| files::sync_folder(&restoring));
     made.map_err(|source| SetAsideError::Io { path: restoring, source })?;
-    let finished = go_on(data_dir)?;
+    let finished = resume(data_dir)?;
     Ok(begin(data_dir, &DATA)?.or(finished))
 }
 
-/// Ends what [`set_aside`] had begun when it was cut short: half of a node's data is worse than none. To be called before the directory is read.
+/// Completes an interrupted [`set_aside`], so that a node never starts with half of its data. Call before reading the
+/// directory.
 ///
 /// # Errors
 /// [`SetAsideError`].
@@ -64,11 +68,12 @@ pub fn finish(data_dir: &Path) -> Result<(), SetAsideError> {
         return Ok(());
     }
     let _lock = FolderLock::take(data_dir)?;
-    go_on(data_dir).map(drop)
+    resume(data_dir).map(drop)
 }
 
-/// Ends what was cut short, before anything new lies there, which would be moved along. Where a restore has begun, that stays.
-fn go_on(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
+/// Completes an interrupted move. Must run before new data is written, which would be moved too. Leaves [`RESTORING`]
+/// in place.
+fn resume(data_dir: &Path) -> Result<Option<PathBuf>, SetAsideError> {
     let folder = data_dir.join(FOLDER);
     if !folder.join(UNFINISHED).exists() {
         return Ok(None);
@@ -93,7 +98,7 @@ fn begin(data_dir: &Path, names: &[&str]) -> Result<Option<PathBuf>, SetAsideErr
 fn move_all(data_dir: &Path, names: &[&str]) -> io::Result<PathBuf> {
     let folder = &data_dir.join(FOLDER);
     let unfinished = folder.join(UNFINISHED);
-    // The folder first: what lies in none would be lost.
+    // Make the target folder durable first, or a power loss could lose the moved files.
     files::sync_folder(&unfinished)?;
     files::sync_folder(folder)?;
     for name in names {
@@ -111,7 +116,7 @@ fn move_all(data_dir: &Path, names: &[&str]) -> io::Result<PathBuf> {
     Ok(place)
 }
 
-/// The folders that are there, by their numbers.
+/// Returns the numbers of the existing subfolders.
 fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
     let mut numbers = Vec::new();
     for entry in std::fs::read_dir(folder)? {
@@ -132,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn data_moves_as_a_whole_and_what_is_not_a_nodes_own_stays() {
+    fn set_aside_moves_only_node_data() {
         let folder = tempfile::tempdir().unwrap();
         let data_dir = folder.path();
         fill(data_dir);
@@ -144,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_move_that_was_cut_short_is_finished_by_the_next_start() {
+    fn interrupted_move_finishes_on_start() {
         let folder = tempfile::tempdir().unwrap();
         let data_dir = folder.path();
         fill(data_dir);
@@ -156,11 +161,11 @@ mod tests {
         assert!(!data_dir.join("log").exists() && !unfinished.exists());
         fill(data_dir);
         finish(data_dir).unwrap();
-        assert!(data_dir.join("node.json").exists(), "nothing was begun");
+        assert!(data_dir.join("node.json").exists(), "no move was in progress");
     }
 
     #[test]
-    fn a_move_that_was_cut_short_when_all_had_moved_is_finished_before_anything_new_lies_there() {
+    fn interrupted_move_finishes_before_a_new_one() {
         for set_aside in [set_aside, make_room] {
             let folder = tempfile::tempdir().unwrap();
             let unfinished = folder.path().join("set-aside/unfinished");
@@ -172,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_deleted_to_make_room() {
+    fn folder_limit_deletes_nothing() {
         let folder = tempfile::tempdir().unwrap();
         for _ in 0..TIMES_MAX {
             fill(folder.path());
@@ -183,6 +188,6 @@ mod tests {
         assert!(folder.path().join("node.json").exists());
         std::fs::remove_dir_all(folder.path().join("set-aside/2")).unwrap();
         assert_eq!(set_aside(folder.path()).unwrap(), Some(folder.path().join("set-aside/5")));
-        assert_eq!(set_aside(folder.path()).unwrap(), None, "there is nothing left");
+        assert_eq!(set_aside(folder.path()).unwrap(), None, "no data is left to move");
     }
 }

@@ -1,4 +1,4 @@
-//! All groups of a node, by their numbers. A shard's group can be replaced by a new one while the rest goes on.
+//! A node's groups, by ID. A shard's group can be replaced while the others keep running.
 
 use std::sync::Arc;
 
@@ -10,16 +10,16 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::replication::service::GroupEndpoint;
 use crate::shard::types::META_GROUP;
 
-/// The shards' groups and the meta group.
+/// The shard groups and the metadata group.
 pub struct Groups {
     pub shards: Vec<Slot>,
     pub meta: Arc<MetaGroup>,
 }
 
-/// The place of a shard's group.
+/// Holds a shard's current group.
 pub struct Slot {
     pub current: ArcSwap<Group>,
-    /// Held while it is replaced.
+    /// Held while the group is being replaced.
     pub replacing: tokio::sync::Mutex<()>,
 }
 
@@ -30,7 +30,7 @@ impl Slot {
 }
 
 impl Groups {
-    /// The numbers of all of them.
+    /// The IDs of all groups, including the metadata group.
     pub fn ids(&self) -> impl Iterator<Item = ShardId> {
         (0..).map(ShardId).take(self.shards.len()).chain([META_GROUP])
     }
@@ -40,7 +40,7 @@ impl Groups {
         Some(self.slot(shard)?.current.load_full())
     }
 
-    /// The same, for a moment.
+    /// Like [`Groups::shard`], but cheaper. Hold the guard only briefly.
     pub fn peek(&self, shard: ShardId) -> Option<Guard<Arc<Group>>> {
         Some(self.slot(shard)?.current.load())
     }
@@ -49,16 +49,16 @@ impl Groups {
         self.shards.get(usize::from(shard.0))
     }
 
-    /// The shards' groups, in their order.
+    /// The shard groups, in ID order.
     pub fn iter(&self) -> impl Iterator<Item = Arc<Group>> + '_ {
         self.shards.iter().map(|slot| slot.current.load_full())
     }
 
-    /// What takes messages from other nodes for a group.
-    pub fn seat(&self, id: ShardId) -> Option<GroupEndpoint> {
+    /// The endpoint for a group's incoming Raft messages.
+    pub fn endpoint(&self, id: ShardId) -> Option<GroupEndpoint> {
         if id == META_GROUP {
-            return Some(self.meta.core.seat());
+            return Some(self.meta.core.endpoint());
         }
-        self.peek(id).map(|group| group.core.seat())
+        self.peek(id).map(|group| group.core.endpoint())
     }
 }

@@ -1,4 +1,4 @@
-//! Entries that are proposed and not yet applied, oldest first, and whom to tell what came of each of their commands: in order, each exactly once.
+//! Tracks entries that are proposed but not yet applied. Each command's result is delivered exactly once, in order.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -17,40 +17,40 @@ use crate::shard::replication::deferred_follower::CommitDeadline;
 use crate::shard::types::{Replies, WriteReceiver, WriteResult, group_name};
 use crate::telemetry::names;
 
-/// Who waits for what a command brings.
+/// The recipient of a command's result. All variants except `Caller` are the proposer's own commands.
 pub enum Waiter {
-    /// Somebody proposed it, and takes reply and effects.
+    /// An external caller, which receives the reply and the effects.
     Caller(Done),
-    /// The shard's own: time passes. Its effects are carried out; readers may wait for it.
+    /// An `Advance` and the readers waiting for it. The proposer runs its effects.
     Advance(Vec<oneshot::Sender<()>>),
-    /// The shard's own: leases begin anew, for the jumps of the clock up to that one. Its effects are carried out.
+    /// A lease renewal that covers the clock jumps up to `jump`. The proposer runs its effects.
     RenewLeases { jump: u64 },
-    /// The shard's own: the ledger goes by the rules of this version.
+    /// An upgrade to this rule version.
     Upgrade { version: Version },
-    /// The shard's own: the first entry of a term.
+    /// The first command of a term.
     Takeover { term: u64 },
 }
 
-/// What the proposer has to know of an entry that is done.
+/// The result of one of the proposer's own commands.
 pub enum Note {
-    /// An `Advance` is applied; its readers wait for that.
+    /// An `Advance` was applied. The readers still have to be notified.
     Advanced { effects: Vec<Effect>, readers: Vec<oneshot::Sender<()>> },
-    /// An `Advance` was not applied, or that isn't known. Its readers are told so by having no answer.
+    /// An `Advance` failed or its result is unknown. The readers' channels are dropped.
     NotAdvanced,
-    /// Leases began anew, for the jumps of the clock up to that one.
+    /// Leases were renewed for the clock jumps up to `jump`.
     LeasesRenewed { jump: u64, effects: Vec<Effect> },
-    /// The ledger goes by the rules of this version now.
+    /// The ledger now uses this rule version.
     Upgraded { version: Version },
-    /// This node leads in `term`, and all that came before is applied.
+    /// This node leads in `term`, and all earlier entries are applied.
     TakenOver { term: u64, effects: Vec<Effect> },
-    /// The first entry of `term` was refused; the leader may not be ready.
+    /// The takeover of `term` failed. The leader may not be ready yet.
     NotTakenOver { term: u64 },
 }
 
-/// The entries of one shard that are under way.
+/// One shard's in-flight entries, oldest first.
 pub struct InFlight {
     entries: VecDeque<Entry>,
-    patience: CommitDeadline,
+    deadline: CommitDeadline,
     commit_seconds: Histogram,
     entry_commands: Histogram,
     applied: Counter,
@@ -66,7 +66,7 @@ impl InFlight {
     pub fn new(shard: ShardId) -> InFlight {
         InFlight {
             entries: VecDeque::new(),
-            patience: CommitDeadline::default(),
+            deadline: CommitDeadline::default(),
             commit_seconds: histogram!(names::COMMIT_SECONDS, "shard" => group_name(shard)),
             entry_commands: histogram!(names::ENTRY_COMMANDS),
             applied: proposals("applied"),
@@ -82,26 +82,27 @@ impl InFlight {
         self.entries.len()
     }
 
-    /// When the oldest entry is overdue, if there is one.
+    /// The time at which the oldest entry becomes overdue.
     pub fn overdue_at(&self) -> Option<Instant> {
-        self.entries.front().map(|oldest| oldest.proposed_at + self.patience.limit())
+        self.entries.front().map(|oldest| oldest.proposed_at + self.deadline.limit())
     }
 
-    /// The result of the oldest entry; never, while there is none. Can be dropped and called again.
+    /// Waits for the result of the oldest entry, or forever if there is none. Cancel safe.
     pub async fn result(&mut self) -> Result<Replies, ProposeError> {
         match self.entries.front_mut() {
-            Some(oldest) => judge((&mut oldest.result).await.ok()),
+            Some(oldest) => classify((&mut oldest.result).await.ok()),
             None => std::future::pending().await,
         }
     }
 
-    /// Hands the oldest entry's result on: command by command, in their order, as the notes are taken. A note must be seen to before the next is.
+    /// Delivers the oldest entry's results in command order as the iterator advances. Handle each note before taking
+    /// the next.
     pub fn finish(&mut self, result: Result<Replies, ProposeError>) -> impl Iterator<Item = Note> + use<> {
         let answers = self.entries.pop_front().map(|entry| self.note_end(entry, &result)).unwrap_or_default();
         let error = result.as_ref().err().copied();
         let mut applied = match result {
             Ok(Replies::Applied(applied)) => applied,
-            Ok(_) => unreachable!("an entry of commands has their replies"),
+            Ok(_) => unreachable!("a batch of commands yields Replies::Applied"),
             Err(_) => Vec::new(),
         }
         .into_iter();
@@ -117,13 +118,14 @@ impl InFlight {
             Err(ProposeError::Unavailable | ProposeError::TooNew) => &proposals("unavailable"),
             Err(ProposeError::Unknown) => &proposals("unknown"),
         };
-        // What callers proposed; the shard's own are tried until they succeed, and a refusal right after an election is no fault.
+        // Count only callers' commands. The proposer retries its own, and rejections just after an election are
+        // expected.
         let asked = entry.answers.iter().filter(|answer| matches!(answer, Waiter::Caller(_))).count();
         counter.increment(asked as u64);
         if let Ok(Replies::Applied(applied)) = result {
             let took = clock::monotonic().saturating_duration_since(entry.proposed_at);
             self.commit_seconds.record(took);
-            self.patience.note(took);
+            self.deadline.note(took);
             assert_eq!(applied.len(), entry.answers.len(), "every command has one result");
         }
         entry.answers
@@ -134,8 +136,8 @@ fn proposals(result: &'static str) -> Counter {
     counter!(names::PROPOSALS_TOTAL, "result" => result)
 }
 
-/// A refusal to take the entry is certain; everything else leaves open whether it is applied some day.
-fn judge(result: Option<WriteResult>) -> Result<Replies, ProposeError> {
+/// Only `ForwardToLeader` proves that the entry was not appended. After any other error, it may still be applied.
+fn classify(result: Option<WriteResult>) -> Result<Replies, ProposeError> {
     match result {
         Some(Ok(response)) => Ok(response.data),
         Some(Err(ClientWriteError::ForwardToLeader(_))) => Err(ProposeError::Unavailable),
@@ -164,7 +166,7 @@ fn fail(answer: Waiter, error: ProposeError) -> Option<Note> {
             None
         }
         Waiter::Advance(_) => Some(Note::NotAdvanced),
-        // The next entry says it again.
+        // The next entry repeats the command.
         Waiter::RenewLeases { .. } | Waiter::Upgrade { .. } => None,
         Waiter::Takeover { term } => Some(Note::NotTakenOver { term }),
     }

@@ -1,5 +1,5 @@
-//! Looks after one group from time to time: has it snapshot and its log purged, so that neither the disk nor a restart grows without bound; and notices when
-//! the group has failed.
+//! Periodic maintenance of one group: triggers snapshots and purges the log to limit disk use and restart time, and
+//! detects group failure.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,31 +20,31 @@ use crate::shard::state::machine::MachineShared;
 use crate::shard::types::{Raft, group_name};
 use crate::{blocking, clock};
 
-/// The log does not wait longer for snapshots that are on their way to other nodes.
+/// Maximum time for which outgoing snapshots may delay the next snapshot and purge.
 const SENDING_MAX: Duration = Duration::from_secs(600);
-/// A snapshot that takes longer is no longer waited for, so that the other groups get theirs.
+/// Maximum wait for a snapshot to be built, so that other groups get their turn.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(300);
 
-/// What the maintenance of a group works on.
+/// A group's maintenance task.
 pub struct Maintenance {
     pub raft: Raft,
     pub machine: Arc<MachineShared>,
     pub log: Arc<LogShared>,
     /// Lets one group of the node snapshot at a time.
     pub turns: Arc<Semaphore>,
-    /// While a snapshot is on its way to another node, the log behind it stays.
+    /// Outgoing snapshots. The entries after them must be kept.
     pub sending: Sending,
     pub tuning: Tuning,
     pub guard: Arc<RejoinGuard>,
-    /// What works with the group, and must not end before it.
+    /// The group's companion task. The group has failed if it exits.
     pub part: JoinHandle<()>,
     pub is_failed: Arc<AtomicBool>,
 }
 
 impl Maintenance {
-    /// Runs until the group has failed; to be aborted when it is stopped.
+    /// Runs until the group fails. Abort the task to stop it.
     pub async fn run(self) {
-        // Groups that start together don't come round together.
+        // Stagger the snapshots of groups that start together.
         let stagger = Duration::from_millis(self.tuning.snapshot_interval_ms / 64) * u32::from(self.machine.shard().0 % 64);
         let mut last_snapshot = clock::monotonic() + stagger;
         loop {
@@ -53,7 +53,7 @@ impl Maintenance {
                 self.is_failed.store(true, Ordering::Release);
                 return;
             }
-            self.come_back().await;
+            self.finish_rejoin().await;
             if self.is_snapshot_due(last_snapshot) && !self.must_wait(last_snapshot) {
                 self.snapshot().await;
                 last_snapshot = clock::monotonic();
@@ -62,9 +62,9 @@ impl Maintenance {
         }
     }
 
-    /// A node that left the group and has applied how it became a member again may lead and vote as any other.
-    async fn come_back(&self) {
-        let Some(left_index) = self.guard.far().map(|far| far.index) else { return };
+    /// Clears the rejoin guard once this node has applied a membership change made after it left.
+    async fn finish_rejoin(&self) {
+        let Some(left_index) = self.guard.left_at().map(|left_at| left_at.index) else { return };
         if self.machine.members_index().is_none_or(|index| index <= left_index) {
             return;
         }
@@ -72,11 +72,11 @@ impl Maintenance {
         match blocking::run(move || guard.forget()).await {
             Ok(Ok(())) => {
                 self.raft.runtime_config().elect(true);
-                info!(shard = group_name(self.machine.shard()), left_index, "the node is a member of the group again");
+                info!(shard = group_name(self.machine.shard()), left_index, "node rejoined the group");
             }
             // The next round tries again.
-            Ok(Err(error)) => warn!(shard = group_name(self.machine.shard()), %error, "that the node is a member again can't be noted"),
-            Err(error) => warn!(shard = group_name(self.machine.shard()), %error, "that the node is a member again can't be noted"),
+            Ok(Err(error)) => warn!(shard = group_name(self.machine.shard()), %error, "cannot clear the rejoin guard"),
+            Err(error) => warn!(shard = group_name(self.machine.shard()), %error, "cannot clear the rejoin guard"),
         }
     }
 
@@ -84,25 +84,25 @@ impl Maintenance {
         let state = self.raft.metrics().borrow_watched().running_state.clone();
         let shard = group_name(self.machine.shard());
         if let Err(fatal) = &state {
-            error!(shard, %fatal, "the group has failed; this node can't go on");
+            error!(shard, %fatal, "Raft group failed; this node must stop");
         } else if self.machine.is_broken() || self.part.is_finished() {
-            error!(shard, "a part of the group has panicked; this node can't go on");
+            error!(shard, "a task of the Raft group panicked; this node must stop");
         } else {
             return false;
         }
         true
     }
 
-    /// Nobody else would notice: who waits for the log goes on waiting.
+    /// Nothing else detects a stuck write, because its callers wait forever.
     async fn is_log_stuck(&self) -> bool {
         let is_stuck = self.log.is_stuck().await;
         if is_stuck {
-            error!(shard = group_name(self.machine.shard()), "the log's database has failed amid a write; this node can't go on");
+            error!(shard = group_name(self.machine.shard()), "log database failed during a write; this node must stop");
         }
         is_stuck
     }
 
-    /// A receiver that is done with its snapshot needs the entries behind it.
+    /// After installing a snapshot, its receiver needs the entries that follow it.
     fn must_wait(&self, last_snapshot: Instant) -> bool {
         self.sending.is_any() && clock::monotonic().saturating_duration_since(last_snapshot) < SENDING_MAX
     }
@@ -119,7 +119,7 @@ impl Maintenance {
         has_grown && (is_old || self.log.bytes_after(snapshot_index) >= self.tuning.snapshot_log_bytes)
     }
 
-    /// Has a snapshot built, waits for it, and has the log behind it purged.
+    /// Builds a snapshot, then purges the log that it covers.
     async fn snapshot(&self) {
         let Ok(_turn) = self.turns.acquire().await else { return };
         let applied_index = self.machine.applied_index();
@@ -129,37 +129,38 @@ impl Maintenance {
         let is_built = |metrics: &openraft::RaftMetrics<crate::shard::types::TypeConfig>| {
             metrics.snapshot.is_some_and(|snapshot| snapshot.index >= applied_index)
         };
-        // Where it fails or takes too long, the next round tries again.
+        // After a failure or timeout, a later round retries.
         if self.raft.wait(Some(SNAPSHOT_WAIT)).metrics(is_built, "snapshot").await.is_ok() {
             self.purge().await;
         }
     }
 
-    /// openraft keeps a number of entries; entries can be large, so bytes bound them too.
+    /// openraft limits the retained log by entry count. Entries can be large, so also limit it by size.
     async fn purge(&self) {
         if let Some(upto) = self.last_to_purge(self.tuning.keep_log_bytes) {
-            // It fails only where the group has, which the next round finds out.
+            // Fails only if the group has failed, which the next round detects.
             self.raft.trigger().purge_log(upto).await.ok();
         }
     }
 
-    /// The last entry that a snapshot holds too, and that is not among the newest `keep_bytes`; none where all up to it are purged.
+    /// The last entry that is covered by the snapshot and not among the newest `keep_bytes`. `None` if it is already
+    /// purged.
     fn last_to_purge(&self, keep_bytes: u64) -> Option<u64> {
         let upto = self.log.last_beyond(keep_bytes)?.min(self.snapshot_index()?);
         self.log.purged().is_none_or(|purged| purged.index < upto).then_some(upto)
     }
 
-    /// openraft purges nothing that a replica is being sent. One that answers, and takes entries in more slowly than they are made, would keep all of the log: beyond a
-    /// bound it gets a snapshot instead.
+    /// Switches replicas that lag too far to a snapshot. openraft does not purge entries that it is sending, so a
+    /// responsive but slow replica would otherwise retain the whole log.
     fn give_up_on_laggards(&self) {
-        // While a snapshot is on its way, the log waits for its receiver.
+        // While a snapshot is in transit, the log is kept for its receiver.
         let Some(upto) = self.last_to_purge(self.tuning.lag_log_bytes()).filter(|_| !self.sending.is_any()) else { return };
         let metrics = self.raft.metrics().borrow_watched().clone();
         let replicas = metrics.replication.iter().flatten().filter(|(node, _)| **node != metrics.id);
         for (node, _) in replicas.filter(|(_, matched)| matched.is_none_or(|matched| matched.index < upto)) {
             if self.sending.give_up_on(NodeId(*node)) {
                 let (shard, log_bytes) = (group_name(self.machine.shard()), self.log.kept_bytes());
-                info!(shard, node, log_bytes, "a replica lags too far for the log, and gets a snapshot");
+                info!(shard, node, log_bytes, "replica lags too far behind; sending a snapshot");
             }
         }
     }

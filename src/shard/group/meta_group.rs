@@ -1,4 +1,5 @@
-//! The meta group on this node: a Raft group like a shard's, on the same log, whose commands and state are plugged in as [`Replicated`]. Only its leader proposes.
+//! The metadata group: a Raft group that shares the log database with the shards and replicates a [`Replicated`] state.
+//! Only its leader proposes.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -19,20 +20,19 @@ use crate::shard::state::machine::Applied;
 use crate::shard::state::replicated::{Opaque, Replicated};
 use crate::shard::types::{Data, META_GROUP, Replies};
 
-/// Commands under way at a time.
+/// Maximum number of commands in flight.
 const PROPOSALS_MAX: usize = 256;
 
-/// The group of the cluster itself.
+/// The Raft group that replicates the cluster's metadata.
 pub struct MetaGroup {
     pub(crate) core: RaftGroup,
     leading: watch::Receiver<Option<u64>>,
     applied: watch::Receiver<u64>,
-    places: Semaphore,
+    permits: Semaphore,
     follower: Mutex<Option<AbortHandle>>,
 }
 
 impl MetaGroup {
-    /// Starts it.
     pub(crate) async fn start(replicated: Arc<dyn Replicated>, common: &Arc<Common>) -> Result<MetaGroup, ShardError> {
         let (core, elected) = RaftGroup::open(META_GROUP, (Arc::new(Opaque(replicated)), None), common).await?;
         let (leading_sender, leading) = watch::channel(None);
@@ -41,8 +41,8 @@ impl MetaGroup {
         let follower = tokio::spawn(follow(elected, progress, leading_sender, applied_sender));
         let abort = follower.abort_handle();
         core.run(follower);
-        let places = Semaphore::new(PROPOSALS_MAX);
-        let meta = MetaGroup { core, leading, applied, places, follower: Mutex::new(Some(abort)) };
+        let permits = Semaphore::new(PROPOSALS_MAX);
+        let meta = MetaGroup { core, leading, applied, permits, follower: Mutex::new(Some(abort)) };
         match meta.core.begin(common).await {
             Ok(()) => Ok(meta),
             Err(error) => {
@@ -52,36 +52,36 @@ impl MetaGroup {
         }
     }
 
-    /// Has a command applied by all nodes, and gives this one's reply. Only the leader takes commands.
+    /// Replicates a command and returns this node's reply. Only the leader accepts commands.
     ///
     /// # Errors
     /// [`ProposeError`].
     pub async fn propose(&self, command: Bytes, timeout: Duration) -> Result<Bytes, ProposeError> {
-        let _place = self.places.try_acquire().map_err(|_| ProposeError::Unavailable)?;
+        let _permit = self.permits.try_acquire().map_err(|_| ProposeError::Unavailable)?;
         let write = self.core.raft.client_write(Data::Opaque(command));
         match tokio::time::timeout(timeout, write).await {
             Ok(Ok(response)) => match response.data {
                 Replies::Opaque(reply) => Ok(reply),
-                Replies::None | Replies::Applied(_) => unreachable!("an opaque entry has an opaque reply"),
+                Replies::None | Replies::Applied(_) => unreachable!("an opaque entry yields Replies::Opaque"),
             },
             Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Err(ProposeError::Unavailable),
             Ok(Err(_)) | Err(_) => Err(ProposeError::Unknown),
         }
     }
 
-    /// The leader, if it is known. It may have died since.
+    /// The last known leader. May be stale.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.core.look(|metrics| metrics.current_leader).map(NodeId)
     }
 
-    /// This node leads, and has applied all that came before.
+    /// Whether this node leads and has applied all entries of earlier terms.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.leading.borrow().is_some()
     }
 
-    /// The term in which this node leads, once it has applied an entry of it.
+    /// The term in which this node leads, set once it has applied an entry of that term.
     #[must_use]
     pub fn leading(&self) -> watch::Receiver<Option<u64>> {
         self.leading.clone()
@@ -93,10 +93,10 @@ impl MetaGroup {
         self.applied.clone()
     }
 
-    /// Waits until this node has applied all that was committed before the call. Only the leader can know.
+    /// Waits until this node has applied everything committed before the call. Works only on the leader.
     ///
     /// # Errors
-    /// [`ReadError`], where it does not lead, or no majority says so in time.
+    /// Returns [`ReadError`] if this node is not the leader, or a quorum does not confirm it in time.
     pub async fn linearize(&self, timeout: Duration) -> Result<(), ReadError> {
         let linearized = self.core.raft.ensure_linearizable(ReadPolicy::ReadIndex);
         match tokio::time::timeout(timeout, linearized).await {
@@ -105,13 +105,13 @@ impl MetaGroup {
         }
     }
 
-    /// Its members; none while this node knows of none.
+    /// The members, or `None` if this node knows of none.
     #[must_use]
     pub fn members(&self) -> Option<Members> {
         self.core.members()
     }
 
-    /// See [`super::Shards::add_learner`].
+    /// See [`crate::shard::Shards::add_learner`].
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -119,7 +119,7 @@ impl MetaGroup {
         self.core.add_learner(node, name).await
     }
 
-    /// See [`super::Shards::set_voters`].
+    /// See [`crate::shard::Shards::set_voters`].
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -127,7 +127,7 @@ impl MetaGroup {
         self.core.set_voters(voters).await
     }
 
-    /// See [`super::Shards::remove_learner`].
+    /// See [`crate::shard::Shards::remove_learner`].
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -135,7 +135,7 @@ impl MetaGroup {
         self.core.remove_learner(node).await
     }
 
-    /// See [`super::Shards::transfer`]. A command under way may end as unknown.
+    /// See [`crate::shard::Shards::transfer`]. An in-flight command may end with an unknown result.
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -143,7 +143,7 @@ impl MetaGroup {
         self.core.transfer(to, std::future::ready(None)).await
     }
 
-    /// The group has failed for good; the process must end.
+    /// Whether the group has failed permanently, in which case the process must exit.
     #[must_use]
     pub fn is_failed(&self) -> bool {
         self.core.is_failed()
@@ -161,7 +161,7 @@ impl MetaGroup {
     }
 
     pub(crate) async fn stop(&self, timeout: Duration) {
-        let follower = self.follower.lock().expect("no holder panics").take();
+        let follower = self.follower.lock().expect("lock poisoned").take();
         if let Some(follower) = follower {
             self.core.stop(timeout).await;
             follower.abort();
@@ -169,7 +169,7 @@ impl MetaGroup {
     }
 }
 
-/// Tells what has been applied, and that this node leads only when an entry of its term is among it.
+/// Publishes the applied index, and publishes leadership once an entry of the leader's term is applied.
 async fn follow(
     mut elected: watch::Receiver<Option<u64>>,
     mut progress: watch::Receiver<Applied>,
@@ -185,7 +185,7 @@ async fn follow(
             changed = elected.changed() => changed,
             changed = progress.changed() => changed,
         };
-        // The group is gone.
+        // The group has stopped.
         if changed.is_err() {
             return;
         }

@@ -1,4 +1,8 @@
-//! Group.
+//! The running Raft groups of a node.
+//!
+//! `raft_group::RaftGroup` wraps one openraft instance. `shard_group::Group` adds a shard's ledger, `queue` and
+//! `proposer`; [`meta_group::MetaGroup`] adds the cluster metadata. `read` serves linearizable reads, and `maintenance`
+//! triggers snapshots and detects failures. Start at `proposer` to follow a command.
 
 pub(super) mod shard_group;
 pub(super) mod groups;

@@ -1,4 +1,4 @@
-//! What this node knows of who owns which shard, and the changes of members that the leader of a shard makes.
+//! Ownership queries and membership changes for shards.
 
 use tokio::sync::watch;
 
@@ -11,35 +11,35 @@ use crate::shard::replication::members::Members;
 use crate::shard::shards::Shards;
 
 impl Shards {
-    /// The shards that this node owns, and how fresh that is. Cheap.
+    /// The shards that this node owns, with the age of each one's last quorum acknowledgement. Cheap.
     #[must_use]
     pub fn ownership(&self) -> Vec<Owned> {
         self.groups.iter().filter_map(|group| group.owned()).collect()
     }
 
-    /// Changes whenever this node begins or ceases to own a shard.
+    /// Changes whenever this node gains or loses ownership of a shard.
     #[must_use]
     pub fn ownership_changed(&self) -> watch::Receiver<u64> {
         self.ownership_changed.clone()
     }
 
-    /// The last leader that this node's replica knows of, and its term. It may have died since.
+    /// The last leader known to this node's replica, and its term. May be stale.
     #[must_use]
     pub fn leader_hint(&self, shard: ShardId) -> Option<(NodeId, u64)> {
         let group = self.groups.peek(shard)?;
         group.core.look(|metrics| metrics.current_leader.map(|leader| (NodeId(leader), metrics.current_term)))
     }
 
-    /// The newest term that this node's replica knows of; 0 where there is none.
+    /// The highest term known to this node's replica, or 0 if there is none.
     #[must_use]
     pub fn newest_term(&self, shard: ShardId) -> u64 {
         self.groups.peek(shard).map_or(0, |group| group.core.look(|metrics| metrics.current_term))
     }
 
-    /// Whether this node is the only voter of every group: then there is nobody to wait for.
+    /// Whether this node is the only voter of every group.
     ///
     /// # Errors
-    /// [`ShardError::Raft`], where a group has failed.
+    /// Returns [`ShardError::Raft`] if a group has failed.
     pub async fn is_alone(&self) -> Result<bool, ShardError> {
         for group in self.groups.iter() {
             if !group.core.is_alone().await? {
@@ -49,7 +49,7 @@ impl Shards {
         self.groups.meta.core.is_alone().await
     }
 
-    /// The members of a shard, as this node's replica knows them; none while it knows of none.
+    /// A shard's members as seen by this node's replica, or `None` if it knows of none.
     #[must_use]
     pub fn members(&self, shard: ShardId) -> Option<Members> {
         let group = self.groups.peek(shard)?;
@@ -57,7 +57,7 @@ impl Shards {
         group.core.members().map(|members| Members { users, ..members })
     }
 
-    /// Adds a node that follows the shard's log without a vote. Already a member: nothing to do.
+    /// Adds a non-voting replica. Does nothing if the node is already a member.
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -65,8 +65,8 @@ impl Shards {
         self.groups.shard(shard).ok_or(ChangeError::NoGroup)?.core.add_learner(node, name).await
     }
 
-    /// Makes these nodes the voters of a shard: learners that have caught up, or voters by now. Voters that are not among them leave the group. The leader
-    /// must stay.
+    /// Replaces a shard's voters. Each must be a current voter or a caught-up learner, and the leader must be included.
+    /// Other voters leave the group.
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -74,7 +74,7 @@ impl Shards {
         self.groups.shard(shard).ok_or(ChangeError::NoGroup)?.core.set_voters(voters).await
     }
 
-    /// Takes a learner out of a shard. No member any more: nothing to do.
+    /// Removes a learner. Does nothing if the node is not a member.
     ///
     /// # Errors
     /// [`ChangeError`].
@@ -82,8 +82,8 @@ impl Shards {
         self.groups.shard(shard).ok_or(ChangeError::NoGroup)?.core.remove_learner(node).await
     }
 
-    /// Has another voter lead a shard, and waits until it does: one that has answered lately and has nearly everything. Takes some ms; where the voter does not
-    /// take the lead in time, this node runs for it again.
+    /// Transfers a shard's leadership and waits for the result, normally a few ms. The target must be a responsive
+    /// voter that is nearly caught up. If it does not take over in time, this node starts an election.
     ///
     /// # Errors
     /// [`ChangeError`].

@@ -1,6 +1,8 @@
-//! The one task that proposes a shard's commands: it makes entries of what waits, keeps a few of them in flight, and hands their results on in order.
-//! It proposes nothing in a term before that term's `Takeover` is applied; and it proposes `Advance` when something is due. It alone says to the actors when this
-//! node begins and ceases to own the shard.
+//! The task that proposes a shard's commands.
+//!
+//! It batches queued commands into entries, keeps a few entries in flight and returns their results in order. In each
+//! term, it proposes nothing else until that term's `Takeover` is applied. It proposes `Advance` when a ledger timer is
+//! due. It is the only source of ownership notifications for the actors.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,21 +32,23 @@ use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
 use crate::shard::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
 
-/// Right after an election a leader may refuse for a few ms.
+/// A newly elected leader may reject writes for a few ms.
 const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
 const TAKEOVER_RETRY_MAX: Duration = Duration::from_millis(250);
 /// The pause after an `Advance` that was not applied.
 const ADVANCE_PAUSE: Duration = Duration::from_millis(100);
-/// Where the outcomes of a new shard begin to count. Cursors have a number for each shard, so it is small; those of a restored one are far beyond.
+/// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
+/// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
 /// Log index of the earliest possible command. The initial membership and the first leader's blank entry precede it.
 const FIRST_COMMAND_INDEX: u64 = 2;
-/// For so long after all members have a new version, a shard that needs nothing of it can still go back to the one before.
-const UPGRADE_REST: Duration = Duration::from_secs(600);
-/// A sleep until something is due is no longer than that: the clock may jump meanwhile.
+/// Time between all members supporting a new rule version and the automatic upgrade. Until then, a rollback is possible
+/// unless a command needs the new rules.
+const UPGRADE_DELAY: Duration = Duration::from_secs(600);
+/// Maximum sleep while waiting for a timer, because the wall clock may jump.
 const DUE_SLEEP_MAX: Duration = Duration::from_secs(10);
 
-/// What a proposer works with.
+/// The dependencies of a [`Proposer`].
 pub struct ProposerParts {
     pub shard: ShardId,
     pub raft: Raft,
@@ -52,26 +56,26 @@ pub struct ProposerParts {
     pub machine: Arc<MachineShared>,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
-    pub reserve: Deferral,
+    pub deferral: Deferral,
     pub effects: Arc<dyn CarryOut>,
     pub peers: Arc<dyn Peers>,
     pub settings: Settings,
     pub tuning: Tuning,
     /// The term in which this node leads, if it does.
     pub leading: watch::Receiver<Option<u64>>,
-    /// How this node owns the shard, if it does.
+    /// Set while this node owns the shard.
     pub serving: watch::Sender<Option<Leadership>>,
-    /// Changes whenever this node begins or ceases to own some shard.
+    /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
-    /// Asks to hold back what comes.
+    /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
 
-/// This node owns the shard.
+/// A period in which this node owns the shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Leadership {
     pub term: u64,
-    /// When the takeover was proposed, in monotonic ms: a majority stood behind this node then, or later.
+    /// Monotonic time at which the takeover was proposed. A quorum acknowledged this node at or after that time.
     pub proposed_ms: u64,
 }
 
@@ -82,49 +86,51 @@ pub struct Proposer {
     stamper: Stamper,
     jumps: ClockJumps,
     in_flight: InFlight,
-    /// Entries that were ever proposed.
+    /// Total number of proposed entries.
     entry_count: u64,
     is_advance_in_flight: bool,
-    /// Time passes no earlier, unless a reader asks for it.
+    /// Earliest time for the next `Advance`, unless a reader requests one.
     advance_not_before: Instant,
     holding: Option<Hold>,
-    /// The version of the ledger's rules, as far as that is applied.
+    /// The applied rule version of the ledger.
     version: Version,
-    /// They are to go up. Until that is applied, each entry says so ahead of what is waiting: one that is refused takes its word along.
+    /// An upgrade is pending. Until it is applied, every entry repeats the `Upgrade` before its queued commands,
+    /// because any single entry may be rejected.
     is_upgrading: bool,
-    /// Before that goes up by itself.
-    rest: UpgradeDelay,
-    /// It was the owner before.
+    upgrade_delay: UpgradeDelay,
+    /// This node has owned the shard before.
     has_served: bool,
 }
 
-/// How often the wall clock has jumped ahead, and up to which jump all leases have begun anew. Until they have, each entry begins with that: it may be the first that is
-/// applied, and a lease is a span of real time, whatever the clock does (G6).
+/// Counts forward jumps of the wall clock, and the jumps for which leases have been renewed.
+///
+/// A lease must last its full duration in real time, whatever the clock does (guarantee G6). Until a renewal is
+/// applied, every entry starts with `RenewLeases`, because any of them may be the first to be applied.
 #[derive(Clone, Copy, Debug, Default)]
 struct ClockJumps {
     seen: u64,
     renewed: u64,
 }
 
-/// Since when the owner of a shard has seen that all members know newer rules than the ledger's.
+/// The time at which the owner first saw that all members support a newer rule version than the ledger's.
 #[derive(Clone, Copy, Debug, Default)]
 struct UpgradeDelay(Option<Instant>);
 
 impl UpgradeDelay {
-    /// Whether that is so for long enough that nobody is likely to go back any more.
+    /// Whether all members have supported the newer version for long enough that a rollback is unlikely.
     fn is_over(&mut self, (version, known_to_all): (Version, Version), now: Instant) -> bool {
         self.0 = self.0.or(Some(now)).filter(|_| known_to_all > version);
-        self.0.is_some_and(|since| now.saturating_duration_since(since) >= UPGRADE_REST)
+        self.0.is_some_and(|since| now.saturating_duration_since(since) >= UPGRADE_DELAY)
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// Another node leads, or none: commands are refused.
+    /// This node is not the leader. Commands are rejected.
     Following,
-    /// This node leads, and is to propose its takeover after `delay`: commands wait.
+    /// This node leads and will propose its takeover after `delay`. Commands wait.
     Elected { term: u64, delay: Duration },
-    /// The takeover is proposed, after `delay`: commands wait.
+    /// The takeover is in flight. `delay` is the current retry backoff. Commands wait.
     TakingOver { term: u64, delay: Duration, proposed_ms: u64 },
     /// Commands are proposed.
     Serving { term: u64 },
@@ -135,7 +141,7 @@ enum Event {
     Leading(Option<u64>),
     /// There may be something to propose, or an entry is overdue.
     Ready,
-    /// The time that [`Proposer::until_something_is_to_do`] told is over.
+    /// The sleep computed by [`Proposer::until_something_is_to_do`] has elapsed.
     Slept,
     Hold(Hold),
     Released,
@@ -158,19 +164,19 @@ impl Proposer {
             holding: None,
             version: Version::RELEASED,
             is_upgrading: false,
-            rest: UpgradeDelay::default(),
+            upgrade_delay: UpgradeDelay::default(),
             has_served: false,
         }
     }
 
-    /// Runs until `stop` is dropped or sent to; then refuses what waits, and hands on what is still in flight.
+    /// Runs until `stop` is signalled or dropped, then rejects queued commands and completes those in flight.
     pub async fn run(mut self, mut stop: oneshot::Receiver<()>) {
         let term = *self.parts.leading.borrow_and_update();
         self.lead(term);
         loop {
             self.propose_what_waits().await;
             self.tell_held();
-            self.call_reserve();
+            self.update_deferral();
             match self.next_event(&mut stop).await {
                 Event::Finished(result) => self.finish(result),
                 Event::Leading(term) => self.lead(term),
@@ -184,7 +190,7 @@ impl Proposer {
         self.leave();
         self.stage = Stage::Following;
         self.parts.queue.close();
-        self.parts.reserve.call();
+        self.parts.deferral.suspend();
         while self.in_flight.len() > 0 {
             let result = self.in_flight.result().await;
             self.finish(result);
@@ -192,14 +198,14 @@ impl Proposer {
     }
 
     async fn next_event(&mut self, stop: &mut oneshot::Receiver<()>) -> Event {
-        let has_room = self.has_room();
+        let has_capacity = self.has_capacity();
         let wakes_for_commands = match self.stage {
             Stage::Following => true,
-            Stage::Serving { .. } => has_room,
+            Stage::Serving { .. } => has_capacity,
             Stage::Elected { .. } | Stage::TakingOver { .. } => false,
         };
         let sleep = self.until_something_is_to_do();
-        let overdue_at = self.in_flight.overdue_at().filter(|_| self.parts.reserve.can_be_called());
+        let overdue_at = self.in_flight.overdue_at().filter(|_| self.parts.deferral.can_suspend());
         let held_until = self.parts.queue.held_until().filter(|_| wakes_for_commands);
         tokio::select! {
             biased;
@@ -218,11 +224,11 @@ impl Proposer {
         }
     }
 
-    /// How long until a takeover is to be tried again, or something is due.
+    /// The time until the next takeover attempt or ledger timer.
     fn until_something_is_to_do(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { delay, .. } => Some(delay),
-            Stage::Serving { .. } if self.has_room() && !self.is_advance_in_flight => {
+            Stage::Serving { .. } if self.has_capacity() && !self.is_advance_in_flight => {
                 let due = self.parts.ledger.next_due()?;
                 let pause = self.advance_not_before.saturating_duration_since(clock::monotonic());
                 Some(Duration::from_millis(due.since(self.stamper.stamp()).0).min(DUE_SLEEP_MAX).max(pause))
@@ -231,24 +237,26 @@ impl Proposer {
         }
     }
 
-    /// Only a full entry follows one that is in flight. Another could not leave before that one is answered, and it is entries that cost, not commands.
-    fn has_room(&self) -> bool {
+    /// Only a full entry may follow one that is in flight. A partial entry could not be sent before the previous
+    /// response arrives anyway, and the cost of a commit is per entry, not per command.
+    fn has_capacity(&self) -> bool {
         let Tuning { entries_in_flight_max, entry_commands_max, entry_bytes_max, .. } = self.parts.tuning;
         let may_follow = || self.in_flight.len() < entries_in_flight_max && self.parts.queue.fills(entry_commands_max, entry_bytes_max);
         self.holding.is_none() && (self.in_flight.len() == 0 || may_follow())
     }
 
-    /// All followers get their entries at once while one is overdue, and while the lead is handed over: the successor must have all of them.
-    fn call_reserve(&self) {
+    /// Suspends deferral while a commit is overdue, and during a leadership transfer, whose successor needs every
+    /// entry.
+    fn update_deferral(&self) {
         let is_overdue = self.in_flight.overdue_at().is_some_and(|at| at <= clock::monotonic());
         if is_overdue || self.holding.is_some() {
-            self.parts.reserve.call();
+            self.parts.deferral.suspend();
         } else {
-            self.parts.reserve.stand_down();
+            self.parts.deferral.resume();
         }
     }
 
-    /// Tells who asked to hold that nothing is in flight.
+    /// Notifies the requester of a hold once nothing is in flight.
     fn tell_held(&mut self) {
         if self.in_flight.len() == 0
             && let Some(hold) = &mut self.holding
@@ -257,7 +265,7 @@ impl Proposer {
         }
     }
 
-    /// This node ceases to own the shard.
+    /// Gives up ownership of the shard.
     fn leave(&mut self) {
         if let Stage::Serving { term } = self.stage {
             self.parts.serving.send_replace(None);
@@ -281,7 +289,8 @@ impl Proposer {
 
     async fn take_over_if_elected(&mut self) {
         let Stage::Elected { term, delay } = self.stage else { return };
-        // Until this node's clock has been compared with the others', it may be off, and what it stamps can't be taken back.
+        // Wait until this node's clock has been compared with the others. A wrong timestamp in the log cannot be
+        // undone.
         if !clock::is_agreed() {
             self.stage = Stage::Elected { term, delay: delay.max(TAKEOVER_RETRY_FIRST) };
             return;
@@ -295,8 +304,9 @@ impl Proposer {
         }
         self.stage = Stage::TakingOver { term, delay, proposed_ms: clock::monotonic_ms() };
         self.stamper.go_on_from(self.parts.ledger.time());
-        // All connections, those of this node too, get a lease and report in again.
-        // A new shard begins with the newest rules that all members know; another one goes on with its own, and is raised when it serves.
+        // The takeover gives every connection, including local ones, a lease within which to attach again. A new shard
+        // starts at the newest rule version that all members support. An existing shard keeps its version and is
+        // upgraded while serving.
         let own = self.parts.ledger.read(|ledger| ledger.settings().version);
         let version = if is_new { self.parts.peers.version() } else { own };
         let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
@@ -324,21 +334,21 @@ impl Proposer {
     async fn propose_what_waits(&mut self) {
         match self.stage {
             Stage::Following => self.parts.queue.refuse_all(),
-            // It takes too long to let anybody wait for it.
+            // The takeover keeps failing, so stop making callers wait for it.
             Stage::Elected { delay, .. } if delay >= TAKEOVER_RETRY_MAX => self.parts.queue.refuse_all(),
             Stage::Elected { .. } | Stage::TakingOver { .. } => {}
-            Stage::Serving { term } => while self.has_room() && self.propose_one(term).await {},
+            Stage::Serving { term } => while self.has_capacity() && self.propose_one(term).await {},
         }
     }
 
-    /// The time of the next entry.
+    /// Returns the timestamp for the next entry.
     fn stamp(&mut self) -> LedgerTime {
         let at = self.stamper.stamp();
         self.jumps.seen += u64::from(self.stamper.take_jump());
         at
     }
 
-    /// Proposes one entry of what waits; false when nothing does, or it is held back.
+    /// Proposes one entry. Returns `false` if there is nothing to propose or the commit delay has not elapsed.
     async fn propose_one(&mut self, term: u64) -> bool {
         let at = self.stamp();
         let advance = self.take_advance(at);
@@ -352,10 +362,10 @@ impl Proposer {
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
         let count = waiting.len() + [advance.is_some(), renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
-        // Exactly: the log keeps the commands as they lie here, and most entries have few.
+        // Allocate exactly: the log keeps this vector, and most entries have few commands.
         let (mut commands, mut answers) = (Vec::with_capacity(count), Vec::with_capacity(count));
         if renews {
-            // Only ahead of something else. By itself it is of no use, and a leader that has lost its majority would be refused, and try again, without a pause.
+            // Never proposed alone. That would be useless, and a leader without a quorum would retry it in a busy loop.
             commands.push(Command::RenewLeases);
             answers.push(Waiter::RenewLeases { jump: self.jumps.seen });
         }
@@ -368,7 +378,7 @@ impl Proposer {
             commands.push(Command::Upgrade { settings: Settings { version, ..self.parts.settings.clone() } });
             answers.push(Waiter::Upgrade { version });
         }
-        // An entry is applied as a whole: what comes behind the upgrade meets the new rules.
+        // An entry is applied atomically, so the commands after the upgrade run under the new rules.
         let version = upgrade.unwrap_or(self.version);
         for queued in waiting {
             let Some(command) = queued.command.for_version(version) else {
@@ -385,35 +395,37 @@ impl Proposer {
         true
     }
 
-    /// The version to which the next entry raises the ledger's rules, if it does: when something needs it, or when nobody is likely to go back any more; once all members know it.
+    /// Returns the rule version to which the next entry upgrades the ledger, if any. An upgrade requires that all
+    /// members support the version, and that a command needs it or the upgrade delay is over.
     fn upgrade_for(&mut self, waiting: &[Queued]) -> Option<Version> {
         let version = self.version;
         if version >= Version::NEWEST {
             return None;
         }
         let newest = self.parts.peers.version();
-        let has_rested = self.rest.is_over((version, newest), clock::monotonic());
+        let is_delay_over = self.upgrade_delay.is_over((version, newest), clock::monotonic());
         if newest <= version {
             self.is_upgrading = false;
             return None;
         }
-        // That a hello waited, and when its token was made, is only worth knowing.
-        let is_worth_knowing =
+        // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
+        // upgrade.
+        let is_optional =
             |command: &Command| matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. });
-        let is_needed = |command: &Command| command.version() > version && !is_worth_knowing(command);
-        self.is_upgrading |= has_rested || waiting.iter().any(|queued| is_needed(&queued.command));
+        let is_needed = |command: &Command| command.version() > version && !is_optional(command);
+        self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| is_needed(&queued.command));
         self.is_upgrading.then_some(newest)
     }
 
-    /// Entries that were on their way at the same time say it again, which changes nothing.
+    /// Idempotent, because several in-flight entries may carry the same upgrade.
     fn note_upgrade(&mut self, version: Version) {
         if version > self.version {
             (self.version, self.is_upgrading) = (version, false);
-            info!(shard = self.parts.shard.0, version = version.0, "the ledger goes by newer rules from now on");
+            info!(shard = self.parts.shard.0, version = version.0, "ledger rule version upgraded");
         }
     }
 
-    /// Whether an `Advance` is to be proposed, and who waits for it.
+    /// Returns the waiting readers, possibly none, if an `Advance` should be proposed.
     fn take_advance(&mut self, now: LedgerTime) -> Option<Vec<oneshot::Sender<()>>> {
         if self.is_advance_in_flight {
             return None;
@@ -429,20 +441,20 @@ impl Proposer {
             self.guess(&batch, &mut answers);
         }
         let (responder, result) = ProgressResponder::<TypeConfig, WriteResult>::complete_only();
-        // Bound to the term, so that nothing gets into a later one before that one's takeover.
+        // Bind the write to this term, so that it cannot enter a later term ahead of that term's takeover.
         let write = self.parts.raft.write(Data::Commands(batch)).with_leader(CommittedLeader::new(term)).responder(responder);
         if let Err(error) = write.await {
-            // The responder is gone with it, which ends the entry in flight.
+            // The responder was dropped, which fails the in-flight entry.
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");
         }
         self.in_flight.push(result, answers);
         self.entry_count += 1;
         if self.entry_count.is_multiple_of(HELD_ENTRIES_MAX) {
-            self.parts.reserve.flush();
+            self.parts.deferral.flush();
         }
     }
 
-    /// A deliberate bug: does as if the entry were committed already.
+    /// A deliberate bug for mutation tests: treats the entry as already committed.
     fn guess(&self, batch: &Batch, answers: &mut [Waiter]) {
         let mut ledger = self.parts.ledger.read(crate::ledger::Ledger::clone);
         for (command, answer) in batch.commands.iter().zip(answers) {
@@ -460,18 +472,18 @@ impl Proposer {
             match (note, self.stage) {
                 (Note::Advanced { effects, readers }, stage) => {
                     self.is_advance_in_flight = false;
-                    // Of an earlier reign they are void: who has lost the shard has lost its connections.
+                    // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {
                         self.carry_out(effects);
                         for reader in readers {
-                            // It may have gone.
+                            // The reader may have timed out.
                             reader.send(()).ok();
                         }
                     }
                 }
                 (Note::NotAdvanced, _) => {
                     self.is_advance_in_flight = false;
-                    // A leader that has lost its majority is refused at once, and may be for a while.
+                    // Back off: a leader without a quorum rejects writes immediately, possibly for a long time.
                     self.advance_not_before = clock::monotonic() + ADVANCE_PAUSE;
                 }
                 (Note::LeasesRenewed { jump, effects }, stage) => {
@@ -499,21 +511,21 @@ impl Proposer {
         }
     }
 
-    fn serve(&mut self, reign: Leadership, effects: Vec<Effect>) {
-        let (shard, term) = (self.parts.shard, reign.term);
+    fn serve(&mut self, leadership: Leadership, effects: Vec<Effect>) {
+        let (shard, term) = (self.parts.shard, leadership.term);
         self.stage = Stage::Serving { term };
-        // Another owner may have seen an older member meanwhile.
+        // Another owner may have changed the version, or seen an older member, since this node last served.
         self.version = self.parts.ledger.read(|ledger| ledger.settings().version);
-        (self.is_upgrading, self.rest) = (false, UpgradeDelay::default());
-        // A takeover renews all leases, and nothing was stamped after it.
+        (self.is_upgrading, self.upgrade_delay) = (false, UpgradeDelay::default());
+        // A takeover renews all leases, and nothing has been timestamped since.
         self.jumps.renewed = self.jumps.seen;
-        // All that earlier leaders stamped is applied now.
+        // All entries from earlier leaders are now applied.
         self.stamper.go_on_from(self.parts.ledger.time());
         self.parts.effects.owned(shard, term);
         self.carry_out(effects);
-        self.parts.serving.send_replace(Some(reign));
+        self.parts.serving.send_replace(Some(leadership));
         self.tell_ownership();
-        // At the start all shards are owned within a moment, which one line says for all of them.
+        // At startup all shards become owned together, and one summary line covers them.
         if std::mem::replace(&mut self.has_served, true) {
             info!(shard = shard.0, term, "shard owned again");
         } else {
@@ -522,7 +534,7 @@ impl Proposer {
     }
 }
 
-/// Waits for a moment; for ever, where there is none.
+/// Sleeps until `moment`, or forever if it is `None`.
 async fn until(moment: Option<Instant>) {
     match moment {
         Some(moment) => tokio::time::sleep(moment.saturating_duration_since(clock::monotonic())).await,
@@ -541,14 +553,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_way_back_is_open_for_a_while_from_the_last_upgrade_of_a_member_on() {
+    fn upgrade_delay_starts_when_all_members_are_upgraded() {
         let start = clock::monotonic();
-        let (mut rest, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
-        let mut is_over = |known_to_all, minutes: u32| rest.is_over((Version::THIRD, known_to_all), start + minutes * minute);
-        // This node owns the shard for long when the last member is upgraded.
+        let (mut upgrade_delay, minute) = (UpgradeDelay::default(), Duration::from_secs(60));
+        let mut is_over = |known_to_all, minutes: u32| upgrade_delay.is_over((Version::THIRD, known_to_all), start + minutes * minute);
+        // This node has owned the shard for a long time when the last member is upgraded.
         assert!(!is_over(Version::THIRD, 0) && !is_over(Version::THIRD, 60));
         assert!(!is_over(Version::FOURTH, 61) && !is_over(Version::FOURTH, 70) && is_over(Version::FOURTH, 71));
-        // One has gone back.
+        // One member is rolled back.
         assert!(!is_over(Version::RELEASED, 72) && !is_over(Version::FOURTH, 73) && !is_over(Version::FOURTH, 82));
         assert!(is_over(Version::FOURTH, 83));
     }

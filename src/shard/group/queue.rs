@@ -1,6 +1,7 @@
-//! The commands that wait for one shard, bounded by number and by bytes. What finds it full is refused at once, and never queued elsewhere.
+//! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately.
 //!
-//! With a commit delay, publishes and acks are held back until a moment that all shards of the node have in common: then they share entries, messages and a sync.
+//! With a commit delay, publishes and acks wait until a deadline common to all shards of the node, so that they share
+//! entries, messages and a sync.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -15,22 +16,22 @@ use crate::ports::{Done, ProposeError};
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 
-/// A command and whom to tell.
+/// A command and its completion callback.
 pub struct Queued {
     pub command: Command,
     pub done: Done,
     bytes: u64,
 }
 
-/// One shard's queue: many put in, its proposer takes out.
+/// A queue with many producers and one consumer, the shard's proposer.
 pub struct Queue {
     waiting: Mutex<Waiting>,
-    /// Told when there is something to do for the proposer.
+    /// Wakes the proposer.
     ready: Notify,
     commands_max: usize,
     bytes_max: u64,
     delay_ms: u64,
-    /// So many commands, or bytes of them, are not held back: they fill an entry or half of the queue, or may be all that an actor can propose.
+    /// The count and size that end the commit delay early: a full entry, half the queue, or an actor's in-flight limit.
     enough: (usize, u64),
 }
 
@@ -38,9 +39,9 @@ pub struct Queue {
 struct Waiting {
     commands: VecDeque<Queued>,
     bytes: u64,
-    /// Until when the commands are held back. Those that come later go with the first, and don't prolong its wait.
+    /// The end of the commit delay. The first command sets it, and later ones do not extend it.
     held_until: Option<Instant>,
-    /// Readers that wait until what is due has been done.
+    /// Readers waiting for an `Advance`.
     readers: Vec<oneshot::Sender<()>>,
     is_closed: bool,
 }
@@ -53,12 +54,12 @@ impl Queue {
         Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms: tuning.commit_delay_ms, enough }
     }
 
-    /// Queues a command, or refuses it before it returns.
+    /// Queues a command, or calls `done` with an error before returning.
     pub fn push(&self, command: Command, done: Done) {
         let (bytes, is_urgent) = (command_bytes(&command), !may_wait(&command));
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;
-        // A command above the bound by itself passes an empty queue: it could never be sent otherwise.
+        // An empty queue accepts an oversized command, which could otherwise never be sent.
         if waiting.is_closed || (is_full && !waiting.commands.is_empty()) {
             drop(waiting);
             done(Err(ProposeError::Unavailable));
@@ -78,13 +79,14 @@ impl Queue {
         }
     }
 
-    /// Until when the commands that wait are held back, which may be past; none where none are. Whatever else makes an entry takes them along.
+    /// The end of the commit delay, possibly in the past, or `None` if no command is delayed. An entry that is proposed
+    /// for another reason includes the delayed commands.
     pub fn held_until(&self) -> Option<Instant> {
         let waiting = self.waiting();
         waiting.held_until.filter(|_| !waiting.commands.is_empty())
     }
 
-    /// Asks for an `Advance`; the answer comes when it is applied, and the sender is dropped where that fails.
+    /// Requests an `Advance`. The receiver completes when it is applied, and gets an error if it fails.
     pub fn request_advance(&self) -> oneshot::Receiver<()> {
         let (done, is_done) = oneshot::channel();
         let mut waiting = self.waiting();
@@ -96,12 +98,12 @@ impl Queue {
         is_done
     }
 
-    /// The readers that wait for an `Advance`.
+    /// Takes the readers that are waiting for an `Advance`.
     pub fn take_readers(&self) -> Vec<oneshot::Sender<()>> {
         mem::take(&mut self.waiting().readers)
     }
 
-    /// The oldest commands, as many as make one entry.
+    /// Takes the oldest commands, as many as fit in one entry.
     pub fn take(&self, commands_max: usize, bytes_max: u64) -> Vec<Queued> {
         let mut waiting = self.waiting();
         let mut count = 0;
@@ -118,13 +120,13 @@ impl Queue {
         waiting.commands.drain(..count).collect()
     }
 
-    /// Whether what waits would fill an entry.
+    /// Whether the queued commands would fill an entry.
     pub fn fills(&self, commands_max: usize, bytes_max: u64) -> bool {
         let waiting = self.waiting();
         waiting.commands.len() >= commands_max || waiting.bytes >= bytes_max
     }
 
-    /// Refuses all that wait.
+    /// Rejects all queued commands and readers.
     pub fn refuse_all(&self) {
         let refused = {
             let mut waiting = self.waiting();
@@ -135,29 +137,29 @@ impl Queue {
         refused.into_iter().for_each(|queued| (queued.done)(Err(ProposeError::Unavailable)));
     }
 
-    /// Refuses all that wait, and all that come.
+    /// Rejects all queued and future commands.
     pub fn close(&self) {
         self.waiting().is_closed = true;
         self.refuse_all();
     }
 
-    /// Waits until something was put in since the queue was last found empty, or what was held back is to go early.
+    /// Waits until the queue becomes non-empty, a reader arrives or the commit delay ends early.
     pub async fn ready(&self) {
         self.ready.notified().await;
     }
 
-    /// How many wait.
     pub fn len(&self) -> usize {
         self.waiting().commands.len()
     }
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().expect("no holder panics")
+        self.waiting.lock().expect("lock poisoned")
     }
 }
 
-/// Whether a command may be held back: those that come in numbers, each by itself. Of merges, webhooks, campaigns and the acks that follow a merge, one command waits
-/// for the other, some against a deadline; and hellos and goodbyes decide leases.
+/// Whether the commit delay applies to a command. It applies only to frequent, independent commands. Merges, webhooks,
+/// campaigns and the acks after a merge run as sequences of commands, some with a deadline. Attach and detach affect
+/// leases.
 fn may_wait(command: &Command) -> bool {
     match command {
         Command::Publish { .. } => true,
@@ -187,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_finds_the_queue_full_is_refused_before_the_call_returns() {
+    fn full_queue_rejects_synchronously() {
         let queue = Queue::new(&Tuning { queue_commands_max: 3, ..Tuning::default() });
         let refused = Arc::new(AtomicUsize::new(0));
         for _ in 0..5 {
@@ -200,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_bound_the_queue_and_the_entries() {
+    fn byte_limits_apply_to_queue_and_entries() {
         let bytes = command_bytes(&forget("u"));
         let queue = Queue::new(&Tuning { queue_bytes_max: 3 * bytes, ..Tuning::default() });
         let refused = Arc::new(AtomicUsize::new(0));
@@ -209,7 +211,7 @@ mod tests {
         }
         assert_eq!((queue.len(), refused.load(Ordering::SeqCst)), (3, 1));
         assert_eq!(queue.take(256, 2 * bytes).len(), 2);
-        assert_eq!(queue.take(256, bytes - 1).len(), 1, "one command makes an entry however large it is");
+        assert_eq!(queue.take(256, bytes - 1).len(), 1, "an oversized command gets its own entry");
         assert_eq!(queue.take(256, u64::MAX).len(), 0);
         assert_eq!(queue.waiting().bytes, 0);
     }

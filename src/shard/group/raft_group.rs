@@ -1,4 +1,4 @@
-//! One Raft group on this node, whatever it replicates: opens what it keeps, runs openraft on it, notices when it has failed, ends it.
+//! The lifecycle of one Raft group, independent of the state that it replicates: open, run, detect failure, stop.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -36,12 +36,12 @@ use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 
-/// What all groups of a node are started with.
+/// Configuration and resources shared by all groups of a node.
 pub struct Common {
     pub config: ShardsConfig,
     pub raft: Arc<Config>,
     pub me: NodeId,
-    /// Groups that are empty are made groups of this one node.
+    /// Initialize empty groups with this node as their only member.
     pub is_founding: bool,
     pub disk: Option<LogDisk>,
     pub peers: Arc<dyn Peers>,
@@ -52,7 +52,7 @@ pub struct Common {
     pub refused: Arc<LogThrottle>,
 }
 
-/// A group that is opened.
+/// One openraft instance with its log, state machine and snapshots.
 pub struct RaftGroup {
     pub id: ShardId,
     pub me: NodeId,
@@ -61,9 +61,9 @@ pub struct RaftGroup {
     pub log: Arc<LogShared>,
     pub snapshots: Arc<SnapshotStore>,
     pub guard: Arc<RejoinGuard>,
-    pub reserve: Deferral,
+    pub deferral: Deferral,
     pub tuning: Tuning,
-    /// Held over a change of the membership and over a transfer: one at a time.
+    /// Serializes membership changes and leadership transfers.
     pub changing: tokio::sync::Mutex<()>,
     sending: Sending,
     snapshot_turns: Arc<Semaphore>,
@@ -71,13 +71,13 @@ pub struct RaftGroup {
     running: Mutex<Option<Running>>,
 }
 
-/// What has to be ended.
+/// Background tasks to stop with the group.
 struct Running {
     maintenance: Option<JoinHandle<()>>,
     leader_watch: WatchChangeHandle<TypeConfig>,
 }
 
-/// openraft's settings; see the notes on each in the design.
+/// Builds the openraft configuration.
 pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
     let config = Config {
         cluster_name: "engage".to_owned(),
@@ -88,26 +88,28 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
         enable_pre_vote: Some(true),
         quorum_loss_probe_interval: Some(3 * tuning.election_max_ms),
         enable_leader_restore: Some(false),
-        // Of at most 64 KiB each and one command: so an append stays well below the largest frame of a link.
+        // Each entry is at most 64 KiB plus one command, so an append stays well below a link's frame limit.
         max_payload_entries: 64,
         max_append_entries: Some(4096),
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: tuning.keep_log_entries,
         purge_batch_size: 256,
         replication_lag_threshold: 256,
-        // For the last step, in which the receiver reads all of it; the chunks have a timeout of their own.
+        // Covers the final step, in which the receiver reads the whole snapshot. Chunks have their own timeout.
         install_snapshot_timeout: tuning.install_timeout_ms,
         api_channel_size: Some(4096),
         ..Config::default()
     };
-    // Every second tick of openraft, which skips those that it has missed: a heartbeat is then as late as openraft reckons with, by one of its ticks.
-    runtime::meet_every(Duration::from_millis(tuning.heartbeat_ms * 13 / 32));
+    // Align to every second openraft tick. openraft skips missed ticks, so a heartbeat is at most one tick late, which
+    // it already allows for.
+    runtime::align_ticks(Duration::from_millis(tuning.heartbeat_ms * 13 / 32));
     config.validate().map(Arc::new).map_err(|error| ShardError::Config(error.to_string()))
 }
 
 impl RaftGroup {
-    /// Opens a group with an empty `content`; in memory, all that it may know already is what it voted. Nothing runs before [`RaftGroup::run`]. The receiver
-    /// tells in which term this node leads, if it does.
+    /// Opens a group and loads its snapshot into the empty `content`. An in-memory group starts empty, apart from the
+    /// state in `emptied`. Nothing runs until [`RaftGroup::run`]. The returned receiver holds the term in which this
+    /// node leads, if any.
     pub async fn open(
         id: ShardId,
         (content, emptied): (Arc<dyn Content>, Option<Emptied>),
@@ -123,20 +125,20 @@ impl RaftGroup {
         }
         let log_shared = log.shared();
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
-        let (sending, reserve) = (Sending::default(), Deferral::new(log.shared()));
+        let (sending, deferral) = (Sending::default(), Deferral::new(log.shared()));
         let network = Network {
             group: id,
             peers: common.peers.clone(),
             sending: sending.clone(),
-            reserve: reserve.clone(),
+            deferral: deferral.clone(),
             refused: common.refused.clone(),
         };
         let raft = Raft::build(common.me.0, common.raft.clone(), network, log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
         let guard = Arc::new(guard);
-        // Until it has applied how it became a member again, it must not lead.
-        raft.runtime_config().elect(guard.far().is_none());
-        // Watched before the group runs, so that no election is missed.
+        // A wiped replica must not lead until it has applied the change that added it again.
+        raft.runtime_config().elect(guard.left_at().is_none());
+        // Subscribe before the group runs, so that no election is missed.
         let (leader_watch, leading) = watch_leadership(id, &raft);
         let group = RaftGroup {
             id,
@@ -146,7 +148,7 @@ impl RaftGroup {
             log: log_shared,
             snapshots,
             guard,
-            reserve,
+            deferral,
             tuning: common.config.tuning.clone(),
             changing: tokio::sync::Mutex::new(()),
             sending,
@@ -157,7 +159,7 @@ impl RaftGroup {
         Ok((group, leading))
     }
 
-    /// Starts it; it has failed when `part`, which works with it, ends.
+    /// Starts the group. It counts as failed if its companion task `part` exits.
     pub fn run(&self, part: JoinHandle<()>) {
         self.raft.run();
         let maintenance = Maintenance {
@@ -171,13 +173,13 @@ impl RaftGroup {
             part,
             is_failed: self.is_failed.clone(),
         };
-        if let Some(running) = &mut *self.running.lock().expect("no holder panics") {
+        if let Some(running) = &mut *self.running.lock().expect("lock poisoned") {
             running.maintenance = Some(tokio::spawn(maintenance.run()));
         }
     }
 
-    /// Makes a group of one of an empty store, if this node founds a cluster. And where this node is the only voter, there is nobody to wait for before an
-    /// election.
+    /// Initializes an empty group on a bootstrap node. If this node is the only voter, starts an election without
+    /// waiting for the timeout.
     pub async fn begin(&self, common: &Common) -> Result<(), ShardError> {
         let failed = |reason: String| ShardError::Raft { shard: self.id, reason };
         let is_empty = !self.raft.is_initialized().await.map_err(|error| failed(error.to_string()))?;
@@ -185,7 +187,7 @@ impl RaftGroup {
             let members = BTreeMap::from([(self.me.0, Node { name: common.config.node_name.clone() })]);
             return self.raft.initialize(members).await.map_err(|error| failed(error.to_string()));
         }
-        if self.guard.far().is_none() && self.is_alone().await? {
+        if self.guard.left_at().is_none() && self.is_alone().await? {
             self.raft.trigger().elect(false).await.map_err(|error| failed(error.to_string()))?;
         }
         Ok(())
@@ -198,38 +200,39 @@ impl RaftGroup {
         is_alone.await.map_err(|error| ShardError::Raft { shard: self.id, reason: error.to_string() })
     }
 
-    /// Looks at openraft's metrics. `look` must be short: openraft waits for it.
+    /// Reads openraft's metrics. `look` must be quick, because it blocks openraft.
     pub fn look<T>(&self, look: impl FnOnce(&Metrics) -> T) -> T {
         look(&self.raft.metrics().borrow_watched())
     }
 
-    /// What takes messages from other nodes.
-    pub fn seat(&self) -> GroupEndpoint {
+    /// The endpoint for incoming Raft messages.
+    pub fn endpoint(&self) -> GroupEndpoint {
         GroupEndpoint { raft: self.raft.clone(), snapshots: self.snapshots.clone(), guard: self.guard.clone() }
     }
 
-    /// The group has failed for good.
+    /// Whether the group has failed permanently.
     pub fn is_failed(&self) -> bool {
         self.is_failed.load(Ordering::Acquire) || self.machine.is_broken()
     }
 
-    /// It can't go on, for a reason that openraft does not know.
+    /// Marks the group as failed for a reason outside openraft.
     pub fn fail(&self) {
         self.is_failed.store(true, Ordering::Release);
     }
 
-    /// Why it has failed, if it has.
+    /// The cause of the failure, if the group has failed.
     pub fn failure(&self) -> Option<String> {
         if !self.is_failed() {
             return None;
         }
         let state = self.look(|metrics| metrics.running_state.clone());
-        Some(state.err().map_or_else(|| "a part of it has panicked".to_owned(), |fatal| fatal.to_string()))
+        Some(state.err().map_or_else(|| "a task of the group panicked".to_owned(), |fatal| fatal.to_string()))
     }
 
-    /// Ends openraft and what looks after it. Again does nothing. What takes longer goes on ending by itself: see [`RaftGroup::has_ended`].
+    /// Stops openraft and the maintenance task. Idempotent. After a timeout, the shutdown continues in the background
+    /// (see [`RaftGroup::has_ended`]).
     pub async fn stop(&self, timeout: Duration) {
-        let Some(Running { maintenance, mut leader_watch }) = self.running.lock().expect("no holder panics").take() else { return };
+        let Some(Running { maintenance, mut leader_watch }) = self.running.lock().expect("lock poisoned").take() else { return };
         if let Some(maintenance) = maintenance {
             maintenance.abort();
         }
@@ -237,7 +240,7 @@ impl RaftGroup {
             warn!(shard = group_name(self.id), "the group did not stop in time");
         }
         leader_watch.close().await;
-        // A build may go on beside the group.
+        // A snapshot build may outlive the group.
         let snapshots = self.snapshots.clone();
         let closing = blocking::run(move || snapshots.close());
         if tokio::time::timeout(timeout, closing).await.is_err() {
@@ -245,16 +248,17 @@ impl RaftGroup {
         }
     }
 
-    /// Has openraft end, and tells whether it has within that time. A disk that is slow holds it up.
+    /// Shuts openraft down and returns whether it finished within `timeout`. A slow disk delays the shutdown.
     pub async fn has_ended(&self, timeout: Duration) -> bool {
         let raft = self.raft.clone();
-        // On a task of its own, which nobody drops: a `shutdown` that is dropped midway leaves the group ending for ever, and the next who speaks to it panics.
+        // Spawned so that it is never cancelled. Dropping `shutdown` midway leaves the group stuck, and the next call
+        // to it panics.
         let ending = tokio::spawn(async move { raft.shutdown().await });
         matches!(tokio::time::timeout(timeout, ending).await, Ok(Ok(Ok(()))))
     }
 }
 
-/// Tells in which term this node leads, if it does.
+/// Watches the term in which this node leads, if any.
 fn watch_leadership(id: ShardId, raft: &Raft) -> (WatchChangeHandle<TypeConfig>, watch::Receiver<Option<u64>>) {
     let (sender, leading) = watch::channel(None);
     let sender = Arc::new(sender);
@@ -274,7 +278,7 @@ fn watch_leadership(id: ShardId, raft: &Raft) -> (WatchChangeHandle<TypeConfig>,
     (handle, leading)
 }
 
-/// What a group finds when it starts.
+/// A group's stored state, as loaded at startup.
 struct Opened {
     log: GroupLog,
     leftover: Range<u64>,
@@ -283,21 +287,21 @@ struct Opened {
     guard: RejoinGuard,
 }
 
-/// What a group that was emptied while the node runs still knows.
+/// The state that a replica keeps when it is wiped.
 #[derive(Clone, Copy)]
 pub struct Emptied {
     pub vote: Option<Vote>,
-    /// How far the group was when the node left it.
-    pub far: LeftAt,
+    /// The group's log position when this node left.
+    pub left_at: LeftAt,
 }
 
 impl Opened {
-    /// Reads and checks the log and the snapshot. Blocks.
+    /// Reads and verifies the log and the snapshot. Blocks.
     fn open(id: ShardId, (content, emptied): (&dyn Content, Option<Emptied>), common: &Common) -> Result<Opened, ShardError> {
         let (Some(disk), Some(data_dir)) = (&common.disk, &common.config.data_dir) else {
             let vote = emptied.and_then(|emptied| emptied.vote);
             let (log, snapshots) = (GroupLog::in_memory(id, vote), Arc::new(SnapshotStore::in_memory(id)));
-            let guard = RejoinGuard::in_memory(emptied.map(|emptied| emptied.far));
+            let guard = RejoinGuard::in_memory(emptied.map(|emptied| emptied.left_at));
             return Ok(Opened { log, leftover: 0..0, snapshots, restored: None, guard });
         };
         let folder = data_dir.join("snapshots").join(group_name(id));
@@ -309,7 +313,7 @@ impl Opened {
         }
         let (purged, first_kept) = (log.shared().purged(), log.shared().kept().start);
         match first_kept.checked_sub(1) {
-            // A log that was never purged may begin behind a snapshot too: that of a backup.
+            // After a restore, even a log that was never purged starts after a snapshot.
             Some(before) if restored_to < purged || restored_to.is_none_or(|restored| restored.index < before) => {
                 Err(ShardError::SnapshotMissing { path: snapshots.path(), shard: id, purged: before })
             }

@@ -1,4 +1,5 @@
-//! Linearizable reads of the ledgers: what is answered holds everything that was confirmed before the call, and what was due by then has been done.
+//! Linearizable ledger reads. A read sees every command committed before the call. A read of a user also sees the
+//! effects of that user's due timers.
 
 use std::sync::Arc;
 
@@ -24,7 +25,6 @@ use crate::shard::hash;
 use crate::shard::shards::Shards;
 
 impl Shards {
-    /// Reads something of a user.
     async fn read_user<T>(&self, user: &UserId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
         let group = self.served(self.shard_of(user))?;
         let reading = async {
@@ -35,20 +35,19 @@ impl Shards {
         tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
     }
 
-    /// Reads something of a shard.
     async fn read_shard<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
         let group = self.served(shard)?;
         tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await.unwrap_or(Err(ReadError))?;
         Ok(group.ledger.read(read))
     }
 
-    /// The group of a shard that is owned here: nobody else may read it.
+    /// Returns the shard's group if this node owns it. Only the owner serves reads.
     fn served(&self, shard: ShardId) -> Result<Arc<Group>, ReadError> {
         self.groups.shard(shard).filter(|group| group.is_served() && !group.core.is_failed()).ok_or(ReadError)
     }
 }
 
-/// Asks a majority whether this node still leads, and waits until what was committed by then is applied.
+/// Confirms leadership with a quorum, and waits until all entries committed so far are applied.
 pub(crate) async fn confirm_ownership(group: &Group) -> Result<(), ReadError> {
     if mutant!(ReadWithoutMajority) {
         return Ok(());
@@ -56,11 +55,11 @@ pub(crate) async fn confirm_ownership(group: &Group) -> Result<(), ReadError> {
     group.core.raft.ensure_linearizable(ReadPolicy::ReadIndex).await.map(drop).map_err(|_| ReadError)
 }
 
-/// Lets time pass for the user, where something of theirs is due: an `Advance` attends to some users at a time, so it may take several.
+/// Fires the user's due timers. One `Advance` handles a limited number of users, so several may be needed.
 async fn do_what_is_due(group: &Group, user: &UserId) -> Result<(), ReadError> {
     let now = clock::cluster_ms();
     let is_due = |ledger: &Ledger| ledger.user_next_due(user).is_some_and(|due| due.0 <= now.max(ledger.now().0));
-    // The caller bounds it by time.
+    // The caller's timeout limits this loop.
     while group.ledger.read(is_due) {
         group.queue.request_advance().await.map_err(|_| ReadError)?;
     }

@@ -1,5 +1,4 @@
-//! One shard's group on this node: a Raft group that replicates a ledger, with its queue and its proposer. Starts them, waits until it serves, tells how it is,
-//! stops it.
+//! A shard's Raft group on this node, together with its ledger, queue and proposer.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -19,30 +18,30 @@ use crate::shard::replication::hand_over::Hold;
 use crate::shard::replication::members;
 use crate::shard::state::ledger_cell::LedgerCell;
 
-/// A running group.
+/// A running shard group.
 pub struct Group {
     pub core: RaftGroup,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
     serving: watch::Receiver<Option<Leadership>>,
     holds: mpsc::Sender<Hold>,
-    /// The last moment, in monotonic ms, at which a majority is known to have stood behind this node, and its term.
+    /// (term, monotonic ms) of the last known quorum acknowledgement.
     backed: Mutex<(u64, u64)>,
     stopping: Mutex<Option<Stopping>>,
 }
 
-/// How the proposer is ended.
+/// Channels for stopping the proposer.
 struct Stopping {
     stop: oneshot::Sender<()>,
     proposer_done: oneshot::Receiver<()>,
 }
 
-/// What a group knows when it starts.
+/// The state from which a group starts.
 #[derive(Clone, Copy)]
 pub enum StartState {
-    /// What is on the disk.
+    /// Start from the stored state.
     First,
-    /// It was emptied while the node runs, but for its vote.
+    /// The replica was wiped in this process and kept only its vote.
     Emptied(Emptied),
 }
 
@@ -50,16 +49,15 @@ pub enum StartState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owned {
     pub shard: ShardId,
-    /// In which it took over.
+    /// The term of the takeover.
     pub term: u64,
-    /// A majority stood behind it that long ago, at the least.
+    /// Time since a quorum last acknowledged this owner. Never an underestimate.
     pub quorum_age_ms: u64,
 }
 
 impl Group {
-    /// Starts a group.
-    pub async fn start(shard: ShardId, life: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
-        let emptied = match life {
+    pub async fn start(shard: ShardId, start_state: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
+        let emptied = match start_state {
             StartState::First => None,
             StartState::Emptied(emptied) => Some(emptied),
         };
@@ -75,7 +73,7 @@ impl Group {
             machine: core.machine.clone(),
             ledger: ledger.clone(),
             queue: queue.clone(),
-            reserve: core.reserve.clone(),
+            deferral: core.deferral.clone(),
             effects: common.effects.clone(),
             peers: common.peers.clone(),
             settings: common.config.settings.clone(),
@@ -89,14 +87,14 @@ impl Group {
         let (done, proposer_done) = oneshot::channel();
         core.run(tokio::spawn(async move {
             proposer.run(stopped).await;
-            // Nobody waits where the node ends without a stop.
+            // The receiver is gone if the group was dropped without being stopped.
             done.send(()).ok();
         }));
         let stopping = Mutex::new(Some(Stopping { stop, proposer_done }));
         let group = Group { core, ledger, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
-        let begun = match life {
+        let begun = match start_state {
             StartState::First => group.core.begin(&common).await,
-            // It was a member once: it waits to be one again.
+            // A wiped replica waits to be added again.
             StartState::Emptied(_) => Ok(()),
         };
         match begun {
@@ -112,14 +110,14 @@ impl Group {
         self.core.id
     }
 
-    /// Waits until this node leads the group, and has applied all that came before.
+    /// Waits until this node leads the group and has applied all earlier entries.
     pub async fn wait_until_served(&self, timeout: Duration) -> Result<(), ShardError> {
         let shard = self.shard();
         let waited_ms = u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX);
         let mut serving = self.serving.clone();
         let is_served = async {
             while serving.borrow_and_update().is_none() && !self.core.is_failed() {
-                // The maintenance tells of a failure by another way, so look again from time to time.
+                // A failure does not signal this channel, so poll for it.
                 tokio::time::timeout(Duration::from_millis(100), serving.changed()).await.ok();
             }
         };
@@ -130,38 +128,37 @@ impl Group {
         }
     }
 
-    /// Whether this node leads, and has taken over.
+    /// Whether this node leads and has completed its takeover.
     pub fn is_served(&self) -> bool {
         self.serving.borrow().is_some()
     }
 
-    /// What this node owns of the shard, if it does.
+    /// Returns the ownership details if this node owns the shard.
     pub fn owned(&self) -> Option<Owned> {
-        let reign = (*self.serving.borrow())?;
+        let leadership = (*self.serving.borrow())?;
         if self.core.is_failed() {
             return None;
         }
         let (term, acked_ms_ago) = self.core.look(|metrics| (metrics.current_term, members::quorum_age_ms(metrics)));
-        if term != reign.term {
+        if term != leadership.term {
             return None;
         }
         let now_ms = clock::monotonic_ms();
         let seen_ms = acked_ms_ago.map_or(0, |age_ms| now_ms.saturating_sub(age_ms));
-        let mut backed = self.backed.lock().expect("no holder panics");
+        let mut backed = self.backed.lock().expect("lock poisoned");
         let known_ms = if backed.0 == term { backed.1 } else { 0 };
-        // A majority committed the takeover after it was proposed.
-        *backed = (term, known_ms.max(seen_ms).max(reign.proposed_ms));
+        // A quorum committed the takeover after it was proposed.
+        *backed = (term, known_ms.max(seen_ms).max(leadership.proposed_ms));
         Some(Owned { shard: self.shard(), term, quorum_age_ms: now_ms.saturating_sub(backed.1) })
     }
 
-    /// Has the proposer hold back what comes, and waits until nothing is in flight. It goes on when what is returned is dropped.
+    /// Pauses the proposer and waits until nothing is in flight. Dropping the returned sender resumes it.
     pub async fn hold(&self) -> Option<oneshot::Sender<()>> {
         let (hold, holder) = Hold::new();
         self.holds.send(hold).await.ok()?;
         holder.held().await
     }
 
-    /// How the group is.
     pub fn status(&self) -> ShardStatus {
         let is_fatal = self.core.is_failed();
         let (counts, outcome_totals, last_outcome, merging) = if self.core.machine.is_broken() {
@@ -191,9 +188,9 @@ impl Group {
         status
     }
 
-    /// Refuses what comes, answers what is in flight, and ends the group. Again does nothing.
+    /// Rejects new commands, completes those in flight and stops the group. Idempotent.
     pub async fn stop(&self, timeout: Duration) {
-        let Some(Stopping { stop, proposer_done }) = self.stopping.lock().expect("no holder panics").take() else { return };
+        let Some(Stopping { stop, proposer_done }) = self.stopping.lock().expect("lock poisoned").take() else { return };
         drop(stop);
         if tokio::time::timeout(timeout, proposer_done).await.is_err() {
             warn!(shard = self.shard().0, "commands were still in flight when the shard was stopped");

@@ -1,9 +1,10 @@
-//! The one thread that writes the logs of all groups: it takes what waits, writes it in one batch, syncs once, and answers every group. Strictly in order:
-//! a vote or an entry is never on disk before what was asked earlier.
+//! The thread that writes the logs of all groups (group commit).
 //!
-//! In the simulation, where there is one thread for everything, it is a task.
+//! It collects pending requests, writes them as one batch, syncs once and notifies each group. Writes are strictly
+//! ordered: a vote or entry never reaches the disk before an earlier request. In the single-threaded simulation, the
+//! committer is a task.
 //!
-//! When the disk fails once, everything fails from then on: what was written is not known any more, so the node must end.
+//! After one failed write, all later writes fail. The state of the disk is unknown, so the node must exit.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -26,14 +27,14 @@ use crate::shard::types::{Entry, LogId, TypeConfig, Vote};
 use crate::telemetry::names;
 use crate::{blocking, clock};
 
-/// Requests that may wait. A group that finds the queue full waits in turn.
+/// Maximum number of pending requests. A group waits while the queue is full.
 const QUEUE_MAX: usize = 4096;
-/// Most bytes of entries in one batch.
+/// Maximum size of the entries in one batch.
 const BATCH_BYTES_MAX: u64 = 8 * 1024 * 1024;
-/// Most deletions of purged entries in one batch, so that a purge never holds up the appends.
+/// Maximum number of purged entries deleted per batch, so that a purge never delays appends.
 const DELETIONS_MAX: usize = 1024;
 
-/// What a group wants written.
+/// A write request from a group.
 pub enum Request {
     Append {
         log: Arc<LogShared>,
@@ -49,7 +50,7 @@ pub enum Request {
     Truncate {
         log: Arc<LogShared>,
         removed: Range<u64>,
-        /// The last entry that stays.
+        /// The last entry to keep.
         last: Option<LogId>,
     },
     Purge {
@@ -62,35 +63,36 @@ pub enum Request {
         shard: ShardId,
         indexes: Range<u64>,
     },
-    /// The group leaves this node, and its entries are about to be truncated: nothing asks for them from now on.
+    /// Removes the committed mark before a wipe truncates the entries, so that recovery no longer expects them.
     ForgetCommitted {
         shard: ShardId,
         done: oneshot::Sender<io::Result<()>>,
     },
-    /// All entries are truncated: done once those that were purged are deleted too. What is left is the vote.
+    /// Removes the purged mark at the end of a wipe, once all purged entries are deleted. Only the vote remains.
     ForgetPurged {
         shard: ShardId,
         done: oneshot::Sender<io::Result<()>>,
     },
-    /// Everything asked before is written, then the thread ends.
+    /// Writes all earlier requests and ends the thread.
     Stop,
 }
 
-/// The way to the thread.
+/// A handle for sending requests to the committer thread.
 #[derive(Clone)]
 pub struct Committer {
     requests: mpsc::Sender<Request>,
     sync_count: Arc<AtomicU64>,
 }
 
-/// The thread, to be waited for.
+/// The committer's join handle.
 pub enum CommitterThread {
     Thread(JoinHandle<()>),
     Task(tokio::task::JoinHandle<()>),
 }
 
 impl Committer {
-    /// Starts the thread, with a first sync: so each start has counted one more than any other has heard of, unless the disk has gone back.
+    /// Syncs once and starts the thread. The initial sync raises the sync count above any value that other nodes have
+    /// seen, unless the disk was rolled back.
     pub fn start(store: Arc<dyn LogStore>) -> Result<(Committer, CommitterThread), ShardError> {
         let (requests, receiver) = mpsc::channel(QUEUE_MAX);
         let count = store.sync_count()? + 1;
@@ -102,33 +104,33 @@ impl Committer {
             return Ok((committer, CommitterThread::Task(tokio::spawn(worker.run_as_task()))));
         }
         let thread = thread::Builder::new().name("engage-log".to_owned()).spawn(move || worker.run()).map_err(|source| ShardError::Io {
-            what: "starting the log's thread",
+            what: "starting the log writer thread",
             path: PathBuf::new(),
             source,
         })?;
         Ok((committer, CommitterThread::Thread(thread)))
     }
 
-    /// Counts the syncs of the disk, from its first day on; the last of them is done.
+    /// The number of completed syncs over the lifetime of the log.
     pub fn sync_count(&self) -> Arc<AtomicU64> {
         Arc::clone(&self.sync_count)
     }
 
-    /// Hands a request over; waits while the queue is full.
+    /// Submits a request, waiting while the queue is full.
     pub async fn send(&self, request: Request) -> io::Result<()> {
         self.requests.send(request).await.map_err(|_| ShardError::Stopped.into())
     }
 }
 
 impl CommitterThread {
-    /// Waits for the end that a [`Request::Stop`] brings.
+    /// Waits for the thread to exit after a [`Request::Stop`].
     pub async fn join(self) {
         let is_sound = match self {
             CommitterThread::Thread(thread) => matches!(blocking::run(|| thread.join()).await, Ok(Ok(()))),
             CommitterThread::Task(task) => task.await.is_ok(),
         };
         if !is_sound {
-            error!("the log's thread panicked");
+            error!("log writer thread panicked");
         }
     }
 }
@@ -136,33 +138,34 @@ impl CommitterThread {
 struct Worker {
     store: Arc<dyn LogStore>,
     receiver: mpsc::Receiver<Request>,
-    /// Only this thread changes it, once a sync is done.
+    /// Incremented by this thread only, after each sync.
     sync_count: Arc<AtomicU64>,
     /// Purged entries that are still on disk, by shard.
     deletions: BTreeMap<ShardId, Range<u64>>,
-    /// Groups that leave this node, once their deletions are done.
+    /// Groups being wiped that are waiting for their deletions to finish.
     leaving: Vec<(ShardId, oneshot::Sender<io::Result<()>>)>,
-    /// What the disk said when it failed.
+    /// The error of the first failed write.
     failure: Option<String>,
 }
 
-/// What waits for the sync of a batch.
+/// A request that completes when its batch is synced.
 enum AwaitsSync {
     Append { log: Arc<LogShared>, last_index: u64, flushed: IOFlushed<TypeConfig> },
     Mark(oneshot::Sender<io::Result<()>>),
 }
 
-/// A batch that is being put together. Later changes of an entry replace earlier ones: the database orders nothing within a batch.
+/// A batch under construction. A later change to an entry replaces an earlier one, because the database does not order
+/// writes within a batch.
 #[derive(Default)]
 struct OpenBatch {
     entries: BTreeMap<(ShardId, u64), Change<Entry>>,
     votes: BTreeMap<ShardId, Vote>,
     purged: BTreeMap<ShardId, Option<LogId>>,
-    /// Groups whose committed mark is taken away.
+    /// Groups whose committed mark is removed.
     uncommitted: Vec<ShardId>,
-    /// Where the logs of groups end, after the last of what was asked.
+    /// The last log ID of each group after this batch.
     ends: BTreeMap<ShardId, Option<LogId>>,
-    /// Groups that append, and the last index of theirs.
+    /// Groups that append in this batch, with their last index.
     appended: BTreeMap<ShardId, (Arc<LogShared>, u64)>,
     waiting: Vec<AwaitsSync>,
     bytes: u64,
@@ -173,7 +176,7 @@ impl Worker {
         let mut is_stopping = false;
         while !is_stopping {
             let mut batch = OpenBatch::default();
-            // While there is something to delete, an empty queue is no reason to sleep.
+            // Do not block on an empty queue while deletions are pending.
             let next = match self.deletions.is_empty() {
                 true => Some(self.receiver.blocking_recv().unwrap_or(Request::Stop)),
                 false => self.receiver.try_recv().ok(),
@@ -185,7 +188,8 @@ impl Worker {
         }
     }
 
-    /// The same, where nothing may block: a write takes as long as the disk says, and is done in the middle of it.
+    /// The non-blocking equivalent of `run`, for the simulation. A write takes effect halfway through its simulated
+    /// latency.
     async fn run_as_task(mut self) {
         let mut is_stopping = false;
         while !is_stopping {
@@ -203,7 +207,7 @@ impl Worker {
         }
     }
 
-    /// Takes what waits, beginning with `next`. Tells whether it is to stop.
+    /// Adds pending requests to the batch, starting with `next`. Returns whether a stop was requested.
     fn gather(&mut self, batch: &mut OpenBatch, mut next: Option<Request>) -> bool {
         while let Some(request) = next {
             if matches!(request, Request::Stop) {
@@ -245,7 +249,7 @@ impl Worker {
             Request::Leftover { shard, indexes } => self.delete_later(shard, indexes),
             Request::ForgetCommitted { shard, done } => {
                 batch.uncommitted.push(shard);
-                // Newest first, a crash in between leaves a log that is merely shorter.
+                // Entries are deleted newest first, so a crash leaves a shorter but valid log.
                 batch.ends.insert(shard, None);
                 batch.waiting.push(AwaitsSync::Mark(done));
             }
@@ -263,15 +267,15 @@ impl Worker {
     }
 
     fn add_deletions(&mut self, batch: &mut OpenBatch) {
-        let mut room = DELETIONS_MAX;
-        while room > 0
+        let mut remaining = DELETIONS_MAX;
+        while remaining > 0
             && let Some(mut some) = self.deletions.first_entry()
         {
             let shard = *some.key();
-            let end = some.get().end.min(some.get().start + room as u64);
+            let end = some.get().end.min(some.get().start + remaining as u64);
             for index in some.get().start..end {
                 batch.entries.insert((shard, index), Change::Delete);
-                room -= 1;
+                remaining -= 1;
             }
             some.get_mut().start = end;
             if some.get().is_empty() {
@@ -280,7 +284,7 @@ impl Worker {
         }
     }
 
-    /// The groups that leave, and of which nothing is left to delete.
+    /// Completes the wipes that have no deletions left.
     fn add_leavers(&mut self, batch: &mut OpenBatch) {
         for (shard, done) in std::mem::take(&mut self.leaving) {
             if self.deletions.contains_key(&shard) {
@@ -292,7 +296,7 @@ impl Worker {
         }
     }
 
-    /// Writes a batch; gives what waited for it.
+    /// Writes a batch and returns the requests that were waiting for it.
     fn write(&mut self, mut batch: OpenBatch) -> Vec<AwaitsSync> {
         self.add_deletions(&mut batch);
         self.add_leavers(&mut batch);
@@ -326,7 +330,7 @@ impl Worker {
         match self.store.write(write) {
             Ok(()) => counted.into_iter().for_each(|count| self.sync_count.store(count, Ordering::Release)),
             Err(error) => {
-                error!(%error, "the log can't be written; this node can't go on");
+                error!(%error, "log write failed; this node must stop");
                 self.failure = Some(error.to_string());
             }
         }
@@ -345,7 +349,7 @@ impl Worker {
                 }
                 flushed.io_completed(result);
             }
-            // The group that asked may have been stopped; then nobody needs the answer.
+            // The receiver is gone if the group has stopped.
             AwaitsSync::Mark(done) => drop(done.send(result)),
         }
     }

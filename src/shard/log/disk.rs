@@ -1,4 +1,5 @@
-//! The log of all groups in one fjall database: entries by (shard, index), marks by (shard, kind). What is read is checked; nothing damaged gets by.
+//! Stores the logs of all groups in one fjall database. Entries are keyed by (shard, index) and marks by (shard, kind).
+//! Every read is verified.
 
 use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
@@ -17,26 +18,27 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::{LogPlace, ShardError};
 use crate::shard::types::Entry;
 
-/// Among the marks, and none of any group: theirs have three bytes.
+/// Stored among the marks. It cannot collide with a group's keys, which are three bytes long.
 const SYNC_COUNT_KEY: &[u8] = b"sync_count";
 const CACHE_BYTES: u64 = 32 * 1024 * 1024;
 const JOURNAL_MAX_BYTES: u64 = 256 * 1024 * 1024;
-/// What a new database holds in memory before it writes a file of it; one that is there already goes on as it was made. The marks are few, and each is written again and again.
+/// Memtable sizes for a new database. An existing database keeps the sizes it was created with. The marks need less,
+/// because they are few and constantly overwritten.
 const ENTRIES_MAX_BYTES: u64 = 16 * 1024 * 1024;
 const MARKS_MAX_BYTES: u64 = 4 * 1024 * 1024;
 
-/// The database's own threads: one that is alone can wait for itself, and then all that is written stays in memory.
+/// Number of fjall worker threads. A single worker can deadlock, and then all writes stay in memory.
 const WORKERS: RangeInclusive<usize> = 2..=4;
-/// A write that takes longer is looked at.
+/// A write that takes this long is checked for being stuck.
 const SLOW_MS: u64 = 1_000;
 
-/// A fjall database in a folder.
+/// A [`LogStore`] backed by a fjall database.
 pub struct Disk {
     path: PathBuf,
-    /// None once it is closed.
+    /// `None` after closing.
     open: RwLock<Option<Open>>,
-    witness: HighWaterMark,
-    /// When the write began that is under way, in monotonic ms; 0: none is.
+    high_water: HighWaterMark,
+    /// Monotonic start time of the current write, or 0 if idle.
     writing_since_ms: AtomicU64,
 }
 
@@ -48,14 +50,14 @@ struct Open {
 }
 
 impl Disk {
-    /// Opens the database in `path`, or makes it.
+    /// Opens or creates the database in `path`.
     pub fn open(path: &Path) -> Result<Disk, ShardError> {
         let failed = |error: fjall::Error| ShardError::of_log(path, &error);
         let database = Database::builder(path)
             .cache_size(CACHE_BYTES)
             .max_journaling_size(JOURNAL_MAX_BYTES)
             .worker_threads(workers(std::thread::available_parallelism().map_or(1, usize::from)))
-            // The committer says itself when the journal is to be flushed.
+            // The committer decides when to flush the journal.
             .manual_journal_persist(true)
             .open()
             .map_err(failed)?;
@@ -69,13 +71,13 @@ impl Disk {
         Ok(Disk {
             path: path.to_owned(),
             open: RwLock::new(Some(open)),
-            witness: HighWaterMark::open(path),
+            high_water: HighWaterMark::open(path),
             writing_since_ms: AtomicU64::new(0),
         })
     }
 
     fn opened(&self) -> Result<Open, ShardError> {
-        self.open.read().expect("no holder panics").clone().ok_or(ShardError::Stopped)
+        self.open.read().expect("lock poisoned").clone().ok_or(ShardError::Stopped)
     }
 
     fn failed(&self, error: fjall::Error) -> ShardError {
@@ -87,12 +89,11 @@ impl Disk {
     }
 }
 
-/// How many threads the database has of its own, by the processor's.
 fn workers(cores: usize) -> usize {
     cores.clamp(*WORKERS.start(), *WORKERS.end())
 }
 
-/// The database, as far as a recovery reads it.
+/// Read access to the database for recovery.
 struct DiskRecords<'d> {
     disk: &'d Disk,
     open: Open,
@@ -118,7 +119,7 @@ impl Records for DiskRecords<'_> {
 
 #[cfg(test)]
 impl Disk {
-    /// Writes what is in memory into tables, as the database does itself once it is enough.
+    /// Flushes the memtables to tables, as the database does when they are full.
     pub fn make_tables(&self) {
         let open = self.opened().unwrap();
         for keyspace in [&open.entries, &open.marks] {
@@ -127,7 +128,7 @@ impl Disk {
     }
 
     /// Flips a bit of an entry.
-    pub fn bend_entry(&self, shard: ShardId, index: u64) {
+    pub fn corrupt_entry(&self, shard: ShardId, index: u64) {
         let open = self.opened().unwrap();
         let mut record = open.entries.get(entry_key(shard, index)).unwrap().unwrap().to_vec();
         *record.last_mut().unwrap() ^= 1;
@@ -140,19 +141,19 @@ impl LogStore for Disk {
     fn load(&self, shard: ShardId, keep_bytes: u64) -> Result<Loaded, ShardError> {
         let records = DiskRecords { disk: self, open: self.opened()? };
         let loaded = self.recovery().load(shard, &records, keep_bytes)?;
-        self.witness.check(shard, loaded.tail.vote(), loaded.tail.last())?;
+        self.high_water.check(shard, loaded.tail.vote(), loaded.tail.last())?;
         Ok(loaded)
     }
 
     fn sync_count(&self) -> Result<u64, ShardError> {
         let Some(record) = self.opened()?.marks.get(SYNC_COUNT_KEY).map_err(|error| self.failed(error))? else { return Ok(0) };
-        let damaged = |error| ShardError::Log { path: self.path.clone(), reason: format!("the count of its syncs is damaged: {error}") };
+        let damaged = |error| ShardError::Log { path: self.path.clone(), reason: format!("sync counter is damaged: {error}") };
         record::decode(SYNC_COUNT_KEY, &record).map_err(damaged)
     }
 
     fn write(&self, write: Write) -> Result<(), ShardError> {
         let open = self.opened()?;
-        self.witness.about_to_write(&write);
+        self.high_water.about_to_write(&write);
         let ends = Ends::of(&write);
         let mut batch = open.database.batch().durability(match write.durability {
             Durability::Synced => Some(PersistMode::SyncData),
@@ -178,12 +179,12 @@ impl LogStore for Disk {
         self.writing_since_ms.store(clock::monotonic_ms().max(1), Ordering::Release);
         let committed = batch.commit();
         if write.durability == Durability::Synced {
-            slow_disk::linger();
+            slow_disk::delay_sync();
         }
         self.writing_since_ms.store(0, Ordering::Release);
         committed.map_err(|error| self.failed(error))?;
         if write.durability == Durability::Synced {
-            self.witness.synced(ends);
+            self.high_water.synced(ends);
         }
         Ok(())
     }
@@ -201,12 +202,12 @@ impl LogStore for Disk {
                 return Ok(entries);
             }
             if index_of(&key) != Some(expected) {
-                return Err(self.recovery().damaged(LogPlace::Entry { shard, index: expected }, "it is gone"));
+                return Err(self.recovery().damaged(LogPlace::Entry { shard, index: expected }, "entry is missing"));
             }
             entries.push(self.recovery().entry(shard, expected, &value)?);
         }
-        match u64::try_from(entries.len()).expect("a usize fits") + range.start {
-            next if next < range.end => Err(self.recovery().damaged(LogPlace::Entry { shard, index: next }, "it is gone")),
+        match u64::try_from(entries.len()).expect("usize fits in u64") + range.start {
+            next if next < range.end => Err(self.recovery().damaged(LogPlace::Entry { shard, index: next }, "entry is missing")),
             _ => Ok(entries),
         }
     }
@@ -216,16 +217,16 @@ impl LogStore for Disk {
         since_ms != 0 && clock::monotonic_ms().saturating_sub(since_ms) >= SLOW_MS
     }
 
-    /// Where tables are written too slowly, the database halts the writes until they are; where one then can't be written at all, it halts them for ever, and says so to
-    /// everybody but them.
+    /// fjall stalls writes while table flushes lag. If a flush then fails, the stalled write never returns, and only
+    /// other calls report the error.
     fn is_stuck(&self) -> bool {
         let has_failed = |open: Open| matches!(open.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned));
         self.is_slow() && self.opened().is_ok_and(has_failed)
     }
 
     fn close(&self) {
-        self.witness.close();
-        self.open.write().expect("no holder panics").take();
+        self.high_water.close();
+        self.open.write().expect("lock poisoned").take();
     }
 }
 
@@ -239,26 +240,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_database_is_never_left_with_one_thread() {
+    fn database_has_at_least_two_workers() {
         assert_eq!([1, 2, 3, 64].map(workers), [2, 2, 3, 4]);
     }
 
-    /// Waits until something is so.
     fn until(what: &str, is_so: impl Fn() -> bool) {
         let deadline = clock::monotonic() + Duration::from_secs(30);
         while !is_so() {
-            assert!(clock::monotonic() < deadline, "it never came that {what}");
+            assert!(clock::monotonic() < deadline, "timed out waiting until {what}");
             std::thread::sleep(Duration::from_millis(10));
         }
     }
 
     #[test]
-    fn a_table_that_cannot_be_written_while_writes_are_halted_is_noticed() {
+    fn failed_flush_during_write_stall_is_detected() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
         let disk = Arc::new(Disk::open(&path).unwrap());
         let entries = disk.opened().unwrap().entries;
-        // Tables wait for it, and with so many waiting, writes do.
+        // Holding this lock blocks flushes, and four pending flushes stall writes.
         let tables_wait = entries.tree.get_flush_lock();
         for number in 0..4_u8 {
             entries.insert([number], "x").unwrap();
@@ -270,10 +270,10 @@ mod tests {
             writer.write(Write { entries, durability: Durability::Synced, ..Write::default() }).is_ok()
         });
         until("the write is slow", || disk.is_slow());
-        assert!(!disk.is_stuck(), "it may still end");
+        assert!(!disk.is_stuck(), "a slow write may still finish");
         std::fs::remove_dir_all(path.join("keyspaces")).unwrap();
         drop(tables_wait);
-        until("it is known that it never ends", || disk.is_stuck());
+        until("the write is reported as stuck", || disk.is_stuck());
         assert!(!writing.is_finished());
     }
 }

@@ -1,8 +1,12 @@
-//! A second word on how far the log had come. The database drops what it can't read from the end of its journal on, as if it had never been synced; so each vote,
-//! and the end of each group's log, is also noted in a file beside it, right after it was synced, and a log that ends before that is refused.
+//! The log high-water mark, which detects the loss of synced entries.
 //!
-//! The note is not synced itself, but for the first one: written in place, it outlives the process at any moment, and a loss of power leaves an older one. Then damage to what was
-//! synced after that is not found out here. A sync of its own would cost as much as the log's.
+//! fjall discards everything from the first unreadable record of its journal onward, as if it had never been synced. To
+//! detect this, each group's vote and last log ID are also written to the file `log.witness` after every sync. A log
+//! that ends before this mark is rejected.
+//!
+//! The file is overwritten in place and normally not synced, because that would double the cost of a commit. It
+//! survives a process crash at any point. A power loss may leave an older mark, and damage to entries after that mark
+//! is not detected here.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -22,37 +26,36 @@ use crate::shard::error::{LogPlace, ShardError};
 use crate::shard::types::{LogId, Vote};
 
 const KEY: &[u8] = b"witness";
-/// The record's length stands before it: what is behind its end is left from a longer one.
+/// Size of the length prefix. Bytes after the record are left over from a longer one.
 const HEAD_BYTES: usize = 4;
-/// What stays of a note that is given up. It tells nothing, but that there was one: see [`is_blank`].
+/// Length of an invalidated file. It holds no mark, but shows that one existed (see [`is_blank`]).
 const REST_BYTES: u64 = 1;
 
-/// What is known of a group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct GroupMark {
     vote: Option<Vote>,
-    /// The last entry that was synced, and not truncated since.
+    /// The last synced entry that has not been truncated.
     end: Option<LogId>,
 }
 
-type Notes = BTreeMap<ShardId, GroupMark>;
+type GroupMarks = BTreeMap<ShardId, GroupMark>;
 
-/// The note of one database.
+/// The high-water marks of all groups in one database.
 pub struct HighWaterMark {
-    /// Of the database.
+    /// Path of the database.
     log: PathBuf,
     state: Mutex<State>,
 }
 
 struct State {
-    notes: Notes,
-    /// None: it can't be written, which was said once.
+    groups: GroupMarks,
+    /// `None` after a write error, which is logged once.
     file: Option<File>,
-    /// Nothing was ever noted.
+    /// No mark has ever been written.
     is_blank: bool,
 }
 
-/// Whether nothing was ever noted beside the database in `log`: then nothing was ever synced there, and nothing answered from it.
+/// Whether no mark was ever written for the database in `log`. If so, nothing was ever synced or acknowledged.
 pub fn is_blank(log: &Path) -> bool {
     match std::fs::metadata(path_of(log)) {
         Ok(about) => about.len() == 0,
@@ -65,74 +68,75 @@ fn path_of(log: &Path) -> PathBuf {
 }
 
 impl HighWaterMark {
-    /// Reads the note beside the database in `log`. A note that can't be read tells nothing.
+    /// Reads the mark for the database in `log`. An unreadable mark is ignored.
     pub fn open(log: &Path) -> HighWaterMark {
         let (path, is_blank) = (path_of(log), is_blank(log));
-        let notes = read(&path).unwrap_or_else(|reason| {
-            warn!(path = %path.display(), reason, "the note on how far the log had come can't be read");
-            Notes::new()
+        let groups = read(&path).unwrap_or_else(|reason| {
+            warn!(path = %path.display(), reason, "cannot read the log high-water mark");
+            GroupMarks::new()
         });
         let file = File::options().create(true).truncate(false).write(true).open(&path);
-        let file = file.inspect_err(|error| give_up(&path, error)).ok();
-        HighWaterMark { log: log.to_owned(), state: Mutex::new(State { notes, file, is_blank }) }
+        let file = file.inspect_err(|error| invalidate(&path, error)).ok();
+        HighWaterMark { log: log.to_owned(), state: Mutex::new(State { groups, file, is_blank }) }
     }
 
-    /// Refuses a log that ends before what was noted.
+    /// Rejects a log or vote that is behind the mark.
     pub fn check(&self, shard: ShardId, vote: Option<Vote>, last: Option<LogId>) -> Result<(), ShardError> {
-        let noted = self.state().notes.get(&shard).copied().unwrap_or_default();
-        let place = match noted {
+        let recorded = self.state().groups.get(&shard).copied().unwrap_or_default();
+        let place = match recorded {
             GroupMark { end: Some(end), .. } if last < Some(end) => LogPlace::Entry { shard, index: end.index },
-            GroupMark { vote: noted, .. } if vote < noted => LogPlace::Mark { shard, mark: "vote" },
+            GroupMark { vote: recorded, .. } if vote < recorded => LogPlace::Mark { shard, mark: "vote" },
             _ => return Ok(()),
         };
-        Err(ShardError::LogDamaged { path: self.log.clone(), place, reason: "it was synced, and is gone".to_owned() })
+        Err(ShardError::LogDamaged { path: self.log.clone(), place, reason: "synced data is missing".to_owned() })
     }
 
-    /// This is about to be written. Where it makes a log shorter, the note says so first, and for good: else a log would be asked for what it rightly lacks.
+    /// Call before each write. If the write shortens a log, the mark is durably lowered first, so that the truncation
+    /// is not mistaken for data loss.
     pub fn about_to_write(&self, write: &Write) {
         let mut state = self.state();
         let mut is_lowered = false;
         for (shard, end) in &write.ends {
-            if let Some(noted) = state.notes.get_mut(shard).filter(|noted| noted.end > *end) {
-                noted.end = *end;
+            if let Some(recorded) = state.groups.get_mut(shard).filter(|recorded| recorded.end > *end) {
+                recorded.end = *end;
                 is_lowered = true;
             }
         }
         if is_lowered {
-            self.note(&mut state);
+            self.persist(&mut state);
             self.sync(&mut state);
         }
     }
 
-    /// This was written, and is synced.
+    /// Call after each synced write.
     pub fn synced(&self, write: Ends) {
         let mut state = self.state();
         for (shard, vote) in write.votes {
-            state.notes.entry(shard).or_default().vote = Some(vote);
+            state.groups.entry(shard).or_default().vote = Some(vote);
         }
         for (shard, end) in write.ends {
-            state.notes.entry(shard).or_default().end = end;
+            state.groups.entry(shard).or_default().end = end;
         }
-        self.note(&mut state);
-        // Once: that the log is no new one is to be known after a loss of power, too.
+        self.persist(&mut state);
+        // Sync the first mark, so that a used log is not mistaken for a new one after a power loss.
         if std::mem::take(&mut state.is_blank) {
             self.with_file(&mut state, |file| file.sync_all().and_then(|()| files::sync_folder(&self.log)));
         }
     }
 
-    /// The log is closed: now the note is worth a sync.
+    /// Syncs the mark when the log is closed.
     pub fn close(&self) {
         self.sync(&mut self.state());
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("no holder panics")
+        self.state.lock().expect("lock poisoned")
     }
 
-    /// Where it can't be written, the log will soon fail too.
-    fn note(&self, state: &mut State) {
-        let record = record::encode(KEY, &state.notes);
-        let length = u32::try_from(record.len()).expect("a few bytes for each group");
+    /// Errors are only logged: if this file is unwritable, the log will soon fail too.
+    fn persist(&self, state: &mut State) {
+        let record = record::encode(KEY, &state.groups);
+        let length = u32::try_from(record.len()).expect("the mark takes only a few bytes per group");
         let bytes = [&length.to_le_bytes()[..], &record].concat();
         self.with_file(state, |file| file.write_all_at(&bytes, 0));
     }
@@ -143,13 +147,13 @@ impl HighWaterMark {
 
     fn with_file(&self, state: &mut State, act: impl FnOnce(&File) -> io::Result<()>) {
         if let Some(Err(error)) = state.file.as_ref().map(act) {
-            give_up(&path_of(&self.log), &error);
+            invalidate(&path_of(&self.log), &error);
             state.file = None;
         }
     }
 }
 
-/// What of a write is noted.
+/// The votes and last log IDs in a write.
 #[derive(Default)]
 pub struct Ends {
     votes: Vec<(ShardId, Vote)>,
@@ -166,31 +170,31 @@ impl Ends {
     }
 }
 
-/// A note that can't be written is not left as it was: it would refuse a log that is cut shorter later on.
-fn give_up(path: &Path, error: &io::Error) {
-    warn!(path = %path.display(), %error, "the note on how far the log had come can't be written");
+/// Invalidates a mark that cannot be updated. A stale mark would reject a log that is later truncated.
+fn invalidate(path: &Path, error: &io::Error) {
+    warn!(path = %path.display(), %error, "cannot write the log high-water mark");
     let cut = || {
         let file = File::options().write(true).open(path)?;
         file.set_len(REST_BYTES)?;
         file.sync_all()
     };
     if let Err(error) = cut().or_else(|_| files::remove(path)) {
-        warn!(path = %path.display(), %error, "an old note on how far the log had come can't be removed");
+        warn!(path = %path.display(), %error, "cannot remove the stale log high-water mark");
     }
 }
 
-fn read(path: &Path) -> Result<Notes, String> {
+fn read(path: &Path) -> Result<GroupMarks, String> {
     let bytes = match std::fs::read(path) {
         Ok(bytes) => bytes,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Notes::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(GroupMarks::new()),
         Err(error) => return Err(error.to_string()),
     };
     parse(&bytes).map_err(|error| error.to_string())
 }
 
-fn parse(bytes: &[u8]) -> Result<Notes, record::RecordError> {
+fn parse(bytes: &[u8]) -> Result<GroupMarks, record::RecordError> {
     let (head, rest) = bytes.split_at_checked(HEAD_BYTES).ok_or(record::RecordError::Short)?;
-    let length = u32::from_le_bytes(head.try_into().expect("it has 4 bytes"));
+    let length = u32::from_le_bytes(head.try_into().expect("the length prefix is 4 bytes"));
     let record = usize::try_from(length).ok().and_then(|length| rest.get(..length)).ok_or(record::RecordError::Short)?;
     record::decode(KEY, record)
 }
@@ -207,63 +211,63 @@ mod tests {
         LogId::new(CommittedLeader::new(term), index)
     }
 
-    fn write(witness: &HighWaterMark, vote: Option<Vote>, end: Option<LogId>) {
+    fn write(high_water: &HighWaterMark, vote: Option<Vote>, end: Option<LogId>) {
         let marks = vote.into_iter().map(|vote| (SHARD, Mark::Vote(vote))).collect();
         let write = Write { entries: Vec::new(), marks, ends: vec![(SHARD, end)], durability: Durability::Synced, sync_count: None };
-        witness.about_to_write(&write);
-        witness.synced(Ends::of(&write));
+        high_water.about_to_write(&write);
+        high_water.synced(Ends::of(&write));
     }
 
     #[test]
-    fn a_log_that_ends_before_what_was_synced_is_refused_by_the_next_process() {
+    fn log_behind_the_mark_is_rejected() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         let vote = Vote::new_committed(2, 1);
         write(&HighWaterMark::open(&log), Some(vote), Some(id(2, 9)));
-        let witness = HighWaterMark::open(&log);
-        assert!(witness.check(SHARD, Some(vote), Some(id(2, 9))).is_ok());
-        assert!(witness.check(SHARD, Some(vote), Some(id(3, 4))).is_ok(), "a later term has taken its place");
-        assert!(witness.check(ShardId(4), None, None).is_ok());
+        let high_water = HighWaterMark::open(&log);
+        assert!(high_water.check(SHARD, Some(vote), Some(id(2, 9))).is_ok());
+        assert!(high_water.check(SHARD, Some(vote), Some(id(3, 4))).is_ok(), "an entry of a later term supersedes the mark");
+        assert!(high_water.check(ShardId(4), None, None).is_ok());
         for (vote, last) in [(Some(vote), Some(id(2, 8))), (Some(vote), None), (None, Some(id(2, 9)))] {
-            let error = witness.check(SHARD, vote, last).unwrap_err().to_string();
-            assert!(error.contains("it was synced, and is gone") && error.contains("shard 3"), "{error}");
+            let error = high_water.check(SHARD, vote, last).unwrap_err().to_string();
+            assert!(error.contains("synced data is missing") && error.contains("shard 3"), "{error}");
         }
     }
 
     #[test]
-    fn a_log_that_was_cut_shorter_on_purpose_is_not_asked_for_its_old_end() {
+    fn truncation_lowers_the_mark() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
-        let witness = HighWaterMark::open(&log);
-        write(&witness, None, Some(id(2, 9)));
+        let high_water = HighWaterMark::open(&log);
+        write(&high_water, None, Some(id(2, 9)));
         let cut = Write { ends: vec![(SHARD, Some(id(1, 5)))], ..Write::default() };
-        // The process may end before the log is cut, or after.
-        witness.about_to_write(&cut);
+        // The process may crash before or after the truncation.
+        high_water.about_to_write(&cut);
         for last in [id(2, 9), id(1, 5)] {
             assert!(HighWaterMark::open(&log).check(SHARD, None, Some(last)).is_ok());
         }
     }
 
     #[test]
-    fn a_note_that_could_not_be_written_once_refuses_no_log_later() {
+    fn failed_write_invalidates_the_mark() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         assert!(is_blank(&log));
-        let witness = HighWaterMark::open(&log);
+        let high_water = HighWaterMark::open(&log);
         assert!(is_blank(&log));
-        write(&witness, None, Some(id(2, 9)));
-        // What is opened to be read takes nothing.
-        witness.state().file = Some(File::open(path_of(&log)).unwrap());
-        write(&witness, None, Some(id(1, 5)));
-        assert!(!is_blank(&log), "the log is no new one");
+        write(&high_water, None, Some(id(2, 9)));
+        // A read-only handle makes the next write fail.
+        high_water.state().file = Some(File::open(path_of(&log)).unwrap());
+        write(&high_water, None, Some(id(1, 5)));
+        assert!(!is_blank(&log), "the log must not count as new");
         let next = HighWaterMark::open(&log);
         assert!(next.check(SHARD, None, Some(id(1, 5))).is_ok());
         write(&next, None, Some(id(2, 7)));
-        assert!(HighWaterMark::open(&log).check(SHARD, None, Some(id(1, 5))).is_err(), "it is noted again");
+        assert!(HighWaterMark::open(&log).check(SHARD, None, Some(id(1, 5))).is_err(), "the mark is written again");
     }
 
     #[test]
-    fn a_note_that_is_damaged_or_not_there_tells_nothing() {
+    fn damaged_or_missing_mark_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let log = folder.path().join("log");
         assert!(HighWaterMark::open(&log).check(SHARD, None, None).is_ok());
@@ -271,14 +275,14 @@ mod tests {
         let path = log.with_extension("witness");
         let good = std::fs::read(&path).unwrap();
         for position in 0..good.len() {
-            let mut bent = good.clone();
-            bent[position] ^= 1;
-            assert!(parse(&bent).is_err(), "byte {position}");
+            let mut corrupted = good.clone();
+            corrupted[position] ^= 1;
+            assert!(parse(&corrupted).is_err(), "byte {position}");
             assert!(parse(&good[..position]).is_err(), "length {position}");
         }
         std::fs::write(&path, &good[..good.len() / 2]).unwrap();
         assert!(HighWaterMark::open(&log).check(SHARD, None, None).is_ok());
-        // What a longer note has left behind this one does no harm.
+        // Trailing bytes from a longer mark are ignored.
         assert!(parse(&[&good[..], b"left"].concat()).is_ok());
     }
 }

@@ -1,4 +1,12 @@
-//! Log.
+//! The Raft logs of all groups, stored in one database per node.
+//!
+//! Start at `raft_log::GroupLog`, which implements openraft's storage traits and keeps recent entries in a
+//! `tail::Tail`. The `committer` batches the writes of all groups into a `store::LogStore`: `disk::Disk` in production,
+//! `ram_disk::RamDisk` in the simulation. At startup, `recovery` verifies each `record`, and `high_water` detects a log
+//! that has lost synced entries.
+//!
+//! Besides its entries, each group stores three *marks*: its vote, its last committed log ID and its last purged log
+//! ID.
 
 pub(super) mod raft_log;
 pub(super) mod committer;

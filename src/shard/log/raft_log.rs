@@ -1,6 +1,7 @@
-//! One group's log, as openraft wants it: entries can be read as soon as they are appended, and are reported when the committer has synced them.
+//! Implements openraft's log storage for one group. Entries are readable as soon as they are appended, and are reported
+//! as flushed once the committer has synced them.
 //!
-//! With `storage = "memory"` there is no committer and no store: everything is in the tail, and nothing survives the process.
+//! With `storage = "memory"` there is no committer or store. All entries stay in the tail and are lost on exit.
 
 use std::fmt::Debug;
 use std::io;
@@ -22,33 +23,33 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote, group_name};
 
-/// Bytes of an entry beside its commands, about.
+/// Approximate size of an entry without its commands.
 const ENTRY_BYTES: u64 = 32;
-/// Most bytes of entries that are read for one step of an apply or of a replication.
+/// Maximum size of the entries read in one apply or replication step.
 const STEP_BYTES_MAX: u64 = 1024 * 1024;
 
-/// A group's log. Clones read the same log.
+/// A group's log. Clones share it.
 #[derive(Clone)]
 pub struct GroupLog {
     shared: Arc<LogShared>,
-    /// None with `storage = "memory"`.
+    /// `None` with `storage = "memory"`.
     disk: Option<LogDisk>,
 }
 
-/// How a log reaches the disk.
+/// The store and committer that all groups share.
 #[derive(Clone)]
 pub struct LogDisk {
     pub store: Arc<dyn LogStore>,
     pub committer: Committer,
 }
 
-/// What a group's log and the committer both touch.
+/// Log state shared between a group and the committer.
 pub struct LogShared {
     shard: ShardId,
-    /// Most bytes of synced entries in memory; none where there is no disk.
+    /// Memory limit for synced entries. `None` without a disk.
     tail_bytes_max: Option<u64>,
     tail: Mutex<Tail>,
-    /// None with `storage = "memory"`.
+    /// `None` with `storage = "memory"`.
     store: Option<Arc<dyn LogStore>>,
 }
 
@@ -57,12 +58,12 @@ impl LogShared {
         self.shard
     }
 
-    /// Held for moments: no IO, no await.
+    /// Hold only briefly, never across I/O or an await.
     fn tail(&self) -> MutexGuard<'_, Tail> {
-        self.tail.lock().expect("no holder panics")
+        self.tail.lock().expect("lock poisoned")
     }
 
-    /// The entries up to `index` are synced.
+    /// Records that the entries up to `index` are synced.
     pub fn synced(&self, index: u64) {
         if let Some(keep_bytes) = self.tail_bytes_max {
             self.tail().synced(index, keep_bytes);
@@ -74,17 +75,17 @@ impl LogShared {
         self.tail().take_committed(written_index)
     }
 
-    /// Bytes of the entries that are kept.
+    /// Size of the retained entries.
     pub fn kept_bytes(&self) -> u64 {
         self.tail().sizes().kept_bytes()
     }
 
-    /// Bytes of the entries after `index`.
+    /// Size of the entries after `index`.
     pub fn bytes_after(&self, index: Option<u64>) -> u64 {
         self.tail().sizes().bytes_after(index)
     }
 
-    /// The last entry that can be purged if about `bytes` of the newest are to stay.
+    /// Returns the last index that can be purged while keeping about `bytes` of the newest entries.
     pub fn last_beyond(&self, bytes: u64) -> Option<u64> {
         self.tail().sizes().last_beyond(bytes)
     }
@@ -99,36 +100,36 @@ impl LogShared {
         self.tail().purged()
     }
 
-    /// What this node voted last in the group.
+    /// This node's latest vote in the group.
     pub fn vote(&self) -> Option<Vote> {
         self.tail().vote()
     }
 
-    /// The last entry, also where it is purged.
+    /// The last log ID, even if that entry is purged.
     pub fn last(&self) -> Option<LogId> {
         self.tail().last()
     }
 
-    /// The indexes of the entries that there are.
+    /// The indexes of the retained entries.
     pub fn kept(&self) -> Range<u64> {
         self.tail().kept()
     }
 
-    /// Whether a write has begun that will never end.
+    /// Whether the current write will never finish.
     pub async fn is_stuck(&self) -> bool {
         let Some(store) = self.store.as_ref().filter(|store| store.is_slow()).cloned() else { return false };
-        // Where that panics, something is broken as well.
+        // A panic in the check also means that the store is broken.
         blocking::run(move || store.is_stuck()).await.unwrap_or(true)
     }
 }
 
 impl GroupLog {
-    /// A log that is nowhere but in memory; empty but for a vote.
+    /// Creates an empty in-memory log with an optional vote.
     pub fn in_memory(shard: ShardId, vote: Option<Vote>) -> GroupLog {
         GroupLog { shared: Arc::new(LogShared::new(shard, None, (Tail::found(vote, None, None), None))), disk: None }
     }
 
-    /// Reads and checks a group's log on disk. Blocks.
+    /// Reads and verifies a group's log from disk. Blocks.
     pub fn load(shard: ShardId, disk: LogDisk, tail_bytes_max: u64) -> Result<(GroupLog, Range<u64>), ShardError> {
         let Loaded { tail, leftover } = disk.store.load(shard, tail_bytes_max)?;
         let shared = LogShared::new(shard, Some(tail_bytes_max), (tail, Some(disk.store.clone())));
@@ -139,7 +140,7 @@ impl GroupLog {
         self.shared.clone()
     }
 
-    /// The entries of `range` that exist: all of them, or as many as fit `bytes_max` but at least one.
+    /// Returns the existing entries in `range`, up to `bytes_max` but at least one.
     async fn read(&self, range: Range<u64>, bytes_max: u64) -> io::Result<Vec<Entry>> {
         let mut entries: Vec<Entry> = Vec::new();
         let mut next = range.start;
@@ -163,9 +164,9 @@ impl GroupLog {
         Ok(entries)
     }
 
-    /// None: what was asked for has been purged meanwhile, and is to be looked for again.
+    /// Returns `None` if the entries were purged concurrently. The caller must then repeat the lookup.
     async fn read_disk(&self, range: Range<u64>, bytes_max: u64) -> io::Result<Option<Vec<Entry>>> {
-        let Some(disk) = &self.disk else { return Err(io::Error::other("a log in memory has lost entries")) };
+        let Some(disk) = &self.disk else { return Err(io::Error::other("in-memory log is missing entries")) };
         let (store, shard, start) = (disk.store.clone(), self.shared.shard, range.start);
         let read = blocking::run(move || store.read(shard, range, bytes_max)).await.map_err(io::Error::other)?;
         match read {
@@ -258,7 +259,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         Ok(())
     }
 
-    /// Written along with the next entries: a mark that lags behind costs nothing but a longer replay.
+    /// The mark is written with the next append. A stale mark only makes the replay longer.
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         self.shared.tail().set_committed(committed);
         Ok(())
@@ -292,7 +293,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         }
     }
 
-    /// Not waited for: what comes later is written later, so that nobody can see the disk without it.
+    /// Does not wait for the disk. Writes are ordered, so no later write is durable without the truncation.
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
         let removed = self.shared.tail().truncate(last_log_id);
         if !removed.is_empty() {
@@ -300,7 +301,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 shard = group_name(self.shared.shard),
                 from = removed.start,
                 to = removed.end,
-                "entries that another leader did not keep are truncated"
+                "conflicting log entries truncated"
             );
         }
         match &self.disk {
@@ -311,7 +312,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         }
     }
 
-    /// Not waited for: until it is written, a restart finds entries that it does not need.
+    /// Does not wait for the disk. If the purge is lost, a restart only finds entries that it does not need.
     async fn purge(&mut self, log_id: LogId) -> Result<(), io::Error> {
         let removed = self.shared.tail().purge(log_id);
         match &self.disk {

@@ -1,5 +1,4 @@
-//! A disk for logs that is made of memory and outlives its node, for the simulation: it can be slow, lose at a crash what was not synced, and be wiped. Production
-//! code never makes one.
+//! An in-memory log store for the simulation and tests.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -13,30 +12,31 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::{LogPlace, ShardError};
 use crate::shard::types::{Entry, LogId, Vote};
 
-/// See the head of the file. Clones share it.
+/// A simulated disk that outlives its node. It can be slowed down, wiped, or crashed to lose unsynced writes. Clones
+/// share the disk.
 #[derive(Clone, Default)]
 pub struct RamDisk(Arc<Mutex<Medium>>);
 
 #[derive(Default)]
 struct Medium {
-    /// As they are on a real disk: encoded, with checksums.
+    /// Encoded with checksums, as on a real disk.
     entries: BTreeMap<(ShardId, u64), Vec<u8>>,
     votes: BTreeMap<ShardId, Vote>,
     committed: BTreeMap<ShardId, LogId>,
     purged: BTreeMap<ShardId, LogId>,
     sync_count: u64,
-    /// Written, not synced. A disk keeps them in order.
+    /// Writes that are not synced yet, in order.
     unsynced: VecDeque<Write>,
     pause: Duration,
-    /// A write has begun and is not done.
+    /// A write is in progress.
     is_writing: bool,
-    /// A log was opened on it.
+    /// A log has been opened on this disk.
     is_used: bool,
 }
 
 impl RamDisk {
-    /// Power is lost: of the writes that were not synced the first `kept_count` stay. Tells how many are gone, one that
-    /// was under way included.
+    /// Simulates a power loss that keeps the first `kept_count` unsynced writes. Returns the number of lost writes,
+    /// including one in progress.
     #[must_use]
     pub fn crash(&self, kept_count: usize) -> usize {
         let mut medium = self.medium();
@@ -48,24 +48,24 @@ impl RamDisk {
         lost_count + usize::from(std::mem::take(&mut medium.is_writing))
     }
 
-    /// How many writes wait for a sync.
+    /// The number of unsynced writes.
     #[must_use]
     pub fn unsynced_count(&self) -> usize {
         self.medium().unsynced.len()
     }
 
-    /// From now on, a write takes that long.
+    /// Sets the latency of each later write.
     pub fn slow_down(&self, pause: Duration) {
         self.medium().pause = pause;
     }
 
-    /// Nothing is left.
+    /// Deletes all data.
     pub fn wipe(&self) {
         let pause = self.medium().pause;
         *self.medium() = Medium { pause, ..Medium::default() };
     }
 
-    /// Another disk with all that is synced on this one now.
+    /// Returns an independent disk with a copy of the synced data.
     #[must_use]
     pub fn copy(&self) -> RamDisk {
         let medium = self.medium();
@@ -82,12 +82,12 @@ impl RamDisk {
         RamDisk(Arc::new(Mutex::new(copy)))
     }
 
-    /// Whether there is a log on it.
+    /// Whether the disk contains a log.
     pub(crate) fn is_used(&self) -> bool {
         self.medium().is_used
     }
 
-    /// A log is opened on it.
+    /// Marks the disk as containing a log.
     pub(crate) fn open(&self) {
         self.medium().is_used = true;
     }
@@ -144,7 +144,7 @@ impl LogStore for RamDisk {
         let mut tail = Tail::found(medium.votes.get(&shard).copied(), committed, purged);
         let indexes: Vec<u64> = medium.entries.range((shard, 0)..=(shard, u64::MAX)).map(|((_, index), _)| *index).collect();
         for index in indexes.iter().copied().filter(|index| *index >= first_kept) {
-            let entry = medium.entry(shard, index)?.expect("its index was just read");
+            let entry = medium.entry(shard, index)?.expect("index was just listed");
             let bytes = medium.entries[&(shard, index)].len() as u64;
             let gap = |gap: super::tail::GapError| ShardError::LogDamaged {
                 path: "ram".into(),
@@ -155,7 +155,7 @@ impl LogStore for RamDisk {
         }
         if let Some(committed) = committed.filter(|committed| Some(*committed) > tail.last()) {
             let place = LogPlace::Entry { shard, index: committed.index };
-            return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "it was committed, and is gone".to_owned() });
+            return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "committed entry is missing".to_owned() });
         }
         let first = indexes.first().copied().unwrap_or(first_kept);
         Ok(Loaded { tail, leftover: first.min(first_kept)..first_kept })
@@ -182,7 +182,7 @@ impl LogStore for RamDisk {
         for index in range {
             let Some(entry) = medium.entry(shard, index)? else {
                 let place = LogPlace::Entry { shard, index };
-                return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "it is gone".to_owned() });
+                return Err(ShardError::LogDamaged { path: "ram".into(), place, reason: "entry is missing".to_owned() });
             };
             bytes += medium.entries[&(shard, index)].len() as u64;
             if bytes > bytes_max && !entries.is_empty() {

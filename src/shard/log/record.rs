@@ -1,4 +1,5 @@
-//! How one value lies on disk: a version, a checksum over its key and its bytes, the bytes. What fails the check is reported, never used.
+//! The on-disk record format: a version byte, a checksum of the key and value, then the value. A record that fails
+//! verification is never used.
 
 use openraft::EntryPayload;
 use serde::{Serialize, de::DeserializeOwned};
@@ -8,29 +9,28 @@ use crate::ledger::Command;
 use crate::ledger::model::version::Version;
 use crate::shard::types::{Data, Entry};
 
-/// The version that commit 1f145af writes, and still that of all that it could read.
+/// The base record version, used for every record that rule version 1 can read.
 pub const VERSION: u8 = 2;
-/// The newest: one higher for each version of the ledger's rules since, if a record holds something that only that one knows.
+/// The highest record version. Each later rule version adds one, used only for records that need those rules.
 const NEWEST: u8 = VERSION + (Version::NEWEST.0 - Version::RELEASED.0) as u8;
-/// Length of the head.
+/// Length of the header.
 pub const HEAD_BYTES: usize = 1 + 8;
-/// Room that most records fit in: to grow one step by step costs more than to encode it.
+/// Initial capacity, enough for most records. Growing the buffer costs more than encoding.
 const USUAL_BYTES: usize = 512;
 
-/// Why a record can't be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    #[error("it is cut short")]
+    #[error("record is truncated")]
     Short,
-    #[error("it has version {0}, which this program does not know")]
+    #[error("unsupported record version {0}")]
     Version(u8),
-    #[error("its checksum does not match")]
+    #[error("checksum mismatch")]
     Checksum,
-    #[error("it does not decode")]
+    #[error("record cannot be decoded")]
     Encoding,
 }
 
-/// Encodes a value that will lie under `key`.
+/// Encodes a value to be stored under `key`.
 pub fn encode<T: Serialize>(key: &[u8], value: &T) -> Vec<u8> {
     encode_as(VERSION, key, value)
 }
@@ -38,12 +38,13 @@ pub fn encode<T: Serialize>(key: &[u8], value: &T) -> Vec<u8> {
 fn encode_as<T: Serialize>(version: u8, key: &[u8], value: &T) -> Vec<u8> {
     let mut record = Vec::with_capacity(USUAL_BYTES);
     record.resize(HEAD_BYTES, 0);
-    let mut record = postcard::to_extend(value, record).expect("all our types have a postcard form");
+    let mut record = postcard::to_extend(value, record).expect("log records serialize with postcard");
     seal(version, key, &mut record);
     record
 }
 
-/// Encodes a log entry. One that an earlier version could not read, or would go by other rules after, has a version of its own, so that it says so instead of taking it for damage.
+/// Encodes a log entry. An entry that needs newer rules gets a higher record version, so that an older binary reports a
+/// version mismatch instead of damage.
 pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     let needed = match &entry.payload {
         EntryPayload::Normal(Data::Commands(batch)) => batch.commands.iter().map(Command::version).max(),
@@ -53,14 +54,14 @@ pub fn encode_entry(key: &[u8], entry: &Entry) -> Vec<u8> {
     encode_as(VERSION + newer_by as u8, key, entry)
 }
 
-/// Sets the head of a record whose value stands behind it.
+/// Fills in the header of a record that already contains its value.
 pub fn seal(version: u8, key: &[u8], record: &mut [u8]) {
     let checksum = checksum(version, key, &record[HEAD_BYTES..]);
     record[0] = version;
     record[1..HEAD_BYTES].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Checks a record, and gives the bytes of its value.
+/// Verifies a record and returns the bytes of its value.
 pub fn check<'r>(key: &[u8], record: &'r [u8]) -> Result<&'r [u8], RecordError> {
     let (head, body) = record.split_at_checked(HEAD_BYTES).ok_or(RecordError::Short)?;
     if !(VERSION..=NEWEST).contains(&head[0]) {
@@ -72,12 +73,13 @@ pub fn check<'r>(key: &[u8], record: &'r [u8]) -> Result<&'r [u8], RecordError> 
     Ok(body)
 }
 
-/// Checks a record and decodes it.
+/// Verifies and decodes a record.
 pub fn decode<T: DeserializeOwned>(key: &[u8], record: &[u8]) -> Result<T, RecordError> {
     postcard::from_bytes(check(key, record)?).map_err(|_| RecordError::Encoding)
 }
 
-/// The key is part of it, so that a record which turns up in another's place is found out; and a newer version, so that no changed bit turns one into the other.
+/// Covers the key, to detect a misplaced record. Also covers any version above [`VERSION`], so that a bit flip cannot
+/// turn one valid version into another.
 fn checksum(version: u8, key: &[u8], body: &[u8]) -> u64 {
     let mut hash = Xxh3::new();
     if version > VERSION {
@@ -93,14 +95,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_changed_bit_is_found_out() {
+    fn corruption_is_detected() {
         let record = encode(b"key", &(7u64, "seven"));
         assert_eq!(decode::<(u64, String)>(b"key", &record), Ok((7, "seven".to_owned())));
         assert_eq!(decode::<(u64, String)>(b"kez", &record), Err(RecordError::Checksum));
         for bit in 0..record.len() * 8 {
-            let mut bent = record.clone();
-            bent[bit / 8] ^= 1 << (bit % 8);
-            assert!(decode::<(u64, String)>(b"key", &bent).is_err(), "bit {bit}");
+            let mut corrupted = record.clone();
+            corrupted[bit / 8] ^= 1 << (bit % 8);
+            assert!(decode::<(u64, String)>(b"key", &corrupted).is_err(), "bit {bit}");
         }
         for length in 0..record.len() {
             assert!(decode::<(u64, String)>(b"key", &record[..length]).is_err(), "length {length}");

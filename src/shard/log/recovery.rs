@@ -1,5 +1,5 @@
-//! Makes a group's log of what lies on the disk: checks every record, and puts the log together. Pure: whoever keeps the records hands them over as bytes, and
-//! nothing that is damaged gets by.
+//! Rebuilds a group's log from stored records and verifies each of them. Performs no I/O: the store supplies the bytes
+//! through [`Records`].
 
 use std::path::Path;
 
@@ -12,7 +12,6 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::{LogPlace, ShardError};
 use crate::shard::types::{Entry, LogId, Vote};
 
-/// The marks that a group has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MarkKind {
     Vote,
@@ -21,7 +20,6 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
-    /// The kind of a mark.
     pub fn of(mark: &Mark) -> MarkKind {
         match mark {
             Mark::Vote(_) => MarkKind::Vote,
@@ -38,14 +36,14 @@ impl MarkKind {
         }
     }
 
-    /// Under which it lies.
+    /// The storage key of this mark.
     pub fn key(self, shard: ShardId) -> [u8; 3] {
         let [high, low] = shard.0.to_be_bytes();
         [high, low, self as u8]
     }
 }
 
-/// Under which an entry lies; in order of the keys, a group's entries are in order of their indexes.
+/// The storage key of an entry. A group's keys sort by index.
 pub fn entry_key(shard: ShardId, index: u64) -> [u8; 10] {
     let mut key = [0; 10];
     key[..2].copy_from_slice(&shard.0.to_be_bytes());
@@ -53,12 +51,12 @@ pub fn entry_key(shard: ShardId, index: u64) -> [u8; 10] {
     key
 }
 
-/// The index in an entry's key.
+/// Extracts the index from an entry's key.
 pub fn index_of(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(2..10)?.try_into().ok()?))
 }
 
-/// The record of a mark; none: the mark is taken away.
+/// Encodes a mark. Returns `None` if the mark is to be removed.
 pub fn encode_mark(key: &[u8], mark: &Mark) -> Option<Vec<u8>> {
     match mark {
         Mark::Vote(vote) => Some(record::encode(key, vote)),
@@ -66,39 +64,40 @@ pub fn encode_mark(key: &[u8], mark: &Mark) -> Option<Vec<u8>> {
     }
 }
 
-/// Whether a vote is older than the term of an entry: nothing is appended in a term before the vote for it is synced.
+/// Whether `vote` has an older term than `entry`. That indicates damage, because a term's vote is synced before any of
+/// its entries are appended.
 pub fn is_behind(vote: Option<Vote>, entry: Option<LogId>) -> bool {
     entry.is_some_and(|entry| *entry.leader_id > vote.map_or(0, |vote| vote.leader_id.term))
 }
 
-/// Records as they lie on the disk.
+/// Read access to stored records.
 pub trait Records {
     type Bytes: AsRef<[u8]>;
 
     /// The record of a mark.
     fn mark(&self, kind: MarkKind, shard: ShardId) -> Result<Option<Self::Bytes>, ShardError>;
-    /// The index of the first entry of a group, without its record.
+    /// The index of a group's first stored entry.
     fn first_index(&self, shard: ShardId) -> Result<Option<u64>, ShardError>;
-    /// The keys and records of a group's entries from an index on, in order.
+    /// The keys and records of a group's entries, in order, starting at index `first`.
     fn entries(&self, shard: ShardId, first: u64) -> impl Iterator<Item = Result<(Self::Bytes, Self::Bytes), ShardError>>;
 }
 
 /// Reads the records of one database.
 pub struct Recovery<'p> {
-    /// Where it lies, for who has to do something about damage.
+    /// Path of the database, for error messages.
     pub path: &'p Path,
 }
 
 impl Recovery<'_> {
-    /// Reads and checks all of a group's log; the newest `keep_bytes` of entries are in the tail.
+    /// Reads and verifies a group's whole log, keeping the newest `keep_bytes` of entries in the tail.
     pub fn load(&self, shard: ShardId, records: &impl Records, keep_bytes: u64) -> Result<Loaded, ShardError> {
         let vote: Option<Vote> = self.mark(shard, MarkKind::Vote, records)?;
         let committed: Option<LogId> = self.mark(shard, MarkKind::Committed, records)?;
         let purged: Option<LogId> = self.mark(shard, MarkKind::Purged, records)?;
-        // An index that no log can reach is damage, and would overflow.
+        // No real log reaches this index, and adding 1 to it would overflow.
         for (id, mark) in [(committed, MarkKind::Committed), (purged, MarkKind::Purged)] {
             if id.is_some_and(|id| id.index == u64::MAX) {
-                return Err(self.damaged(LogPlace::Mark { shard, mark: mark.name() }, "it names an entry that can't be"));
+                return Err(self.damaged(LogPlace::Mark { shard, mark: mark.name() }, "index is out of range"));
             }
         }
         let first_kept = purged.map_or(0, |purged| purged.index + 1);
@@ -109,9 +108,9 @@ impl Recovery<'_> {
             let (key, value) = (key.as_ref(), value.as_ref());
             let index = index_of(key).unwrap_or(u64::MAX);
             let entry = self.entry(shard, index, value)?;
-            // Terms never fall: an entry of an older one was truncated once, and must not come back.
+            // Terms never decrease. An entry with an older term was truncated earlier and must not reappear.
             if tail.last().is_some_and(|last| entry.log_id.leader_id < last.leader_id) {
-                return Err(self.damaged(LogPlace::Entry { shard, index }, "it is of an older term than the entry before it"));
+                return Err(self.damaged(LogPlace::Entry { shard, index }, "term is older than that of the previous entry"));
             }
             tail.add_found(entry, value.len() as u64, keep_bytes).map_err(|gap| self.damaged(LogPlace::Entry { shard, index }, gap))?;
         }
@@ -120,29 +119,28 @@ impl Recovery<'_> {
         }
         if let Some(committed) = committed.filter(|committed| Some(*committed) > tail.last()) {
             let place = LogPlace::Entry { shard, index: committed.index };
-            return Err(self.damaged(place, "it was committed, and is gone"));
+            return Err(self.damaged(place, "committed entry is missing"));
         }
         Ok(Loaded { tail, leftover: first_on_disk.min(first_kept)..first_kept })
     }
 
-    /// Checks the record of an entry, and decodes it.
+    /// Verifies and decodes an entry.
     pub fn entry(&self, shard: ShardId, index: u64, value: &[u8]) -> Result<Entry, ShardError> {
         let place = LogPlace::Entry { shard, index };
         let entry: Entry = record::decode(&entry_key(shard, index), value).map_err(|error| self.unreadable(place, error))?;
         if entry.log_id.index != index || index == u64::MAX {
-            return Err(self.damaged(place, "it holds another entry"));
+            return Err(self.damaged(place, "log index does not match the key"));
         }
         Ok(entry)
     }
 
-    /// Something is not what was written.
     pub fn damaged(&self, place: LogPlace, reason: impl ToString) -> ShardError {
         ShardError::LogDamaged { path: self.path.to_owned(), place, reason: reason.to_string() }
     }
 
-    /// The vote is older than what was appended under a later one: it is not the last that was given.
+    /// The error for a stored vote that is older than the log or snapshot, which means that a later vote was lost.
     pub fn vote_is_behind(&self, shard: ShardId) -> ShardError {
-        self.damaged(LogPlace::Mark { shard, mark: MarkKind::Vote.name() }, "it is older than what was taken from a leader since")
+        self.damaged(LogPlace::Mark { shard, mark: MarkKind::Vote.name() }, "vote is older than the latest data received from a leader")
     }
 
     fn mark<T: DeserializeOwned>(&self, shard: ShardId, kind: MarkKind, records: &impl Records) -> Result<Option<T>, ShardError> {

@@ -1,14 +1,15 @@
-//! How many bytes of log lie after an index, about: what tells when to snapshot and how far to purge. Samples, not a count for every entry.
+//! Estimates log size by index, to decide when to snapshot and how far to purge. Stores samples instead of a size per
+//! entry.
 
 use std::collections::VecDeque;
 
-/// A sample closes when it holds that much.
+/// Size at which a sample is closed.
 const SAMPLE_BYTES: u64 = 64 * 1024;
 
-/// Bytes of the log by index. Positions are exact at the samples, and low by less than a sample between them.
+/// Cumulative log size by index. Exact at sample boundaries, and low by less than one sample between them.
 #[derive(Debug, Default)]
 pub struct Sizes {
-    /// (last index of the sample, bytes appended up to and with it). Invariant: both grow.
+    /// (last index in the sample, cumulative bytes through that index). Both values increase.
     samples: VecDeque<(u64, u64)>,
     /// Bytes ever appended.
     total_bytes: u64,
@@ -17,7 +18,6 @@ pub struct Sizes {
 }
 
 impl Sizes {
-    /// An entry was appended.
     pub fn append(&mut self, index: u64, bytes: u64) {
         self.total_bytes += bytes;
         let closed_bytes = match self.samples.len() {
@@ -30,7 +30,7 @@ impl Sizes {
         }
     }
 
-    /// The entries after `index` are gone.
+    /// Removes the entries after `index`.
     pub fn truncate(&mut self, index: Option<u64>) {
         while self.samples.back().is_some_and(|sample| Some(sample.0) > index) {
             self.samples.pop_back();
@@ -38,7 +38,7 @@ impl Sizes {
         self.total_bytes = self.samples.back().map_or(self.purged_bytes, |sample| sample.1);
     }
 
-    /// The entries up to `index` are gone.
+    /// Removes the entries up to and including `index`.
     pub fn purge(&mut self, index: u64) {
         while let Some(&(last, bytes)) = self.samples.front() {
             if last > index {
@@ -49,19 +49,19 @@ impl Sizes {
         }
     }
 
-    /// Bytes of what is kept.
+    /// Size of the retained entries.
     pub fn kept_bytes(&self) -> u64 {
         self.total_bytes - self.purged_bytes
     }
 
-    /// Bytes of the kept entries after `index`.
+    /// Size of the retained entries after `index`.
     pub fn bytes_after(&self, index: Option<u64>) -> u64 {
         let count = self.samples.partition_point(|sample| Some(sample.0) <= index);
         let before = count.checked_sub(1).map_or(self.purged_bytes, |last| self.samples[last].1);
         self.total_bytes - before
     }
 
-    /// The last entry that can go if about `bytes` of the newest are to stay.
+    /// Returns the last index that can be purged while keeping about `bytes` of the newest entries.
     pub fn last_beyond(&self, bytes: u64) -> Option<u64> {
         let count = self.samples.partition_point(|sample| self.total_bytes - sample.1 >= bytes);
         count.checked_sub(1).map(|last| self.samples[last].0)

@@ -1,18 +1,17 @@
-//! Lets the log's disk be slower than it is, to see what that does to a cluster: for the node of `engage bench deliver --slow-disk`, and no other.
+//! Adds artificial latency to log syncs. Used only by `engage bench deliver --slow-disk`.
 
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// How much longer each sync of this process takes.
 static DELAY: OnceLock<Duration> = OnceLock::new();
 
-/// From now on, each sync takes so much longer. Only the first call counts.
+/// Adds `delay` to every later sync in this process. Only the first call has an effect.
 pub fn slow_down(delay: Duration) {
     DELAY.get_or_init(|| delay);
 }
 
-/// Takes that time. For the thread that writes the log.
-pub(crate) fn linger() {
+/// Blocks the committer thread for the configured delay.
+pub(crate) fn delay_sync() {
     if let Some(delay) = DELAY.get() {
         std::thread::sleep(*delay);
     }

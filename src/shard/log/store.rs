@@ -1,4 +1,5 @@
-//! The trait behind which the logs of all groups are kept on a disk. The committer alone writes; readers read what is older than the tails.
+//! The storage interface for the logs of all groups. Only the committer writes. Reads are for entries that have left
+//! the in-memory tail.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -8,52 +9,52 @@ use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, Vote};
 
-/// A disk for logs.
+/// Durable storage for logs.
 pub trait LogStore: Send + Sync + 'static {
-    /// Reads and checks all of a group's log; the newest `keep_bytes` of entries are in the tail.
+    /// Reads and verifies a group's whole log, keeping the newest `keep_bytes` of entries in the tail.
     fn load(&self, shard: ShardId, keep_bytes: u64) -> Result<Loaded, ShardError>;
-    /// How many syncs the disk has counted; 0 where it counts none yet.
+    /// Returns the stored sync count, or 0 if there is none.
     fn sync_count(&self) -> Result<u64, ShardError>;
-    /// Writes all of it, or nothing, and syncs it where that is asked for.
+    /// Writes atomically, and syncs if the write's durability requires it.
     fn write(&self, write: Write) -> Result<(), ShardError>;
-    /// Reads synced entries without a gap: as many of the range as fit `bytes_max`, at least one.
+    /// Reads consecutive synced entries from `range`, up to `bytes_max` but at least one.
     fn read(&self, shard: ShardId, range: Range<u64>, bytes_max: u64) -> Result<Vec<Entry>, ShardError>;
-    /// Lets go of its files. Everything fails afterwards.
+    /// Closes the files. All later calls fail.
     fn close(&self);
-    /// Whether a write is under way that takes long.
+    /// Whether the current write is taking unusually long.
     fn is_slow(&self) -> bool {
         false
     }
-    /// Whether a write is under way that will never end. May block for as long as a sync takes.
+    /// Whether the current write will never finish. May block for the duration of a sync.
     fn is_stuck(&self) -> bool {
         false
     }
-    /// How long the next write takes. Real disks take the time that they take; a simulated one must be waited for.
+    /// Simulated latency of the next write, which the caller must wait for. Zero for a real disk.
     fn pause(&self) -> Duration {
         Duration::ZERO
     }
 }
 
-/// A group's log as it was found.
+/// A group's log as loaded at startup.
 pub struct Loaded {
     pub tail: Tail,
-    /// Purged entries whose bytes are still to be deleted.
+    /// Purged entries that have not been deleted yet.
     pub leftover: Range<u64>,
 }
 
-/// What is written at once. No key is in it twice.
+/// An atomic batch. Each key occurs at most once.
 #[derive(Default)]
 pub struct Write {
     pub entries: Vec<(ShardId, u64, Change<Entry>)>,
     pub marks: Vec<(ShardId, Mark)>,
-    /// Where the logs of groups end afterwards, of those that were appended to or truncated.
+    /// The new last log ID of each group that was appended to or truncated.
     pub ends: Vec<(ShardId, Option<LogId>)>,
     pub durability: Durability,
-    /// The number of this sync. Written with what is synced, so that a disk that lost the one has lost the other.
+    /// The sequence number of this sync. Part of the batch, so that a disk that loses the batch also loses the count.
     pub sync_count: Option<u64>,
 }
 
-/// What happens to an entry.
+/// A change to one entry.
 pub enum Change<T> {
     Put(T),
     Delete,
@@ -62,18 +63,18 @@ pub enum Change<T> {
 /// One of a group's marks.
 pub enum Mark {
     Vote(Vote),
-    /// None takes it away: the group leaves this node.
+    /// `None` removes the mark when the replica is wiped.
     Committed(Option<LogId>),
-    /// The same.
+    /// `None` removes the mark when the replica is wiped.
     Purged(Option<LogId>),
 }
 
-/// When a write has to survive the loss of power.
+/// When a write becomes durable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Durability {
-    /// With the next synced one.
+    /// With the next synced write.
     #[default]
     Later,
-    /// When it returns.
+    /// Before the write returns.
     Synced,
 }

@@ -1,4 +1,5 @@
-//! What a group's log holds in memory: its marks, and the newest entries. Pure: no disk, no locks. Entries leave the tail only once they are synced.
+//! The in-memory part of a group's log: its marks and newest entries. Uses no I/O or locks. An entry is evicted only
+//! after it is synced.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -8,24 +9,23 @@ use openraft::EntryPayload;
 use super::sizes::Sizes;
 use crate::shard::types::{Entry, LogId, Vote};
 
-/// A group's log, as far as it is in memory.
 #[derive(Debug, Default)]
 pub struct Tail {
-    /// The newest entries, without a gap. Invariant: the last one's id is `last`.
+    /// The newest entries, without gaps. The last one has the ID `last`.
     entries: VecDeque<TailEntry>,
-    /// About the memory that they take: several times what they have in the log, where most commands are short.
+    /// Approximate memory used by `entries`. For short commands this is several times their encoded size.
     held_bytes: u64,
-    /// The last entry there is, or the last purged one.
+    /// The last entry, or the last purged entry if the log is empty.
     last: Option<LogId>,
     purged: Option<LogId>,
-    /// The last vote that is synced.
+    /// The last synced vote.
     vote: Option<Vote>,
     committed: Option<LogId>,
     /// `committed` has changed since it was last written.
     is_committed_unwritten: bool,
-    /// The first entry that was ever appended to an empty log.
+    /// Index of the first entry appended to an empty log.
     first_index: u64,
-    /// Entries before it are synced, and may have left the tail. 0: none is.
+    /// Entries before this index are synced and may have been evicted.
     synced_next: u64,
     sizes: Sizes,
 }
@@ -33,7 +33,7 @@ pub struct Tail {
 #[derive(Debug)]
 struct TailEntry {
     entry: Entry,
-    /// What it has in the log.
+    /// Encoded size.
     bytes: u64,
 }
 
@@ -47,29 +47,29 @@ impl TailEntry {
     }
 }
 
-/// Where the entries of a range are.
+/// The result of looking up a range of entries.
 pub enum Found {
-    /// All of them that exist.
+    /// The entries, from memory.
     Here(Vec<Entry>),
-    /// These are on disk only.
+    /// These entries must be read from disk.
     OnDisk(Range<u64>),
 }
 
-/// An entry was appended that does not follow the last one.
+/// An appended entry does not directly follow the last one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("entry {found} can't follow: the next one is {expected}")]
+#[error("gap in the log: expected entry {expected}, found {found}")]
 pub struct GapError {
     expected: u64,
     found: u64,
 }
 
 impl Tail {
-    /// The log as it was found on disk, before its entries are added.
+    /// Creates a tail from the stored marks, without entries.
     pub fn found(vote: Option<Vote>, committed: Option<LogId>, purged: Option<LogId>) -> Tail {
         Tail { vote, committed, purged, last: purged, ..Tail::default() }
     }
 
-    /// Takes an entry that was found on disk, and is synced.
+    /// Adds an entry that was loaded from disk and is therefore synced.
     pub fn add_found(&mut self, entry: Entry, bytes: u64, keep_bytes: u64) -> Result<(), GapError> {
         let index = entry.log_id.index;
         self.append(entry, bytes)?;
@@ -77,7 +77,6 @@ impl Tail {
         Ok(())
     }
 
-    /// Appends an entry.
     pub fn append(&mut self, entry: Entry, bytes: u64) -> Result<(), GapError> {
         let found = entry.log_id.index;
         if let Some(last) = self.last
@@ -96,7 +95,8 @@ impl Tail {
         Ok(())
     }
 
-    /// The entries up to `index` are synced; the oldest of them leave, until the tail is within its bound.
+    /// Marks the entries up to `index` as synced, and evicts the oldest synced entries until the tail fits
+    /// `keep_bytes`.
     pub fn synced(&mut self, index: u64, keep_bytes: u64) {
         self.synced_next = self.synced_next.max(index + 1).min(self.next_index());
         while self.held_bytes > keep_bytes && self.first_held().is_some_and(|first| first < self.synced_next) {
@@ -104,7 +104,7 @@ impl Tail {
         }
     }
 
-    /// Removes the entries after `last`; gives the indexes that it removed.
+    /// Removes the entries after `last` and returns their indexes.
     pub fn truncate(&mut self, last: Option<LogId>) -> Range<u64> {
         if last >= self.last {
             return 0..0;
@@ -112,7 +112,7 @@ impl Tail {
         let next = last.map_or(0, |last| last.index + 1);
         let old_next = self.next_index();
         while self.entries.back().is_some_and(|held| held.entry.log_id.index >= next) {
-            let gone = self.entries.pop_back().expect("it was just looked at");
+            let gone = self.entries.pop_back().expect("entries is not empty");
             self.held_bytes -= gone.held_bytes();
         }
         self.sizes.truncate(last.map(|last| last.index));
@@ -121,7 +121,7 @@ impl Tail {
         next..old_next.max(next)
     }
 
-    /// Removes the entries up to `upto`; gives the indexes that it removed.
+    /// Removes the entries up to and including `upto` and returns their indexes.
     pub fn purge(&mut self, upto: LogId) -> Range<u64> {
         let removed = self.first_kept()..self.next_index().min(upto.index + 1);
         while self.first_held().is_some_and(|first| first <= upto.index) {
@@ -133,7 +133,7 @@ impl Tail {
         removed
     }
 
-    /// Looks for the entries of `range`; the first of them may be on disk only, then the rest is to be looked for again.
+    /// Looks up `range`. After [`Found::OnDisk`], the caller reads those entries and looks up the remainder.
     pub fn find(&self, range: Range<u64>, bytes_max: u64) -> Found {
         let range = range.start.max(self.first_kept())..range.end.min(self.next_index());
         if range.is_empty() {
@@ -143,7 +143,7 @@ impl Tail {
         if range.start < first_held.min(self.synced_next) {
             return Found::OnDisk(range.start..range.end.min(first_held).min(self.synced_next));
         }
-        let skip = usize::try_from(range.start.saturating_sub(first_held)).expect("the tail is in memory");
+        let skip = usize::try_from(range.start.saturating_sub(first_held)).expect("tail offset fits in usize");
         let mut entries = Vec::new();
         let mut bytes = 0;
         for held in self.entries.iter().skip(skip).take_while(|held| held.entry.log_id.index < range.end) {
@@ -161,7 +161,7 @@ impl Tail {
         self.last.map_or(0, |last| last.index + 1)
     }
 
-    /// The indexes of the entries that there are.
+    /// The indexes of the retained entries.
     pub fn kept(&self) -> Range<u64> {
         let next = self.next_index();
         self.first_kept().min(next)..next
@@ -192,7 +192,8 @@ impl Tail {
         self.is_committed_unwritten = true;
     }
 
-    /// The committed mark, if it is to be written and the log on disk reaches up to it: after a crash it must not name an entry that was lost.
+    /// Returns the committed mark if it needs writing and the log on disk includes its entry. After a crash, the mark
+    /// must not refer to a lost entry.
     pub fn take_committed(&mut self, written_index: u64) -> Option<LogId> {
         let committed =
             self.committed.filter(|committed| self.is_committed_unwritten && committed.index < self.synced_next.max(written_index + 1))?;
@@ -251,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn short_commands_leave_by_the_memory_that_they_take() {
+    fn eviction_counts_memory_use() {
         let mut tail = Tail::default();
         for index in 0..10 {
             let batch = Batch { at: LedgerTime(0), commands: vec![Command::Advance; 100].into() };
@@ -266,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_is_refused() {
+    fn gap_is_rejected() {
         let mut tail = tail(3);
         assert_eq!(tail.append(Entry::new_blank(id(4)), 10), Err(GapError { expected: 3, found: 4 }));
         tail.purge(id(20));
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_log_ends_where_it_was_cut() {
+    fn truncation_removes_later_entries() {
         let mut tail = tail(10);
         assert_eq!(tail.truncate(Some(id(6))), 7..10);
         assert_eq!(tail.last(), Some(id(6)));
@@ -285,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn the_committed_mark_never_runs_ahead_of_what_is_written() {
+    fn committed_mark_waits_for_its_entry() {
         let mut tail = tail(10);
         tail.set_committed(Some(id(9)));
         assert_eq!(tail.take_committed(8), None);

@@ -1,4 +1,4 @@
-//! Changes of a group's members, made by its leader, one at a time. Each can be broken off at any moment and asked for again.
+//! Membership changes, made by a group's leader one at a time. Each can be interrupted at any point and retried.
 
 use openraft::ChangeMembers;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
@@ -13,18 +13,18 @@ use crate::ports::peers::NodeId;
 use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::types::{Node, TypeConfig, group_name};
 
-/// A learner that is further behind does not become a voter: commits might have to wait for it.
+/// Maximum lag, in entries, of a learner being promoted. Commits might otherwise have to wait for it.
 const LAG_MAX: u64 = 256;
-/// Who has not answered for so many heartbeats does not count as alive.
+/// A member that has not responded for this many heartbeats counts as down.
 const HEARTBEATS_MAX: u64 = 10;
 
 impl RaftGroup {
-    /// The members, as this node sees them; none while it knows of no members.
+    /// The members as seen by this node, or `None` if it knows of none.
     pub fn members(&self) -> Option<Members> {
         self.look(Members::of)
     }
 
-    /// Adds a node that follows the log without a vote. Already a member: nothing to do.
+    /// Adds a non-voting replica. Does nothing if the node is already a member.
     pub async fn add_learner(&self, node: NodeId, name: &str) -> Result<(), ChangeError> {
         let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         if self.led_members()?.has(node) {
@@ -36,23 +36,23 @@ impl RaftGroup {
         Ok(())
     }
 
-    /// Makes these nodes, learners or voters by now, the voters. Voters that are not among them leave. In one change, which goes through a joint state: a
-    /// majority of both sides must be there.
+    /// Replaces the voters with the given members. Other voters leave the group. Uses joint consensus, so it needs a
+    /// quorum of both the old and the new voters.
     pub async fn set_voters(&self, voters: &[NodeId]) -> Result<(), ChangeError> {
         let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         let members = self.led_members()?;
-        let wanted: BTreeSet<NodeId> = voters.iter().copied().collect();
-        self.check_voters(&members, &wanted)?;
-        if members.is_settled && members.voters.iter().copied().eq(wanted.iter().copied()) {
+        let target: BTreeSet<NodeId> = voters.iter().copied().collect();
+        self.check_voters(&members, &target)?;
+        if members.is_settled && members.voters.iter().copied().eq(target.iter().copied()) {
             return Ok(());
         }
-        let ids: BTreeSet<u64> = wanted.iter().map(|node| node.0).collect();
+        let ids: BTreeSet<u64> = target.iter().map(|node| node.0).collect();
         self.change(self.raft.change_membership(ChangeMembers::ReplaceAllVoters(ids.clone()), false)).await?;
         debug!(shard = group_name(self.id), voters = ?ids, "voters changed");
         Ok(())
     }
 
-    /// Takes a learner out. No member any more: nothing to do.
+    /// Removes a learner. Does nothing if the node is not a member.
     pub async fn remove_learner(&self, node: NodeId) -> Result<(), ChangeError> {
         let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         let members = self.led_members()?;
@@ -76,7 +76,7 @@ impl RaftGroup {
         if members.is_leader { Ok(members) } else { Err(ChangeError::NotLeader { leader: members.leader }) }
     }
 
-    /// Whether a member has answered lately, and is no more than `lag_max` entries behind.
+    /// Whether a member has responded recently and lags by at most `lag_max` entries.
     pub fn is_close(&self, members: &Members, node: NodeId, lag_max: u64) -> bool {
         let answered_max_ms = HEARTBEATS_MAX * self.tuning.heartbeat_ms;
         let is_close =
@@ -84,14 +84,14 @@ impl RaftGroup {
         node == self.me || members.follower(node).is_some_and(|follower| is_close(follower.lag, follower.answered_ms_ago))
     }
 
-    fn check_voters(&self, members: &Members, wanted: &BTreeSet<NodeId>) -> Result<(), ChangeError> {
-        if wanted.is_empty() {
+    fn check_voters(&self, members: &Members, target: &BTreeSet<NodeId>) -> Result<(), ChangeError> {
+        if target.is_empty() {
             return Err(ChangeError::NoVoters);
         }
-        if !wanted.contains(&self.me) {
+        if !target.contains(&self.me) {
             return Err(ChangeError::Leads);
         }
-        for &node in wanted {
+        for &node in target {
             if !members.has(node) {
                 return Err(ChangeError::NotMember { node });
             }
@@ -99,10 +99,10 @@ impl RaftGroup {
                 return Err(ChangeError::Lagging { node });
             }
         }
-        // A joint state that has no majority could neither go on nor back.
-        let away: Vec<NodeId> = wanted.iter().copied().filter(|node| !self.is_close(members, *node, u64::MAX)).collect();
+        // A joint configuration without a quorum could be neither completed nor undone.
+        let away: Vec<NodeId> = target.iter().copied().filter(|node| !self.is_close(members, *node, u64::MAX)).collect();
         match away.first() {
-            Some(&node) if 2 * (wanted.len() - away.len()) <= wanted.len() => Err(ChangeError::Lagging { node }),
+            Some(&node) if 2 * (target.len() - away.len()) <= target.len() => Err(ChangeError::Lagging { node }),
             _ => Ok(()),
         }
     }
@@ -113,11 +113,11 @@ impl RaftGroup {
     ) -> Result<(), ChangeError> {
         let timeout = Duration::from_millis(self.tuning.change_timeout_ms);
         let result = tokio::time::timeout(timeout, change).await.map_err(|_| ChangeError::TimedOut)?;
-        result.map(drop).map_err(judge)
+        result.map(drop).map_err(classify)
     }
 }
 
-fn judge(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ChangeError {
+fn classify(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ChangeError {
     let error = match error {
         RaftError::APIError(error) => error,
         RaftError::Fatal(fatal) => return ChangeError::Failed(fatal.to_string()),
@@ -135,15 +135,15 @@ fn judge(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> ChangeEr
     }
 }
 
-/// Every change can be asked for again: what is so already is no error.
+/// A failed membership change or leadership transfer. Both are idempotent and safe to retry.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum ChangeError {
-    /// Only the leader changes anything.
-    #[error("this node does not lead the group")]
+    /// Only the leader makes changes.
+    #[error("this node is not the group's leader")]
     NotLeader { leader: Option<NodeId> },
     #[error("the group is busy with another change")]
     Busy,
-    #[error("node {node} is too far behind, or has not answered lately")]
+    #[error("node {node} is too far behind or has not responded recently")]
     Lagging { node: NodeId },
     #[error("node {node} does not belong to the group")]
     NotMember { node: NodeId },
@@ -151,13 +151,13 @@ pub enum ChangeError {
     Voter { node: NodeId },
     #[error("the group needs at least one voter")]
     NoVoters,
-    /// Its leadership is to be transferred before.
+    /// Transfer the leadership first.
     #[error("this node leads the group")]
     Leads,
-    #[error("node {to} did not take the lead in time")]
+    #[error("node {to} did not become leader in time")]
     NotTaken { to: NodeId, leader: Option<NodeId> },
-    /// It may still happen.
-    #[error("the change took too long")]
+    /// The change may still take effect.
+    #[error("the change timed out")]
     TimedOut,
     #[error("there is no such group on this node")]
     NoGroup,
@@ -166,7 +166,7 @@ pub enum ChangeError {
 }
 
 impl ChangeError {
-    /// Whether to ask the same node for the same again, a little later.
+    /// Whether to retry the same request on the same node after a pause.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {

@@ -1,4 +1,4 @@
-//! Before a node stops, it hands the lead of all its groups to others, so that nobody has to wait for an election.
+//! Transfers the leadership of all groups before a node stops, so that no group waits for an election timeout.
 
 use futures_util::{StreamExt, stream};
 use std::collections::BTreeMap;
@@ -12,19 +12,19 @@ use crate::shard::group::meta_group::MetaGroup;
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
 
-/// Hand-overs at a time.
+/// Maximum number of concurrent transfers.
 const AT_A_TIME: usize = 4;
-/// A group that can't be handed over now may be so a moment later.
+/// Pause before retrying a transfer.
 const RETRY: Duration = Duration::from_millis(50);
 
-/// A group that may be handed over.
+/// A group whose leadership may be transferred.
 enum Led {
     Shard(Arc<Group>),
     Meta(Arc<MetaGroup>),
 }
 
 impl Led {
-    /// It is led here, and somebody else could lead it.
+    /// Whether this node still leads the group and another voter exists.
     fn is_left(&self) -> bool {
         let core = match self {
             Led::Shard(group) => &group.core,
@@ -49,8 +49,10 @@ impl Led {
 }
 
 impl Shards {
-    /// Hands the lead of all groups, the meta group too, to voters that have caught up: to those with the least `load`, counted up with what they are given here.
-    /// Groups of this node alone stay. Gives how many remain that others could have led.
+    /// Transfers the leadership of all groups, including the metadata group, to caught-up voters.
+    ///
+    /// Each group goes to the voter with the lowest `load`, counting the groups already assigned by this call.
+    /// Single-voter groups are skipped. Returns the number of other groups that this node still leads.
     pub async fn hand_over_all(&self, timeout: Duration, load: impl Fn(NodeId) -> usize) -> usize {
         let shards = self.groups.iter().map(Led::Shard);
         let all: Vec<Led> = shards.chain([Led::Meta(self.groups.meta.clone())]).filter(Led::is_left).collect();
@@ -63,7 +65,7 @@ impl Shards {
                     continue;
                 };
                 if led.transfer(to).await.is_err() {
-                    *given.lock().expect("no holder panics").entry(to).or_insert(0) += 1;
+                    *given.lock().expect("lock poisoned").entry(to).or_insert(0) += 1;
                     tokio::time::sleep(RETRY).await;
                 }
             }
@@ -73,23 +75,23 @@ impl Shards {
     }
 }
 
-/// The least loaded; it counts as given.
+/// Picks the least loaded successor and counts the assignment.
 fn choose(successors: Vec<NodeId>, given: &Mutex<BTreeMap<NodeId, usize>>, load: &impl Fn(NodeId) -> usize) -> Option<NodeId> {
-    let mut given = given.lock().expect("no holder panics");
-    // Of a node that nobody has heard of lately, the load is as high as can be.
+    let mut given = given.lock().expect("lock poisoned");
+    // Saturate, because a node without a recent heartbeat has the maximum load.
     let to = successors.into_iter().min_by_key(|node| load(*node).saturating_add(given.get(node).copied().unwrap_or(0)))?;
     *given.entry(to).or_insert(0) += 1;
     Some(to)
 }
 
-/// While it lasts, commands wait and none is proposed.
+/// A request to pause the proposer. Commands stay queued while it lasts.
 pub struct Hold {
-    /// None once it was told that nothing is in flight.
+    /// `None` once the requester has been notified that nothing is in flight.
     held: Option<oneshot::Sender<()>>,
     released: oneshot::Receiver<()>,
 }
 
-/// Who asked for a hold. It ends when this is dropped.
+/// The requester's side of a [`Hold`]. Dropping it ends the hold.
 pub struct Holder {
     is_held: oneshot::Receiver<()>,
     release: oneshot::Sender<()>,
@@ -102,23 +104,24 @@ impl Hold {
         (Hold { held: Some(held), released }, Holder { is_held, release })
     }
 
-    /// Nothing is in flight.
+    /// Notifies the requester that nothing is in flight.
     pub fn tell(&mut self) {
         if let Some(held) = self.held.take() {
-            // Who asked may have given up.
+            // The requester may have timed out.
             held.send(()).ok();
         }
     }
 
-    /// Waits until it ends. Can be dropped and called again.
+    /// Waits until the hold ends. Cancel safe.
     pub async fn released(&mut self) {
-        // Nothing is sent: the other end is dropped.
+        // The sender is only ever dropped.
         (&mut self.released).await.ok();
     }
 }
 
 impl Holder {
-    /// Waits until nothing is in flight. The hold lasts as long as what this gives; none where there is nobody who holds.
+    /// Waits until nothing is in flight. The hold lasts until the returned sender is dropped. Returns `None` if the
+    /// proposer has stopped.
     pub async fn held(self) -> Option<oneshot::Sender<()>> {
         let Holder { is_held, release } = self;
         is_held.await.ok()?;

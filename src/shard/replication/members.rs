@@ -1,4 +1,4 @@
-//! Who belongs to a group, and how far each of them is: read off openraft's metrics. Changes nothing.
+//! A read-only view of a group's members and their progress, derived from openraft's metrics.
 
 use std::collections::BTreeSet;
 
@@ -9,27 +9,27 @@ use crate::ports::ShardStatus;
 use crate::ports::peers::NodeId;
 use crate::shard::types::Metrics;
 
-/// The members of a group, as one node sees them. Only its leader knows how far the others are.
+/// A group's members as seen by one node. Only the leader knows the progress of the others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
-    /// The leader, if it is known. It may have died since.
+    /// The last known leader. May be stale.
     pub leader: Option<NodeId>,
-    /// The node that was asked leads.
+    /// Whether the reporting node is the leader.
     pub is_leader: bool,
     pub term: u64,
-    /// In a joint state those of both sides.
+    /// During a joint configuration, includes both the old and the new voters.
     pub voters: Vec<NodeId>,
     pub learners: Vec<NodeId>,
-    /// The last entry that this node has applied, and the last that it has.
+    /// The last entry that this node has applied. `last_index` is the last entry in its log.
     pub applied_index: u64,
     pub last_index: u64,
-    /// All members but the leader; empty where this node does not lead.
+    /// All members except the leader. Empty unless this node leads.
     pub followers: Vec<Follower>,
-    /// A change of the voters is half done: to set them again finishes it.
+    /// A voter change is half complete. Setting the voters again finishes it.
     pub is_joint: bool,
-    /// No change is under way.
+    /// No membership change is in progress.
     pub is_settled: bool,
-    /// Users in the ledger of this node; 0 of the meta group.
+    /// Number of users in this node's ledger. 0 for the metadata group.
     pub users: u64,
 }
 
@@ -37,14 +37,14 @@ pub struct Members {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Follower {
     pub node: NodeId,
-    /// Entries that it is not known to have.
+    /// Number of entries that the follower has not acknowledged.
     pub lag: u64,
-    /// How long ago the leader sent the last message that it has answered; none where it never did.
+    /// Time since the leader sent the last message that the follower responded to. `None` if it never responded.
     pub answered_ms_ago: Option<u64>,
 }
 
 impl Members {
-    /// None while the group has no members that this node knows of.
+    /// Returns `None` if this node knows of no voters.
     pub(crate) fn of(metrics: &Metrics) -> Option<Members> {
         let stored = &metrics.membership_config;
         let membership = stored.membership();
@@ -68,7 +68,7 @@ impl Members {
         })
     }
 
-    /// A member other than the leader.
+    /// Looks up a member other than the leader.
     #[must_use]
     pub fn follower(&self, node: NodeId) -> Option<&Follower> {
         self.followers.iter().find(|follower| follower.node == node)
@@ -94,22 +94,22 @@ fn followers(metrics: &Metrics) -> Vec<Follower> {
         .collect()
 }
 
-/// A majority stood behind this node that long ago, if it leads; none where it is not known yet.
+/// Time since a quorum last acknowledged this leader, or `None` if unknown.
 pub(crate) fn quorum_age_ms(metrics: &Metrics) -> Option<u64> {
     let me = BTreeSet::from([metrics.id]);
-    // openraft does not note when a node agreed with itself.
+    // openraft records no acknowledgement for a single voter.
     if *metrics.membership_config.membership().get_joint_config() == [me] {
         return Some(0);
     }
     metrics.last_quorum_acked.map(|at| whole_ms(at.elapsed()))
 }
 
-/// Rounded up: what is told of an age must not be less than it is.
+/// Rounds up, so that an age is never underestimated.
 fn whole_ms(age: std::time::Duration) -> u64 {
     u64::try_from(age.as_millis()).unwrap_or(u64::MAX).saturating_add(1)
 }
 
-/// What a shard's status tells of its members.
+/// Fills in the Raft fields of a shard's status.
 pub(crate) fn fill(status: &mut ShardStatus, metrics: &Metrics) {
     status.leader = metrics.current_leader;
     status.term = metrics.current_term;

@@ -1,4 +1,11 @@
-//! Replication.
+//! Replication between nodes, membership and leadership.
+//!
+//! - Messages (start here): `network` sends, `service` receives, and `wire` defines the encoding.
+//! - Batching: `deferred_follower` and `postpone` delay messages that no commit is waiting for.
+//! - Membership: [`members`] reports it and `changes` modifies it. `wipe` deletes a removed replica, and `rejoin_guard`
+//!   keeps that replica safe if it rejoins.
+//! - Leadership: `transfer` moves it on request, `hand_over` before a shutdown, and `succession` after the leader's
+//!   process exits.
 
 pub(super) mod network;
 pub(super) mod service;

@@ -1,4 +1,4 @@
-//! openraft's way to the other nodes, over [`Peers`]: a question for each message, on the lane of its urgency.
+//! Implements openraft's network over [`Peers`]. Each Raft message is one request on the lane for its priority.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -28,12 +28,12 @@ use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{META_GROUP, Node, TypeConfig, Vote, group_name};
 
-/// A node that can't be reached is tried again after that long; asking for the link costs nothing.
+/// Pause before retrying an unreachable node. It can be short, because checking for a link is cheap.
 const BACKOFF: Duration = Duration::from_millis(50);
-/// Appends that carry entries wait that many times longer than a heartbeat: a slow disk over there is no reason to send them twice.
-const PATIENCE: u32 = 4;
+/// Timeout of an append with entries, as a multiple of a heartbeat's. A slow follower disk should not cause a resend.
+const APPEND_TIMEOUT_FACTOR: u32 = 4;
 
-/// A follower's answers to appends.
+/// A follower's responses to appends.
 type Answers<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>;
 
 /// The network of one group.
@@ -41,21 +41,21 @@ type Answers<'a> = BoxStream<'a, Result<StreamAppendResult<TypeConfig>, RPCError
 pub struct Network {
     pub group: ShardId,
     pub peers: Arc<dyn Peers>,
-    /// What the group's maintenance must know of.
+    /// Shared with the group's maintenance task.
     pub sending: Sending,
-    pub reserve: Deferral,
+    pub deferral: Deferral,
     pub refused: Arc<LogThrottle>,
 }
 
-/// The way from one group to its replica on another node.
+/// A client for one remote replica of a group.
 pub struct Client {
     network: Network,
     target: NodeId,
-    /// Of the replica, in the last stream of appends.
-    duty: Option<FollowerRole>,
+    /// The replica's role in the latest append stream.
+    role: Option<FollowerRole>,
 }
 
-/// Why there is no answer to a message.
+/// A failed request to another replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AskError {
     #[error(transparent)]
@@ -64,21 +64,20 @@ pub enum AskError {
     Refused(#[from] GroupRefusal),
 }
 
-/// Why entries are not sent.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the replica is too far behind for the log, and gets a snapshot")]
+#[error("replica lags too far behind and needs a snapshot")]
 struct TooFarBehind;
 
 impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: u64, _node: &Node) -> Client {
-        Client { network: self.clone(), target: NodeId(target), duty: None }
+        Client { network: self.clone(), target: NodeId(target), role: None }
     }
 }
 
 impl Network {
-    /// Sends a message to the group's replica on another node, and reads the answer.
+    /// Sends a request to the group's replica on another node and decodes the response.
     pub async fn ask<R: DeserializeOwned>(
         &self,
         (target, lane): (NodeId, Lane),
@@ -91,7 +90,7 @@ impl Network {
             warn!(
                 shard = group_name(self.group),
                 node = target.0,
-                "the other node speaks another version of the protocol; hint: run one version"
+                "peer uses a different Raft protocol version; hint: run the same version on all nodes"
             );
         }
         Ok(answer?)
@@ -108,7 +107,7 @@ impl Client {
 impl From<AskError> for RPCError<TypeConfig> {
     fn from(error: AskError) -> Self {
         match error {
-            // It may have been done, and to do it again does no harm.
+            // The request may have been processed, but repeating it is safe.
             AskError::Peer(PeerError::NoAnswer) => RPCError::Network(NetworkError::new(&error)),
             AskError::Peer(PeerError::NotSent) | AskError::Refused(_) => RPCError::Unreachable(Unreachable::new(&error)),
         }
@@ -126,10 +125,10 @@ impl RaftNetworkV2<TypeConfig> for Client {
         if !rpc.entries.is_empty() && self.network.sending.is_given_up(self.target) {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         }
-        let patience = if rpc.entries.is_empty() { 1 } else { PATIENCE };
-        let answer = self.ask(Kind::Append, &rpc, option.hard_ttl() * patience).await?;
-        if let (AppendEntriesResponse::Success, Some(duty), Some(last)) = (&answer, &self.duty, rpc.entries.last()) {
-            duty.answered(last.log_id);
+        let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
+        let answer = self.ask(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
+        if let (AppendEntriesResponse::Success, Some(role), Some(last)) = (&answer, &self.role, rpc.entries.last()) {
+            role.answered(last.log_id);
         }
         Ok(answer)
     }
@@ -138,12 +137,12 @@ impl RaftNetworkV2<TypeConfig> for Client {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
-        // What the meta group has committed is waited for everywhere.
+        // Every node waits for metadata commits, so they are never postponed.
         if self.network.group == META_GROUP {
             return stream_append_sequential(self, input, option);
         }
-        let duty = self.duty.insert(self.network.reserve.duty()).clone();
-        stream_append_sequential(self, postponed(input, duty), option)
+        let role = self.role.insert(self.network.deferral.role()).clone();
+        stream_append_sequential(self, postponed(input, role), option)
     }
 
     async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, option: RPCOption) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {

@@ -1,7 +1,11 @@
-//! What a node must not forget of a group that it left: how far the group was then. Who comes back with an empty log reads old changes of members once more, in one of which
-//! it may have been the only voter; and it does not know any more what its vote once stood for. So until it has applied a change of members that came after it left, it
-//! stands for no election, and votes for nobody who has less than the group had then. (Found by the simulation, seed 84: the founder of a cluster, emptied and added again,
-//! elected itself as it read the first change of members, and what the others had was truncated.)
+//! Keeps elections safe when a node rejoins a group with a wiped log.
+//!
+//! Such a node replays old membership changes, and may have been the only voter in one of them. It could then elect
+//! itself and truncate the other replicas' logs. Its empty log also no longer reflects the entries that it helped to
+//! commit.
+//!
+//! The node therefore stores the group's log position when it leaves. Until it applies a later membership change, it
+//! starts no election and votes for no candidate behind that position.
 
 use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock};
@@ -17,81 +21,82 @@ use crate::shard::types::{LogId, group_name};
 
 const VERSION: u32 = 1;
 
-/// How far a group was when a node left it.
+/// A group's log position when this node left it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeftAt {
-    /// What the owner had applied when it said that the node is no member.
+    /// The owner's applied index when it reported that this node is not a member.
     pub index: u64,
-    /// The last entry that the node held itself. With its term: who led in vain may have a longer log of an older one.
+    /// The last entry in this node's log. The term matters, because a deposed leader may have a longer log from an
+    /// older term.
     pub held: Option<LogId>,
 }
 
 impl LeftAt {
-    /// Whether a log that ends there has all that the node's vote stood for.
+    /// Whether a log that ends at `last` contains everything that this node may have helped to commit.
     pub fn is_reached_by(self, last: Option<LogId>) -> bool {
         last >= self.held && last.is_some_and(|last| last.index >= self.index)
     }
 }
 
-/// See the head of the file. Shared by all who work with a group.
+/// Stores a group's [`LeftAt`] until this node has rejoined.
 #[derive(Debug)]
 pub struct RejoinGuard {
-    /// None in memory: there, a node that starts anew is another one.
+    /// `None` with in-memory storage, where a restarted node has a new identity.
     path: Option<PathBuf>,
-    far: RwLock<Option<LeftAt>>,
+    left_at: RwLock<Option<LeftAt>>,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Kept {
     version: u32,
     far: LeftAt,
-    /// A number with a flipped bit is a number still.
+    /// A number with a flipped bit would still parse.
     checksum: String,
 }
 
 impl Kept {
-    fn of(far: LeftAt) -> Kept {
-        let bytes = serde_json::to_vec(&far).expect("it is plain data");
-        Kept { version: VERSION, far, checksum: format!("{:016x}", xxh3_64(&bytes)) }
+    fn of(left_at: LeftAt) -> Kept {
+        let bytes = serde_json::to_vec(&left_at).expect("LeftAt serializes to JSON");
+        Kept { version: VERSION, far: left_at, checksum: format!("{:016x}", xxh3_64(&bytes)) }
     }
 }
 
 impl RejoinGuard {
-    /// Reads what is kept of a group; nothing, where the node never left it. Blocks.
+    /// Loads a group's guard, which is empty if the node never left the group. Blocks.
     pub fn open(group: ShardId, data_dir: Option<&Path>) -> Result<RejoinGuard, ShardError> {
         let Some(path) = data_dir.map(|folder| path_of(folder, group)) else { return Ok(RejoinGuard::in_memory(None)) };
-        let far = RwLock::new(read(&path)?);
-        Ok(RejoinGuard { path: Some(path), far })
+        let left_at = RwLock::new(read(&path)?);
+        Ok(RejoinGuard { path: Some(path), left_at })
     }
 
-    /// Of a group that was emptied while the node runs.
-    pub fn in_memory(far: Option<LeftAt>) -> RejoinGuard {
-        RejoinGuard { path: None, far: RwLock::new(far) }
+    /// Creates a guard that is not persisted.
+    pub fn in_memory(left_at: Option<LeftAt>) -> RejoinGuard {
+        RejoinGuard { path: None, left_at: RwLock::new(left_at) }
     }
 
-    /// How far the group was at least when this node left it, if that still matters.
-    pub fn far(&self) -> Option<LeftAt> {
-        *self.far.read().unwrap_or_else(PoisonError::into_inner)
+    /// The position at which this node left the group, or `None` if the guard is inactive.
+    pub fn left_at(&self) -> Option<LeftAt> {
+        *self.left_at.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn set(&self, far: Option<LeftAt>) {
-        *self.far.write().unwrap_or_else(PoisonError::into_inner) = far;
+    fn set(&self, left_at: Option<LeftAt>) {
+        *self.left_at.write().unwrap_or_else(PoisonError::into_inner) = left_at;
     }
 
-    /// The node is about to empty its log: the group is that far. Blocks for a sync.
-    pub fn note(&self, far: LeftAt) -> io::Result<()> {
+    /// Activates the guard. Call before wiping the log. Blocks for a sync.
+    pub fn note(&self, left_at: LeftAt) -> io::Result<()> {
         if let Some(path) = &self.path {
-            let kept = serde_json::to_vec(&Kept::of(far)).expect("it is plain data");
+            let kept = serde_json::to_vec(&Kept::of(left_at)).expect("the guard serializes to JSON");
             if let Some(folder) = path.parent() {
                 fs::create_dir_all(folder)?;
             }
             files::replace(path, |out| io::Write::write_all(out, &kept))?;
         }
-        self.set(Some(far));
+        self.set(Some(left_at));
         Ok(())
     }
 
-    /// The node is a member again, by a change that it has applied. Blocks for a sync.
+    /// Clears the guard once the node has applied the change that added it again. Blocks for a sync.
     pub fn forget(&self) -> io::Result<()> {
         if let Some(path) = &self.path {
             files::remove(path)?;
@@ -117,7 +122,7 @@ fn read(path: &Path) -> Result<Option<LeftAt>, ShardError> {
         return Err(ShardError::OtherVersion { path: path.to_owned(), found: kept.version });
     }
     if kept.checksum != Kept::of(kept.far).checksum {
-        return Err(damaged("its checksum does not match".to_owned()));
+        return Err(damaged("checksum mismatch".to_owned()));
     }
     Ok(Some(kept.far))
 }
@@ -126,23 +131,23 @@ fn read(path: &Path) -> Result<Option<LeftAt>, ShardError> {
 mod tests {
     use super::*;
 
-    const FAR: LeftAt = LeftAt { index: 41, held: None };
+    const LEFT_AT: LeftAt = LeftAt { index: 41, held: None };
 
     #[test]
-    fn what_was_left_is_kept_until_the_node_is_a_member_again() {
+    fn guard_persists_until_rejoin() {
         let folder = tempfile::tempdir().unwrap();
         let open = || RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap();
-        assert_eq!(open().far(), None);
-        open().note(FAR).unwrap();
-        assert_eq!(open().far(), Some(FAR));
+        assert_eq!(open().left_at(), None);
+        open().note(LEFT_AT).unwrap();
+        assert_eq!(open().left_at(), Some(LEFT_AT));
         open().forget().unwrap();
-        assert_eq!(open().far(), None);
+        assert_eq!(open().left_at(), None);
     }
 
     #[test]
-    fn a_damaged_note_is_refused_by_its_name() {
+    fn damaged_file_error_names_the_path() {
         let folder = tempfile::tempdir().unwrap();
-        RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap().note(FAR).unwrap();
+        RejoinGuard::open(ShardId(3), Some(folder.path())).unwrap().note(LEFT_AT).unwrap();
         let path = path_of(folder.path(), ShardId(3));
         let other = fs::read_to_string(&path).unwrap().replace("41", "45");
         for text in ["{", &other] {

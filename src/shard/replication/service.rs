@@ -1,5 +1,8 @@
-//! Takes openraft's messages from other nodes to their groups, and answers. Called on a link's own task, so each runs on the Raft runtime; too many at a time for one group
-//! are dropped, which their senders take for a lost message. A group that answers nobody for a while, as when it installs a snapshot, takes no other group's places.
+//! Dispatches incoming Raft messages to their groups.
+//!
+//! The service is called on a link's task, so it spawns each message on the Raft runtime. Messages beyond a group's
+//! concurrency limit are dropped, which the sender treats as message loss. The limit is per group, so a busy group (for
+//! example, one installing a snapshot) does not block the others.
 
 use bytes::Bytes;
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
@@ -21,7 +24,7 @@ use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Raft, TypeConfig, group_name};
 
-/// Messages under way at a time for one group: a heartbeat, an append and a vote of several nodes.
+/// Maximum number of concurrent messages per group: enough for a heartbeat, an append and a vote from several nodes.
 const MESSAGES_PER_GROUP: usize = 32;
 
 /// The service [`crate::ports::peers::Service::Raft`].
@@ -30,7 +33,7 @@ pub struct RaftService(Arc<ServiceParts>);
 struct ServiceParts {
     groups: Arc<Groups>,
     runtime: Handle,
-    places: BTreeMap<ShardId, Arc<Semaphore>>,
+    permits: BTreeMap<ShardId, Arc<Semaphore>>,
     snapshots: SnapshotReceiver,
     is_full: LogThrottle,
     unread: LogThrottle,
@@ -38,9 +41,9 @@ struct ServiceParts {
 
 impl RaftService {
     pub fn new(groups: Arc<Groups>, runtime: Handle) -> RaftService {
-        let places = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
+        let permits = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
         let (is_full, unread) = (LogThrottle::default(), LogThrottle::default());
-        RaftService(Arc::new(ServiceParts { groups, runtime, places, snapshots: SnapshotReceiver::new(), is_full, unread }))
+        RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots: SnapshotReceiver::new(), is_full, unread }))
     }
 }
 
@@ -58,24 +61,24 @@ impl Serve for RaftService {
             Err(refusal) => return inner.refuse(from, refusal, answer),
         };
         let group = asked.0;
-        let Some(places) = inner.places.get(&group) else { return inner.refuse(from, GroupRefusal::NoGroup, answer) };
-        let Ok(place) = Arc::clone(places).try_acquire_owned() else {
+        let Some(permits) = inner.permits.get(&group) else { return inner.refuse(from, GroupRefusal::NoGroup, answer) };
+        let Ok(permit) = Arc::clone(permits).try_acquire_owned() else {
             if inner.is_full.is_due() {
-                warn!(shard = group_name(group), node = from.0, "more messages for a replica than it takes at a time are dropped");
+                warn!(shard = group_name(group), node = from.0, "too many concurrent Raft messages; dropping the excess");
             }
             return;
         };
         let serving = inner.clone();
         inner.runtime.spawn(async move {
             serving.serve(from, asked, answer).await;
-            drop(place);
+            drop(permit);
         });
     }
 }
 
 impl ServiceParts {
     async fn serve(&self, from: NodeId, (group, kind, message): (ShardId, Kind, Bytes), answer: PeerAnswer) {
-        // These wait for the disk, so they are answered by others.
+        // These wait for the disk, so the transfer's task sends the response.
         match kind {
             Kind::SnapshotChunk => return self.snapshots.chunk((from, group), &message, answer),
             Kind::SnapshotEnd => return self.snapshots.end((from, group), &message, answer),
@@ -89,14 +92,14 @@ impl ServiceParts {
 
     fn refuse(&self, from: NodeId, refusal: GroupRefusal, answer: PeerAnswer) {
         if matches!(refusal, GroupRefusal::Version | GroupRefusal::Unreadable) && self.unread.is_due() {
-            warn!(node = from.0, %refusal, "a message between replicas is refused; hint: run one version on all nodes");
+            warn!(node = from.0, %refusal, "Raft message rejected; hint: run the same version on all nodes");
         }
         answer.send(wire::refuse(refusal));
     }
 
     async fn answer(&self, (from, group): (NodeId, ShardId), kind: Kind, message: &[u8]) -> Result<Bytes, GroupRefusal> {
-        let seat = self.groups.seat(group).ok_or(GroupRefusal::NoGroup)?;
-        let GroupEndpoint { raft, guard, .. } = &seat;
+        let endpoint = self.groups.endpoint(group).ok_or(GroupRefusal::NoGroup)?;
+        let GroupEndpoint { raft, guard, .. } = &endpoint;
         match kind {
             Kind::Append => {
                 let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
@@ -116,40 +119,41 @@ impl ServiceParts {
                 let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
                 finish(raft.handle_transfer_leader(request).await)
             }
-            Kind::SnapshotBegin => self.snapshots.begin((from, group), message, seat).await,
+            Kind::SnapshotBegin => self.snapshots.begin((from, group), message, endpoint).await,
             Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRefusal::Unreadable),
         }
     }
 }
 
-/// Refuses a candidate that has less than the group had when this node left it: an empty log is no measure of who has all.
+/// Rejects a candidate that is behind the position at which this node left the group. openraft's own check would
+/// compare against the wiped log.
 fn may_be_voted_for(request: &VoteRequest<TypeConfig>, guard: &RejoinGuard) -> Result<(), GroupRefusal> {
-    let has_all = guard.far().is_none_or(|far| far.is_reached_by(request.last_log_id));
+    let has_all = guard.left_at().is_none_or(|left_at| left_at.is_reached_by(request.last_log_id));
     if has_all { Ok(()) } else { Err(GroupRefusal::NoGroup) }
 }
 
-/// A group that fails says why by itself.
+/// The error is discarded, because a failed group logs its own cause.
 fn finish<T: Serialize, E>(result: Result<T, E>) -> Result<Bytes, GroupRefusal> {
     result.map(|value| wire::answer(&value)).map_err(|_| GroupRefusal::Stopped)
 }
 
 #[test]
-fn who_has_less_than_there_was_when_the_node_left_gets_no_vote() {
+fn vote_is_denied_to_a_candidate_behind_the_guard() {
     use super::rejoin_guard::LeftAt;
     use crate::shard::types::{CommittedLeader, LogId};
     let id = |(term, index)| LogId::new(CommittedLeader::new(term), index);
     let may = |guard: Option<u64>, last: Option<(u64, u64)>| {
-        let far = guard.map(|index| LeftAt { index, held: Some(id((3, 30))) });
+        let left_at = guard.map(|index| LeftAt { index, held: Some(id((3, 30))) });
         let vote = openraft::alias::VoteOf::<TypeConfig>::new(9, 1);
         let request = VoteRequest { vote, last_log_id: last.map(id), leadership_transfer: false };
-        may_be_voted_for(&request, &RejoinGuard::in_memory(far)).is_ok()
+        may_be_voted_for(&request, &RejoinGuard::in_memory(left_at)).is_ok()
     };
     assert!(may(None, None) && may(Some(41), Some((3, 41))) && may(Some(41), Some((4, 41))));
     assert!(!may(Some(41), None) && !may(Some(41), Some((3, 40))));
-    assert!(!may(Some(41), Some((2, 90))), "a long log of an older term, that nobody else had");
+    assert!(!may(Some(41), Some((2, 90))), "a longer log from an older term must be rejected");
 }
 
-/// What takes the messages for one group.
+/// The parts of a group that handle incoming messages.
 #[derive(Clone)]
 pub struct GroupEndpoint {
     pub raft: Raft,

@@ -1,5 +1,7 @@
-//! What replicas do when the process that led them has ended: one of them runs for its place at once, where else they would wait until it has been silent for long enough.
-//! The others vote as in a planned change of the leader, whoever they heard last. So a wrong word costs an election, and no promise.
+//! Fast failover when the leader's process is known to have exited.
+//!
+//! One replica starts an election immediately instead of waiting for the election timeout. The others vote as in a
+//! leadership transfer, ignoring the old leader's lease. A false report costs an election but never safety.
 
 use std::iter::once;
 use std::sync::Arc;
@@ -16,7 +18,7 @@ use crate::shard::shards::Shards;
 use crate::shard::types::{Vote, group_name};
 
 impl Shards {
-    /// The process of a member has ended: what it led gets another leader. Returns at once.
+    /// Starts elections in the groups led by `node`, whose process has exited. Returns immediately.
     pub fn process_ended(&self, node: NodeId) {
         if mutant!(EndNotHeeded) {
             return;
@@ -31,10 +33,10 @@ impl Shards {
 }
 
 impl RaftGroup {
-    /// Runs for the place of a leader whose process has ended, when it is this node's turn, until somebody leads.
+    /// Starts an election in each of this node's turns until the group has a new leader.
     async fn succeed(&self, ended: NodeId) {
         let Some(place) = self.place_after(ended) else { return };
-        // An election takes less, unless a disk is slow.
+        // An election takes less than one turn, unless a disk is slow.
         let turn = Duration::from_millis(self.tuning.heartbeat_ms / 2);
         let mut now = 0;
         for at in turns(place) {
@@ -45,16 +47,17 @@ impl RaftGroup {
             if is_led {
                 return;
             }
-            // Else another one runs, and has this node's vote.
+            // Otherwise this node has voted for another candidate.
             if leader.is_some() || vote.leader_id.voted_for == self.me.0 {
                 self.run_for_lead(vote, ended).await;
             }
         }
     }
 
-    /// Which of the voters that are left this node is, and how many they are; none where it may not lead, or the ended one did not. Groups begin with different ones, so that not all go to one node.
+    /// Returns this node's rank among the remaining voters, and their count. Returns `None` if this node may not lead
+    /// or `ended` was not the leader. Ranks rotate by group, to spread the leaders across nodes.
     fn place_after(&self, ended: NodeId) -> Option<(u32, u32)> {
-        if self.guard.far().is_some() {
+        if self.guard.left_at().is_some() {
             return None;
         }
         let mut left: Vec<u64> = self.look(|metrics| {
@@ -72,9 +75,9 @@ impl RaftGroup {
 
     async fn run_for_lead(&self, vote: Vote, ended: NodeId) {
         let shard = group_name(self.id);
-        info!(shard, ended = ended.0, "the process that led has ended: this node runs for its place");
+        info!(shard, ended = ended.0, "leader process exited; starting an election");
         if !vote.committed {
-            // It has run before, and who voted then doesn't heed the leader of before any more.
+            // This node was already a candidate, and its voters no longer honour the old leader's lease.
             if let Err(error) = self.raft.trigger().elect(false).await {
                 debug!(shard, %error, "the group has stopped");
             }
@@ -83,15 +86,16 @@ impl RaftGroup {
         let last_log = self.raft.data_metrics().borrow_watched().last_log;
         match self.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, self.me.0, last_log)).await {
             Ok(Ok(())) => {}
-            // Somebody was faster, or the disk is slow: the group elects a leader by itself.
-            Ok(Err(error)) => debug!(shard, %error, "this node does not run"),
+            // Another candidate was faster, or the disk is slow. A normal election follows.
+            Ok(Err(error)) => debug!(shard, %error, "early election not started"),
             Err(error) => debug!(shard, %error, "the group has stopped"),
         }
     }
 }
 
-/// In which turns a voter of that rank runs: one after the other, and all of them again. Who is not the first runs twice in a row, since the one before has used up a term, and may
-/// have lost for having less.
+/// Returns the turns in which a voter starts an election. Voters go in rank order, for two rounds. All but the very
+/// first get two consecutive turns, because the previous candidate has used up a term and may have lost with a shorter
+/// log.
 fn turns((rank, count): (u32, u32)) -> Vec<u32> {
     let mut turns = vec![(2 * rank).saturating_sub(1), 2 * rank, 2 * (count + rank), 2 * (count + rank) + 1];
     turns.dedup();
@@ -103,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_two_voters_run_in_the_same_turn() {
+    fn voters_never_share_a_turn() {
         assert_eq!([turns((0, 2)), turns((1, 2))], [vec![0, 4, 5], vec![1, 2, 6, 7]]);
         let mut all: Vec<u32> = (0..4).flat_map(|rank| turns((rank, 4))).collect();
         all.sort_unstable();

@@ -1,5 +1,7 @@
-//! Planned changes of a group's leader. openraft has no way back once it has begun one, so it is begun only where it will succeed; and where it does not, this node
-//! gives its term up and runs for the next.
+//! Planned leadership transfers.
+//!
+//! openraft cannot cancel a transfer, so one starts only if the target is ready. If the transfer still fails, this node
+//! ends its term and starts an election.
 
 use std::time::Duration;
 
@@ -17,20 +19,21 @@ use crate::shard::group::raft_group::RaftGroup;
 use crate::shard::group::shard_group::Group;
 use crate::shard::types::group_name;
 
-/// A voter that is further behind is not ready to lead. What is in flight counts too.
+/// Maximum lag of the target, in entries, including those in flight.
 const LAG_MAX: u64 = 64;
-/// What is in flight must be applied by then, or the group has another problem than its leader.
+/// Time for in-flight entries to be applied. If that takes longer, a new leader would not help.
 const HOLD_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl Group {
-    /// Has another voter lead, and waits until it does. Commands that come meanwhile wait, and are refused when the lead is gone: none is left unknown.
+    /// Transfers leadership and waits for the result. Commands that arrive during the transfer wait and are rejected
+    /// once it succeeds, so none has an unknown result.
     pub async fn transfer(&self, to: NodeId) -> Result<(), ChangeError> {
         self.core.transfer(to, self.hold()).await
     }
 }
 
 impl RaftGroup {
-    /// Has another voter lead, and waits until it does. `hold` waits until nothing is in flight.
+    /// Transfers leadership and waits for the result. `hold` completes when nothing is in flight.
     pub async fn transfer(&self, to: NodeId, hold: impl Future<Output = Option<oneshot::Sender<()>>>) -> Result<(), ChangeError> {
         let _one = self.changing.try_lock().map_err(|_| ChangeError::Busy)?;
         if to == self.me {
@@ -38,7 +41,7 @@ impl RaftGroup {
         }
         self.check_successor(&self.led_members()?, to)?;
         let held = tokio::time::timeout(HOLD_TIMEOUT, hold).await.map_err(|_| ChangeError::Busy)?;
-        // Meanwhile it may have died, or a change of the members may have begun by itself.
+        // Check again: during the wait, the target may have failed or a membership change may have started.
         let members = self.led_members()?;
         self.check_successor(&members, to)?;
         let result = self.hand_over(&members, to).await;
@@ -46,7 +49,7 @@ impl RaftGroup {
         result
     }
 
-    /// The voters that could lead at once.
+    /// The voters that are ready to take over.
     pub fn successors(&self) -> Vec<NodeId> {
         let Ok(members) = self.led_members() else { return Vec::new() };
         let others = members.voters.iter().copied().filter(|node| *node != self.me);
@@ -79,21 +82,23 @@ impl RaftGroup {
         match wait.metrics(|metrics| metrics.current_leader.is_some_and(|leader| leader != me), "transfer").await {
             Ok(metrics) if metrics.current_leader == Some(to.0) => {
                 let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
-                info!(shard, to = to.0, name, took_ms, "lead handed over");
+                info!(shard, to = to.0, name, took_ms, "leadership transferred");
                 Ok(())
             }
             Ok(metrics) => Err(ChangeError::NotTaken { to, leader: metrics.current_leader.map(NodeId) }),
             Err(_) => {
-                warn!(shard, to = to.0, name, "the lead was not taken over; this node runs for it again");
-                self.begin_anew(members.term, to).await.map_err(|error| failed(&error))?;
+                warn!(shard, to = to.0, name, "leadership transfer timed out; starting an election");
+                self.restart_election(members.term, to).await.map_err(|error| failed(&error))?;
                 Err(ChangeError::NotTaken { to, leader: None })
             }
         }
     }
 
-    /// Gives up a term in which openraft waits for a successor, and runs for the one after the next. To vote for the successor in the next term is what ends this one;
-    /// a vote is never given twice in a term, so this does no harm, whether or not it runs.
-    async fn begin_anew(&self, term: u64, to: NodeId) -> Result<(), String> {
+    /// Ends a term in which openraft is waiting for the successor, and starts an election.
+    ///
+    /// Voting for the successor in the next term ends the current one. This is safe whether or not the successor is a
+    /// candidate, because a node never votes twice in one term.
+    async fn restart_election(&self, term: u64, to: NodeId) -> Result<(), String> {
         let (is_waiting, last_log_id) = {
             let waits = self.look(|metrics| metrics.current_term == term && metrics.current_leader == Some(self.me.0));
             (waits, self.raft.data_metrics().borrow_watched().last_log)

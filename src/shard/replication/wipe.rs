@@ -1,4 +1,5 @@
-//! A node that left a group lets go of what it held of it: log and snapshot, but never its vote, so that it can't vote twice in a term.
+//! Deletes the log and snapshot of a group that this node has left. The vote is kept, so that the node cannot vote
+//! twice in one term.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,34 +19,37 @@ use crate::shard::log::raft_log::LogShared;
 use crate::shard::shards::Shards;
 use crate::shard::state::machine::blocking;
 
-/// Entries that are deleted at a time, so that the other groups' appends don't wait.
+/// Number of entries deleted per request, so that other groups' appends are not delayed.
 const DELETIONS_AT_A_TIME: u64 = 1024;
 
-/// A group that does not end by then, on whatever disk, has failed.
+/// A group that takes longer than this to stop has failed, however slow the disk is.
 const END_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Why a node is to leave a group: by the word of the group's leader.
+/// The leader's confirmation that this node is no longer a member of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Leave {
-    /// What [`Shards::last_change`] said before the leader was asked.
+    /// The value of [`Shards::last_change`] before the leader was queried.
     pub last_change: u64,
-    /// How far the leader had applied the group's log when it said that this node is no member.
+    /// The leader's applied index when it reported that this node is not a member.
     pub owner_index: u64,
 }
 
 impl Shards {
-    /// The last change of members that this node has of a shard, by its index in the log; none where it has nothing of the shard, its vote apart.
+    /// The index of the last membership change in this node's replica, or `None` if the replica holds nothing but a
+    /// vote.
     #[must_use]
     pub fn last_change(&self, shard: ShardId) -> Option<u64> {
         self.groups.peek(shard).filter(|group| has_anything(group)).map(|group| last_change(&group))
     }
 
-    /// Empties this node's replica of a shard of which it is no member any more. Only for a caller who knows that from the shard's leader, after the change was
-    /// committed: what is deleted counts for nobody's majority. Where another change has come
-    /// since, the node may be a member again, whose entries count, and nothing is deleted. Empty already: nothing to do.
+    /// Deletes this node's replica of a shard. Does nothing if the replica is already empty.
+    ///
+    /// Call this only after the shard's leader has confirmed that the node's removal is committed, so that the deleted
+    /// entries count toward no quorum. If another membership change has arrived since, the node may be a member again,
+    /// and nothing is deleted.
     ///
     /// # Errors
-    /// [`ChangeError::Leads`], [`ChangeError::Busy`]; or [`ChangeError::Failed`], after which the process must end.
+    /// [`ChangeError::Leads`], [`ChangeError::Busy`] or [`ChangeError::Failed`]. After `Failed`, the process must exit.
     pub async fn wipe(&self, shard: ShardId, leave: Leave) -> Result<(), ChangeError> {
         let slot = self.groups.slot(shard).ok_or(ChangeError::NoGroup)?;
         let _one = slot.replacing.try_lock().map_err(|_| ChangeError::Busy)?;
@@ -65,13 +69,13 @@ impl Shards {
                 if !was_emptied {
                     return Err(ChangeError::Busy);
                 }
-                info!(shard = shard.0, "what was held of the shard is gone, but for the vote");
+                info!(shard = shard.0, "replica wiped");
                 Ok(())
             }
             Err(error) => {
-                // There is no group any more.
+                // The old group is stopped and has no replacement.
                 old.core.fail();
-                error!(shard = shard.0, %error, "the shard can't be emptied; this node can't go on");
+                error!(shard = shard.0, %error, "cannot wipe the replica; this node must stop");
                 Err(ChangeError::Failed(error.to_string()))
             }
         }
@@ -86,36 +90,38 @@ fn has_anything(group: &Group) -> bool {
     !group.core.log.kept().is_empty() || group.core.log.purged().is_some() || group.core.snapshots.current_meta().is_some()
 }
 
-/// The group anew, and whether it was emptied.
+/// Stops the group and starts a new one. Also returns whether the replica was wiped.
 pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> Result<(Group, bool), ShardError> {
     let shard = old.shard();
     old.stop(Duration::from_millis(common.config.tuning.stop_timeout_ms)).await;
-    // Nothing is deleted below a group that still runs: it would acknowledge what is gone.
+    // Never delete the data of a running group, which could acknowledge deleted entries.
     if !old.core.has_ended(END_TIMEOUT).await {
-        return Err(ShardError::Raft { shard, reason: format!("it did not end within {} s", END_TIMEOUT.as_secs()) });
+        return Err(ShardError::Raft { shard, reason: format!("the group did not stop within {} s", END_TIMEOUT.as_secs()) });
     }
-    // From here on nothing is acknowledged any more; what was, had the change before it.
+    // The group acknowledges nothing more. If it acknowledged entries as a new member, the change that added it is in
+    // its log.
     if last_change(old) != leave.last_change {
         if common.disk.is_none() {
-            // What was in memory is gone with the group: this node may have said that it has it, and must not come back as if it had not.
-            let reason = "it became a member again while it was being emptied".to_owned();
+            // The in-memory log was lost with the group. This node may have acknowledged those entries, so it must not
+            // rejoin without them.
+            let reason = "the node rejoined the group while its replica was being wiped".to_owned();
             return Err(ShardError::Raft { shard, reason });
         }
         return Group::start(shard, StartState::First, common.clone()).await.map(|group| (group, false));
     }
     let failed = |error: std::io::Error| ShardError::Raft { shard, reason: error.to_string() };
-    let (guard, far) = (old.core.guard.clone(), LeftAt { index: leave.owner_index, held: old.core.log.last() });
-    // Before anything is gone.
-    blocking(move || guard.note(far)).await.map_err(failed)?;
+    let (guard, left_at) = (old.core.guard.clone(), LeftAt { index: leave.owner_index, held: old.core.log.last() });
+    // Persist the guard before deleting anything.
+    blocking(move || guard.note(left_at)).await.map_err(failed)?;
     if let Some(disk) = &common.disk {
         empty_log(&disk.committer, &old.core.log).await.map_err(failed)?;
     }
     let snapshots = old.core.snapshots.clone();
     blocking(move || snapshots.remove()).await.map_err(failed)?;
-    Group::start(shard, StartState::Emptied(Emptied { vote: old.core.log.vote(), far }), common.clone()).await.map(|group| (group, true))
+    Group::start(shard, StartState::Emptied(Emptied { vote: old.core.log.vote(), left_at }), common.clone()).await.map(|group| (group, true))
 }
 
-/// Newest first, so that a crash in between leaves a log that is merely shorter.
+/// Deletes the newest entries first, so that a crash leaves a shorter but valid log.
 async fn empty_log(committer: &Committer, log: &Arc<LogShared>) -> std::io::Result<()> {
     let shard = log.shard();
     let (done, is_done) = oneshot::channel();

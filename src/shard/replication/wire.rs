@@ -1,5 +1,7 @@
-//! How openraft's messages lie in a body between nodes: a version, the group, the kind, then the message. An answer: a version, whether it was refused, the
-//! answer. What has another version is refused by both sides.
+//! The encoding of Raft messages between nodes.
+//!
+//! A request contains the version, group, kind and message. A response contains the version, a status byte and the
+//! value. Both sides reject any other version.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use serde::Serialize;
@@ -11,10 +13,10 @@ use crate::shard::types::{SnapshotMeta, Vote};
 
 const VERSION: u8 = 1;
 const HEAD_BYTES: usize = 4;
-/// Room for an append of one command, which most questions are.
+/// Initial capacity, enough for the common case of an append with one command.
 const USUAL_BYTES: usize = 512;
 
-/// What is asked.
+/// The type of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Append = 1,
@@ -40,20 +42,20 @@ impl Kind {
     ];
 }
 
-/// Why a message was not taken.
+/// The reason that a node rejected a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GroupRefusal {
-    #[error("the node doesn't know the version of the message")]
+    #[error("peer does not support the message version")]
     Version = 1,
-    #[error("the node can't read the message")]
+    #[error("peer cannot decode the message")]
     Unreadable = 2,
-    #[error("the node has no such group")]
+    #[error("peer has no such group")]
     NoGroup = 3,
-    #[error("the group on that node has stopped")]
+    #[error("the group has stopped on the peer")]
     Stopped = 4,
-    #[error("the node takes in as many snapshots as it can")]
+    #[error("peer is at its limit of incoming snapshots")]
     Busy = 5,
-    #[error("a part of the snapshot is missing or damaged")]
+    #[error("a snapshot chunk is missing or damaged")]
     Damaged = 6,
 }
 
@@ -71,14 +73,14 @@ impl GroupRefusal {
 /// Announces a snapshot.
 #[derive(Serialize, serde::Deserialize)]
 pub struct SnapshotBegin {
-    /// Drawn by the sender.
+    /// Random transfer ID, chosen by the sender.
     pub id: u64,
     pub vote: Vote,
     pub meta: SnapshotMeta,
     pub length_bytes: u64,
 }
 
-/// All chunks were sent, or none will come any more.
+/// Ends or aborts a transfer.
 #[derive(Serialize, serde::Deserialize)]
 pub struct SnapshotEnd {
     pub id: u64,
@@ -94,7 +96,7 @@ pub struct SnapshotChunk {
 const CHUNK_HEAD_BYTES: usize = 3 * 8;
 
 impl SnapshotChunk {
-    /// The whole body of the message.
+    /// Encodes a complete request body.
     pub fn encode(group: ShardId, id: u64, offset_bytes: u64, bytes: &[u8]) -> Bytes {
         let mut body = head(group, Kind::SnapshotChunk, CHUNK_HEAD_BYTES + bytes.len());
         body.put_u64_le(id);
@@ -104,7 +106,7 @@ impl SnapshotChunk {
         body.freeze()
     }
 
-    /// Checks and decodes what stands behind the head.
+    /// Verifies and decodes the bytes after the request header.
     pub fn decode(message: &Bytes) -> Result<SnapshotChunk, GroupRefusal> {
         let number = |at: usize| message.get(at..at + 8)?.try_into().ok().map(u64::from_le_bytes);
         let (Some(id), Some(offset_bytes), Some(checksum)) = (number(0), number(8), number(16)) else {
@@ -118,21 +120,21 @@ impl SnapshotChunk {
     }
 }
 
-fn head(group: ShardId, kind: Kind, room_bytes: usize) -> BytesMut {
-    let mut body = BytesMut::with_capacity(HEAD_BYTES + room_bytes);
+fn head(group: ShardId, kind: Kind, capacity_bytes: usize) -> BytesMut {
+    let mut body = BytesMut::with_capacity(HEAD_BYTES + capacity_bytes);
     body.put_u8(VERSION);
     body.put_u16(group.0);
     body.put_u8(kind as u8);
     body
 }
 
-/// The body of a question.
+/// Encodes a request.
 pub fn question(group: ShardId, kind: Kind, message: &impl Serialize) -> Bytes {
     let body: Vec<u8> = head(group, kind, USUAL_BYTES).into();
-    Bytes::from(postcard::to_extend(message, body).expect("openraft's types have a postcard form"))
+    Bytes::from(postcard::to_extend(message, body).expect("Raft messages serialize with postcard"))
 }
 
-/// The group, the kind and the message of a question.
+/// Splits a request into its group, kind and message.
 pub fn parse(body: &Bytes) -> Result<(ShardId, Kind, Bytes), GroupRefusal> {
     let head = body.get(..HEAD_BYTES).ok_or(GroupRefusal::Unreadable)?;
     if head[0] != VERSION {
@@ -147,17 +149,17 @@ pub fn message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, GroupRefusal> {
     postcard::from_bytes(bytes).map_err(|_| GroupRefusal::Unreadable)
 }
 
-/// The body of an answer.
+/// Encodes a successful response.
 pub fn answer(value: &impl Serialize) -> Bytes {
-    Bytes::from(postcard::to_extend(value, vec![VERSION, 0]).expect("openraft's types have a postcard form"))
+    Bytes::from(postcard::to_extend(value, vec![VERSION, 0]).expect("Raft messages serialize with postcard"))
 }
 
-/// The body of an answer that refuses.
+/// Encodes a rejection.
 pub fn refuse(refusal: GroupRefusal) -> Bytes {
     Bytes::copy_from_slice(&[VERSION, refusal as u8])
 }
 
-/// Reads an answer.
+/// Decodes a response.
 pub fn parse_answer<T: DeserializeOwned>(body: &[u8]) -> Result<T, GroupRefusal> {
     match body {
         [VERSION, 0, value @ ..] => message(value),
@@ -172,7 +174,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_question_is_read_as_it_was_written() {
+    fn messages_round_trip() {
         let body = question(ShardId(300), Kind::PreVote, &7u64);
         let (group, kind, rest) = parse(&body).unwrap();
         assert_eq!((group, kind, message::<u64>(&rest)), (ShardId(300), Kind::PreVote, Ok(7)));
@@ -181,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_another_version_or_is_cut_short_is_refused() {
+    fn wrong_version_and_truncation_are_rejected() {
         let body = question(ShardId(1), Kind::Append, &7u64);
         let mut newer = body.to_vec();
         newer[0] = 2;
@@ -192,14 +194,14 @@ mod tests {
     }
 
     #[test]
-    fn a_bent_chunk_is_found_out() {
+    fn corrupt_chunk_is_detected() {
         let body = SnapshotChunk::encode(ShardId(1), 5, 100, b"some bytes");
         let chunk = SnapshotChunk::decode(&parse(&body).unwrap().2).unwrap();
         assert_eq!((chunk.id, chunk.offset_bytes, &chunk.bytes[..]), (5, 100, &b"some bytes"[..]));
         for position in HEAD_BYTES + 16..body.len() {
-            let mut bent = body.to_vec();
-            bent[position] ^= 1;
-            assert_eq!(SnapshotChunk::decode(&parse(&Bytes::from(bent)).unwrap().2).err(), Some(GroupRefusal::Damaged), "byte {position}");
+            let mut corrupted = body.to_vec();
+            corrupted[position] ^= 1;
+            assert_eq!(SnapshotChunk::decode(&parse(&Bytes::from(corrupted)).unwrap().2).err(), Some(GroupRefusal::Damaged), "byte {position}");
         }
         assert_eq!(SnapshotChunk::decode(&body.slice(HEAD_BYTES..HEAD_BYTES + 9)).err(), Some(GroupRefusal::Unreadable));
     }

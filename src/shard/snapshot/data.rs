@@ -1,4 +1,4 @@
-//! The bytes of a snapshot: in memory, or in a file; to be read once from the start, or filled from elsewhere.
+//! Snapshot bytes, in memory or in a file.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, Write};
@@ -13,7 +13,7 @@ pub enum SnapshotData {
 }
 
 impl SnapshotData {
-    /// How many bytes there are.
+    /// The size in bytes.
     pub fn length(&self) -> io::Result<u64> {
         match self {
             SnapshotData::Memory(bytes) => Ok(bytes.len() as u64),
@@ -21,7 +21,7 @@ impl SnapshotData {
         }
     }
 
-    /// Has `read` read them, and gives them back from the start.
+    /// Passes the bytes to `read`, then returns them rewound to the start.
     pub fn read_ahead<T>(self, read: impl FnOnce(&mut dyn Read) -> T) -> io::Result<(SnapshotData, T)> {
         match self {
             SnapshotData::Memory(bytes) => {
@@ -36,7 +36,6 @@ impl SnapshotData {
         }
     }
 
-    /// Reads them.
     pub fn into_reader(self) -> Box<dyn Read + Send> {
         match self {
             SnapshotData::Memory(bytes) => Box::new(bytes.reader()),
@@ -45,15 +44,15 @@ impl SnapshotData {
     }
 }
 
-/// Where the bytes of a snapshot gather that comes from another node.
+/// A buffer for an incoming snapshot.
 pub enum Spool {
     Memory(Vec<u8>),
-    /// Without a name already, so that a crash leaves nothing behind.
+    /// Already unlinked, so that a crash leaves nothing behind.
     File(File),
 }
 
 impl Spool {
-    /// In a file beside `path`. Blocks.
+    /// Creates a spool file next to `path`. Blocks.
     pub fn beside(path: &Path) -> io::Result<Spool> {
         let name = path.with_extension("incoming");
         let file = File::options().read(true).write(true).create(true).truncate(true).open(&name)?;
@@ -69,7 +68,7 @@ impl Spool {
         }
     }
 
-    /// All chunks are there. Blocks.
+    /// Returns the collected bytes. Blocks.
     pub fn finish(self) -> io::Result<SnapshotData> {
         match self {
             Spool::Memory(bytes) => Ok(SnapshotData::Memory(Bytes::from(bytes))),

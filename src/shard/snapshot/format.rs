@@ -1,4 +1,5 @@
-//! A snapshot as a stream of bytes: a header, the state's chunks with a checksum each, a trailer over all. The same in a file, in memory and between nodes.
+//! The snapshot format: a header, checksummed chunks of state, then an overall checksum. Files, memory and network
+//! transfers all use it.
 
 use std::io::{self, Read, Write};
 
@@ -12,36 +13,36 @@ use crate::shard::types::SnapshotMeta;
 
 const MAGIC: [u8; 4] = *b"ENGS";
 const VERSION: u16 = 1;
-/// No chunk of ours comes near; a longer one is damage.
+/// Far above any real chunk size. A longer chunk indicates damage.
 const CHUNK_BYTES_MAX: u32 = 64 * 1024 * 1024;
 
-/// What a snapshot is of.
+/// Identifies the group and log position of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     pub shard: ShardId,
     pub meta: SnapshotMeta,
 }
 
-/// Why a snapshot can't be read.
+/// An error reading a snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     #[error("{0}")]
     Io(#[from] io::Error),
-    #[error("it is no snapshot")]
+    #[error("not a snapshot")]
     NoSnapshot,
-    #[error("it has format version {0}, which this program does not know")]
+    #[error("unsupported snapshot format version {0}")]
     Version(u16),
-    #[error("its {0} does not match its checksum")]
+    #[error("{0} checksum mismatch")]
     Checksum(&'static str),
-    #[error("it does not decode: {0}")]
+    #[error("cannot decode snapshot: {0}")]
     Encoding(String),
-    #[error("it is of shard {0}")]
+    #[error("snapshot belongs to shard {0}")]
     OtherShard(ShardId),
-    #[error("something follows its end")]
+    #[error("unexpected data after the end of the snapshot")]
     TooLong,
-    #[error("a newer one is here")]
+    #[error("a newer snapshot already exists")]
     Stale,
-    #[error("it is of another entry than it was said to be")]
+    #[error("log ID does not match the expected ID")]
     OtherEntry,
 }
 
@@ -54,7 +55,7 @@ impl From<SnapshotError> for ReadError {
     }
 }
 
-/// Writes a snapshot; gives its length in bytes.
+/// Writes a snapshot and returns its length in bytes.
 pub fn write(out: &mut (impl Write + ?Sized), header: &Header, chunks: impl Iterator<Item = Vec<u8>>) -> io::Result<u64> {
     let mut all = Xxh3::new();
     let mut bytes = 0;
@@ -74,7 +75,7 @@ fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) ->
     let length = u32::try_from(chunk.len())
         .ok()
         .filter(|length| *length <= CHUNK_BYTES_MAX)
-        .ok_or_else(|| io::Error::other("a chunk is too long"))?;
+        .ok_or_else(|| io::Error::other("snapshot chunk is too large"))?;
     let checksum = xxh3_64(chunk).to_le_bytes();
     all.update(&checksum);
     out.write_all(&length.to_le_bytes())?;
@@ -83,7 +84,7 @@ fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) ->
     Ok(12 + u64::from(length))
 }
 
-/// Reads and checks a whole snapshot of `shard`.
+/// Reads and verifies a whole snapshot of `shard`.
 pub fn read(input: &mut impl Read, shard: ShardId, mut rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
     let (mut reader, header) = ChunkReader::begin(input)?;
     if header.shard != shard {
@@ -96,7 +97,7 @@ pub fn read(input: &mut impl Read, shard: ShardId, mut rebuild: Box<dyn Rebuild>
     Ok((header.meta, rebuild.finish()?))
 }
 
-/// Checks all of a snapshot's checksums, and says what it is of.
+/// Verifies all checksums and returns the snapshot's metadata, without decoding the state.
 pub fn verify(input: &mut impl Read, shard: ShardId) -> Result<SnapshotMeta, ReadError> {
     let (mut reader, header) = ChunkReader::begin(input)?;
     if header.shard != shard {
@@ -133,14 +134,14 @@ impl<'i, R: Read> ChunkReader<'i, R> {
         Ok(bytes)
     }
 
-    /// None at the end of the chunks.
+    /// Returns `None` after the last chunk.
     fn chunk(&mut self, what: &'static str) -> Result<Option<Vec<u8>>, ReadError> {
         let length = u32::from_le_bytes(self.bytes()?);
         if length == 0 {
             return Ok(None);
         }
         if length > CHUNK_BYTES_MAX {
-            return Err(ReadError::Encoding(format!("a chunk of {length} bytes")));
+            return Err(ReadError::Encoding(format!("chunk of {length} bytes is too large")));
         }
         let checksum: [u8; 8] = self.bytes()?;
         let mut chunk = Vec::new();

@@ -1,5 +1,7 @@
-//! What the network and the maintenance of a group must know of each other. As long as a snapshot is on its way to another node, the log behind it must stay, or the receiver
-//! would need another one when it is done. And a replica that answers but lags too far is sent no entries any more: it gets a snapshot.
+//! State shared between a group's network and its maintenance task.
+//!
+//! While a snapshot is in transit, the entries after it must be kept, or the receiver would immediately need another
+//! snapshot. A replica that responds but lags too far is switched from entries to a snapshot.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,52 +10,53 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use crate::ports::peers::NodeId;
 use crate::shard::throttle::LogThrottle;
 
-/// What one group sends to its replicas.
+/// Tracks one group's outgoing snapshots.
 #[derive(Clone, Debug, Default)]
 pub struct Sending(Arc<SendingParts>);
 
 #[derive(Debug, Default)]
 struct SendingParts {
-    /// Snapshots that are on their way.
+    /// Number of snapshots in transit.
     snapshots: AtomicUsize,
-    /// Replicas for which the log is kept no longer.
+    /// Replicas for which the log is no longer kept.
     too_far_behind: Mutex<BTreeSet<NodeId>>,
     refused: LogThrottle,
 }
 
-/// A snapshot on its way, until it is dropped.
+/// Counts as one snapshot in transit until dropped.
 pub struct TransferGuard(Sending);
 
 impl Sending {
-    /// One more snapshot, to that node.
+    /// Registers a transfer to `node`.
     pub fn begin(&self, node: NodeId) -> TransferGuard {
         self.0.snapshots.fetch_add(1, Ordering::AcqRel);
         self.too_far_behind().remove(&node);
         TransferGuard(self.clone())
     }
 
-    /// Whether a snapshot is on its way.
+    /// Whether any snapshot is in transit.
     pub fn is_any(&self) -> bool {
         self.0.snapshots.load(Ordering::Acquire) > 0
     }
 
-    /// The log is not kept for this replica any longer. Tells whether that is new.
+    /// Stops keeping the log for this replica. Returns `false` if it was already flagged.
     pub fn give_up_on(&self, node: NodeId) -> bool {
         self.too_far_behind().insert(node)
     }
 
-    /// Whether entries for this replica are to be refused: openraft keeps a log while it is being sent, and turns to a snapshot where that fails.
+    /// Whether to fail the next append to this replica. Clears the flag. openraft keeps entries while it is sending
+    /// them, and falls back to a snapshot only after a send fails.
     pub fn is_given_up(&self, node: NodeId) -> bool {
         self.too_far_behind().remove(&node)
     }
 
-    /// Whether it is time to say again that a snapshot did not get through.
-    pub fn is_refusal_news(&self) -> bool {
+    /// Rate-limits the log message for failed transfers.
+    pub fn should_log_failure(&self) -> bool {
         self.0.refused.is_due()
     }
 
     fn too_far_behind(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
-        self.0.too_far_behind.lock().expect("no holder panics")
+        self.0.too_far_behind.lock().expect("lock poisoned")
     }
 }
 

@@ -1,4 +1,5 @@
-//! Takes snapshots in that other nodes send: a few at a time, chunk by chunk, checked as a whole before openraft may install it. One that stalls is dropped.
+//! Receives snapshots from other nodes, a few at a time and chunk by chunk. Each snapshot is fully verified before
+//! openraft installs it. A stalled transfer is dropped.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -18,24 +19,24 @@ use crate::shard::replication::wire::{self, GroupRefusal, SnapshotBegin, Snapsho
 use crate::shard::state::machine::blocking;
 use crate::shard::types::group_name;
 
-/// Snapshots that come in at the same time; each takes the room of a shard.
+/// Maximum number of concurrent transfers. Each needs as much space as a shard.
 const INCOMING_MAX: usize = 2;
-/// One of which nothing comes for that long is dropped.
+/// A transfer that is idle for this long is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-/// No snapshot is larger.
+/// Maximum size of a snapshot.
 const LENGTH_MAX_BYTES: u64 = 64 * 1024 * 1024 * 1024;
-/// A sender waits for each answer, so this is never full.
+/// The channel never fills, because a sender waits for each response.
 const STEPS_MAX: usize = 2;
 
-/// The snapshots that come in. Clones share them.
+/// Tracks incoming snapshots. Clones share the state.
 #[derive(Clone)]
 pub struct SnapshotReceiver {
-    places: Arc<Semaphore>,
-    /// At most one of a group: the latest that was announced.
+    permits: Arc<Semaphore>,
+    /// The most recently announced transfer of each group.
     incoming: Arc<Mutex<BTreeMap<ShardId, Incoming>>>,
 }
 
-/// The way to one that is coming in.
+/// A handle to the task that runs a [`Transfer`].
 struct Incoming {
     id: u64,
     from: NodeId,
@@ -47,44 +48,44 @@ enum Step {
     End(PeerAnswer),
 }
 
-/// One that is coming in.
+/// The state of one incoming snapshot.
 struct Transfer {
     begin: SnapshotBegin,
     group: ShardId,
-    seat: GroupEndpoint,
+    endpoint: GroupEndpoint,
     spool: Spool,
     received_bytes: u64,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl SnapshotReceiver {
     pub fn new() -> SnapshotReceiver {
-        SnapshotReceiver { places: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default() }
+        SnapshotReceiver { permits: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default() }
     }
 
-    /// A node announces a snapshot. An earlier one of the group is dropped.
-    pub async fn begin(&self, (from, group): (NodeId, ShardId), message: &[u8], seat: GroupEndpoint) -> Result<Bytes, GroupRefusal> {
+    /// Handles an announcement. Drops any earlier transfer for the group.
+    pub async fn begin(&self, (from, group): (NodeId, ShardId), message: &[u8], endpoint: GroupEndpoint) -> Result<Bytes, GroupRefusal> {
         let begin: SnapshotBegin = wire::message(message)?;
         if begin.length_bytes > LENGTH_MAX_BYTES {
             return Err(GroupRefusal::Damaged);
         }
         self.incoming().remove(&group);
-        let place = self.places.clone().try_acquire_owned().map_err(|_| GroupRefusal::Busy)?;
-        let snapshots = seat.snapshots.clone();
+        let permit = self.permits.clone().try_acquire_owned().map_err(|_| GroupRefusal::Busy)?;
+        let snapshots = endpoint.snapshots.clone();
         let spool = blocking(move || snapshots.spool()).await.map_err(|error| {
-            warn!(shard = group_name(group), %error, "a snapshot can't be taken in");
+            warn!(shard = group_name(group), %error, "cannot create a buffer for an incoming snapshot");
             GroupRefusal::Stopped
         })?;
         let (steps, receiver) = mpsc::channel(STEPS_MAX);
         let id = begin.id;
-        info!(shard = group_name(group), node = from.0, bytes = begin.length_bytes, "a snapshot comes in");
-        let transfer = Transfer { begin, group, seat, spool, received_bytes: 0, _place: place };
+        info!(shard = group_name(group), node = from.0, bytes = begin.length_bytes, "receiving snapshot");
+        let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, _permit: permit };
         self.incoming().insert(group, Incoming { id, from, steps });
         tokio::spawn(self.clone().receive(transfer, receiver));
         Ok(wire::answer(&()))
     }
 
-    /// A node sends a chunk of one that it has announced.
+    /// Handles a chunk of an announced snapshot.
     pub fn chunk(&self, from: (NodeId, ShardId), message: &Bytes, answer: PeerAnswer) {
         match SnapshotChunk::decode(message) {
             Ok(chunk) => self.step(from, chunk.id, answer, |answer| Step::Chunk(chunk, answer)),
@@ -92,7 +93,7 @@ impl SnapshotReceiver {
         }
     }
 
-    /// A node has sent all chunks.
+    /// Handles the end of a transfer.
     pub fn end(&self, from: (NodeId, ShardId), message: &[u8], answer: PeerAnswer) {
         match wire::message(message) {
             Ok(SnapshotEnd { id }) => self.step(from, id, answer, Step::End),
@@ -100,7 +101,7 @@ impl SnapshotReceiver {
         }
     }
 
-    /// A node has given up.
+    /// Handles an abort from the sender.
     pub fn abort(&self, (from, group): (NodeId, ShardId), message: &[u8]) {
         if let Ok(SnapshotEnd { id }) = wire::message(message) {
             self.forget(group, |incoming| incoming.id == id && incoming.from == from);
@@ -110,7 +111,7 @@ impl SnapshotReceiver {
     fn step(&self, (from, group): (NodeId, ShardId), id: u64, answer: PeerAnswer, step: impl FnOnce(PeerAnswer) -> Step) {
         let steps = self.incoming().get(&group).filter(|incoming| incoming.id == id && incoming.from == from).map(|one| one.steps.clone());
         match steps.as_ref().map(mpsc::Sender::try_reserve) {
-            Some(Ok(place)) => place.send(step(answer)),
+            Some(Ok(permit)) => permit.send(step(answer)),
             Some(Err(_)) | None => answer.send(wire::refuse(GroupRefusal::Damaged)),
         }
     }
@@ -129,7 +130,7 @@ impl SnapshotReceiver {
     }
 
     fn incoming(&self) -> MutexGuard<'_, BTreeMap<ShardId, Incoming>> {
-        self.incoming.lock().expect("no holder panics")
+        self.incoming.lock().expect("lock poisoned")
     }
 }
 
@@ -148,7 +149,7 @@ impl Transfer {
                     return answer.send(self.install().await.unwrap_or_else(wire::refuse));
                 }
                 // Aborted, replaced by a later one, or stalled.
-                Ok(None) | Err(_) => return info!(shard = group_name(self.group), "a snapshot did not come to its end"),
+                Ok(None) | Err(_) => return info!(shard = group_name(self.group), "snapshot transfer ended before completion"),
             }
         }
     }
@@ -165,30 +166,30 @@ impl Transfer {
             Ok(self)
         });
         pushed.await.map_err(|error| {
-            warn!(shard = group_name(group), %error, "a snapshot can't be kept");
+            warn!(shard = group_name(group), %error, "cannot write an incoming snapshot");
             GroupRefusal::Stopped
         })
     }
 
-    /// Nothing that is not whole reaches openraft: there, it would be the end of the group.
+    /// Verifies the snapshot first, because an invalid one would be fatal to the group inside openraft.
     async fn install(self) -> Result<Bytes, GroupRefusal> {
-        let Transfer { begin, group, seat, spool, received_bytes, _place } = self;
+        let Transfer { begin, group, endpoint, spool, received_bytes, _permit } = self;
         if received_bytes != begin.length_bytes {
             return Err(GroupRefusal::Damaged);
         }
         let checked = blocking(move || spool.finish()?.read_ahead(|mut input| format::verify(&mut input, group))).await;
         let (data, meta): (SnapshotData, Result<_, ReadError>) = checked.map_err(|error| {
-            warn!(shard = group_name(group), %error, "a snapshot can't be read again");
+            warn!(shard = group_name(group), %error, "cannot read back a received snapshot");
             GroupRefusal::Stopped
         })?;
         if let Some(reason) =
-            meta.map_or_else(|error| Some(error.to_string()), |meta| (meta != begin.meta).then(|| "it is of another entry".to_owned()))
+            meta.map_or_else(|error| Some(error.to_string()), |meta| (meta != begin.meta).then(|| "metadata does not match the announcement".to_owned()))
         {
-            warn!(shard = group_name(group), reason, "a snapshot that came in is damaged");
+            warn!(shard = group_name(group), reason, "received snapshot is damaged");
             return Err(GroupRefusal::Damaged);
         }
         let snapshot = Snapshot { meta: begin.meta, snapshot: data };
-        let installed = seat.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRefusal::Stopped)?;
+        let installed = endpoint.raft.install_full_snapshot(begin.vote, snapshot).await.map_err(|_| GroupRefusal::Stopped)?;
         Ok(wire::answer(&installed.vote))
     }
 }

@@ -1,5 +1,7 @@
-//! Sends a snapshot to another node: announced, in chunks that are acknowledged one by one, and finished when it is installed there. A chunk that gets no answer in
-//! time ends it; openraft begins anew after a while.
+//! Sends a snapshot to another node.
+//!
+//! The sender announces the snapshot, sends chunks that are acknowledged one at a time, and waits for the installation.
+//! A timeout aborts the transfer, and openraft later starts a new one.
 
 use rand::RngExt as _;
 use std::future::Future;
@@ -27,19 +29,19 @@ use crate::shard::types::{SnapshotMeta, TypeConfig, Vote, group_name};
 use crate::telemetry::names;
 
 const CHUNK_BYTES: usize = 128 * 1024;
-/// A chunk, and the announcement, are answered within that.
+/// Timeout for the announcement and for each chunk.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Where the receiver is busy with others, one waits that long for a place, and asks that often.
-const PLACE_TIMEOUT: Duration = Duration::from_secs(60);
-const PLACE_PAUSE_FIRST: Duration = Duration::from_millis(50);
-const PLACE_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Maximum time to wait for a busy receiver. Retries back off between the two pauses below.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
+const BUSY_PAUSE_FIRST: Duration = Duration::from_millis(50);
+const BUSY_PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// One snapshot on its way to one node.
+/// One snapshot transfer to one node.
 pub struct SnapshotSender {
     network: Network,
     target: NodeId,
-    /// Drawn, so that parts of an earlier try are told from those of this one.
+    /// Random, to distinguish this attempt's messages from those of earlier attempts.
     id: u64,
     install_timeout: Duration,
 }
@@ -51,14 +53,14 @@ impl SnapshotSender {
         SnapshotSender { network, target, id: rng().random(), install_timeout }
     }
 
-    /// Sends all of it, or stops when `cancel` says so.
+    /// Sends the whole snapshot, unless `cancel` completes first.
     pub async fn send(
         self,
         vote: Vote,
         snapshot: openraft::alias::SnapshotOf<TypeConfig, SnapshotData>,
         cancel: impl Future<Output = ReplicationClosed>,
     ) -> Sent {
-        let _on_its_way = self.network.sending.begin(self.target);
+        let _transfer = self.network.sending.begin(self.target);
         let cancel = pin!(cancel);
         let sent = tokio::select! {
             biased;
@@ -69,12 +71,12 @@ impl SnapshotSender {
         match &sent {
             Ok(_) => counter!(names::SNAPSHOTS_SENT_TOTAL).increment(1),
             Err(error) => {
-                // openraft tries again at once, for as long as it takes.
-                if self.network.sending.is_refusal_news() {
-                    info!(shard, node = self.target.0, %error, "sending a snapshot was given up, and is tried again");
+                // Throttled, because openraft retries immediately and indefinitely.
+                if self.network.sending.should_log_failure() {
+                    info!(shard, node = self.target.0, %error, "snapshot transfer failed; retrying");
                 }
                 let body = wire::question(self.network.group, Kind::SnapshotAbort, &SnapshotEnd { id: self.id });
-                // Where it can't be told, the other node finds out when no chunk comes any more.
+                // If the abort is lost, the receiver times out.
                 self.network.peers.tell(self.target, Lane::Snapshot, Service::Raft, body).ok();
             }
         }
@@ -94,17 +96,17 @@ impl SnapshotSender {
         Ok(SnapshotResponse::new(vote))
     }
 
-    /// Waits for a place where the other node takes in as many snapshots as it can: it is told of one after another.
+    /// Announces the snapshot, retrying while the receiver is at its limit of concurrent transfers.
     async fn announce(&self, begin: Bytes) -> Result<(), StreamingError<TypeConfig>> {
-        let give_up_at = clock::monotonic() + PLACE_TIMEOUT;
-        let mut pause = PLACE_PAUSE_FIRST;
+        let give_up_at = clock::monotonic() + BUSY_TIMEOUT;
+        let mut pause = BUSY_PAUSE_FIRST;
         loop {
             let answer = self.network.ask::<()>((self.target, Lane::Snapshot), begin.clone(), CHUNK_TIMEOUT).await;
             if answer != Err(AskError::Refused(GroupRefusal::Busy)) || clock::monotonic() >= give_up_at {
                 return answer.map_err(|error| RPCError::from(error).into());
             }
             tokio::time::sleep(pause.mul_f64(rng().random_range(0.5..1.0))).await;
-            pause = (pause * 2).min(PLACE_PAUSE_MAX);
+            pause = (pause * 2).min(BUSY_PAUSE_MAX);
         }
     }
 

@@ -1,4 +1,5 @@
-//! Keeps one snapshot of a group: a file that is replaced as a whole, or bytes in memory. All of it blocks, and is called off the Raft runtime's threads.
+//! Stores a group's current snapshot, in an atomically replaced file or in memory. File operations block and must run
+//! outside the Raft runtime's threads.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
@@ -15,33 +16,31 @@ use crate::shard::error::ShardError;
 use crate::shard::state::content::{Content, DetachedState, Rebuild};
 use crate::shard::types::SnapshotMeta;
 
-/// Where a group's snapshot is kept.
 pub struct SnapshotStore {
     shard: ShardId,
-    /// None with `storage = "memory"`.
+    /// `None` with `storage = "memory"`.
     path: Option<PathBuf>,
-    /// Held for moments, and never while the disk is waited for: what it tells is asked on the threads of the Raft runtime, too.
+    /// Never held during disk I/O, because the Raft runtime's threads also read it.
     current: Mutex<Option<Current>>,
-    /// Held while the file is opened, replaced or removed, so that the one that is opened is the one that `current` tells of.
+    /// Held while the file is opened, replaced or removed, so that an opened file always matches `current`.
     file: Mutex<()>,
-    /// Held while a snapshot is written, so that two don't write one file. True: the group has stopped, and nothing is written any more.
+    /// Serializes writers. Set to `true` when the group stops, after which writes fail.
     writing: Mutex<bool>,
 }
 
 #[derive(Clone)]
 struct Current {
     meta: SnapshotMeta,
-    /// None: it is in the file.
+    /// `None` if the snapshot is in the file.
     bytes: Option<Bytes>,
 }
 
 impl SnapshotStore {
-    /// One that keeps its snapshot in memory.
     pub fn in_memory(shard: ShardId) -> SnapshotStore {
         SnapshotStore { shard, path: None, current: Mutex::new(None), file: Mutex::new(()), writing: Mutex::new(false) }
     }
 
-    /// Opens the folder of a group, makes it where it is missing, and puts the snapshot in it into `content`.
+    /// Opens or creates a group's snapshot folder, and loads any snapshot in it into `content`.
     pub fn open(shard: ShardId, folder: &Path, content: &dyn Content) -> Result<(SnapshotStore, Option<SnapshotMeta>), ShardError> {
         let path = folder.join("snapshot");
         let io = |what| {
@@ -49,11 +48,11 @@ impl SnapshotStore {
             move |source| ShardError::Io { what, path, source }
         };
         std::fs::create_dir_all(folder).map_err(io("creating the folder of"))?;
-        files::remove_unfinished(&path).map_err(io("tidying up beside"))?;
+        files::remove_unfinished(&path).map_err(io("removing the temporary file of"))?;
         let restored = match File::open(&path) {
             Ok(file) => {
                 let read = format::read(&mut BufReader::with_capacity(256 * 1024, file), shard, content.rebuild());
-                let replaced = read.and_then(|(meta, whole)| content.replace(whole).map(|_| meta).map_err(ReadError::Io));
+                let replaced = read.and_then(|(meta, state)| content.replace(state).map(|_| meta).map_err(ReadError::Io));
                 Some(replaced.map_err(|error| unreadable(&path, shard, &error))?)
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -64,35 +63,34 @@ impl SnapshotStore {
         Ok((SnapshotStore { shard, path: Some(path), current, file, writing }, restored))
     }
 
-    /// Where it lies; empty in memory.
+    /// The snapshot's path. Empty with in-memory storage.
     pub fn path(&self) -> PathBuf {
         self.path.clone().unwrap_or_default()
     }
 
-    /// What the current snapshot is of.
     pub fn current_meta(&self) -> Option<SnapshotMeta> {
         self.current().as_ref().map(|current| current.meta.clone())
     }
 
-    /// The current snapshot.
+    /// Opens the current snapshot, if there is one.
     pub fn read_current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotData)>> {
-        let _file = self.file.lock().expect("no holder panics");
+        let _file = self.file.lock().expect("lock poisoned");
         let Some(Current { meta, bytes }) = self.current().clone() else { return Ok(None) };
         let data = match (bytes, &self.path) {
             (Some(bytes), _) => SnapshotData::Memory(bytes),
             (None, Some(path)) => SnapshotData::File(File::open(path)?),
-            (None, None) => return Err(io::Error::other("a snapshot in memory is lost")),
+            (None, None) => return Err(io::Error::other("in-memory snapshot is missing")),
         };
         Ok(Some((meta, data)))
     }
 
-    /// Keeps a new snapshot, unless the current one is as new.
+    /// Saves a snapshot, unless the current one is newer.
     pub fn save(&self, meta: &SnapshotMeta, chunks: impl Iterator<Item = Vec<u8>>) -> io::Result<u64> {
         let header = Header { shard: self.shard, meta: meta.clone() };
         self.replace(meta, |out| format::write(out, &header, chunks))
     }
 
-    /// Where a snapshot gathers that comes from another node.
+    /// Creates a buffer for an incoming snapshot.
     pub fn spool(&self) -> io::Result<Spool> {
         match &self.path {
             Some(path) => Spool::beside(path),
@@ -100,44 +98,44 @@ impl SnapshotStore {
         }
     }
 
-    /// Reads and checks a snapshot that came from elsewhere, and keeps it.
+    /// Decodes, verifies and stores a snapshot received from another node.
     pub fn install(&self, meta: &SnapshotMeta, data: SnapshotData, rebuild: Box<dyn Rebuild>) -> Result<DetachedState, ReadError> {
         let mut input = data.into_reader();
         let mut read = Err(ReadError::Stale);
         let written = self.replace(meta, |out| {
             read = format::read(&mut Copying { input: &mut input, out }, self.shard, rebuild)
-                .and_then(|(found, whole)| if found == *meta { Ok(whole) } else { Err(ReadError::OtherEntry) });
+                .and_then(|(found, state)| if found == *meta { Ok(state) } else { Err(ReadError::OtherEntry) });
             match &read {
                 Ok(_) => Ok(0),
-                Err(_) => Err(io::Error::other("it can't be read")),
+                Err(_) => Err(io::Error::other("invalid snapshot")),
             }
         });
-        let whole = read?;
+        let state = read?;
         written?;
-        Ok(whole)
+        Ok(state)
     }
 
-    /// Waits for a snapshot that is being written; none is begun any more.
+    /// Waits for a write in progress and rejects later ones.
     pub fn close(&self) {
-        *self.writing.lock().expect("no holder panics") = true;
+        *self.writing.lock().expect("lock poisoned") = true;
     }
 
-    /// Forgets the snapshot: the group leaves this node.
+    /// Deletes the snapshot when the replica is wiped.
     pub fn remove(&self) -> io::Result<()> {
-        let _writing = self.writing.lock().expect("no holder panics");
+        let _writing = self.writing.lock().expect("lock poisoned");
         self.change_file(None, || self.path.as_deref().map_or(Ok(()), files::remove))
     }
 
-    /// Has the file changed, and tells of what it holds from then on; none: it is gone.
+    /// Runs `change` on the file and records `holds` as its new metadata. `None` means that the file was removed.
     pub fn change_file(&self, holds: Option<SnapshotMeta>, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
-        let _file = self.file.lock().expect("no holder panics");
+        let _file = self.file.lock().expect("lock poisoned");
         change()?;
         *self.current() = holds.map(|meta| Current { meta, bytes: None });
         Ok(())
     }
 
     fn replace(&self, meta: &SnapshotMeta, write: impl FnOnce(&mut dyn Write) -> io::Result<u64>) -> io::Result<u64> {
-        let is_closed = self.writing.lock().expect("no holder panics");
+        let is_closed = self.writing.lock().expect("lock poisoned");
         if *is_closed {
             return Err(io::Error::other("the group has stopped"));
         }
@@ -156,7 +154,7 @@ impl SnapshotStore {
     }
 
     fn current(&self) -> MutexGuard<'_, Option<Current>> {
-        self.current.lock().expect("no holder panics")
+        self.current.lock().expect("lock poisoned")
     }
 }
 
@@ -167,7 +165,7 @@ fn unreadable(path: &Path, shard: ShardId, error: &ReadError) -> ShardError {
     }
 }
 
-/// Writes along what is read.
+/// A reader that copies everything it reads to `out`.
 struct Copying<'a> {
     input: &'a mut dyn Read,
     out: &'a mut dyn Write,

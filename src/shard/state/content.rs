@@ -1,4 +1,5 @@
-//! What a group replicates, as its machine sees it: a shard's ledger, or opaque state that is plugged in. All replicas apply the same entries in the same order.
+//! The state machine's interface to a group's state: a shard's ledger or opaque metadata. All replicas apply the same
+//! entries in the same order.
 
 use std::io;
 
@@ -6,58 +7,58 @@ use crate::ledger::Ledger;
 use crate::shard::snapshot::format::ReadError;
 use crate::shard::types::{Data, Replies};
 
-/// Who proposed an entry. Exactly one process did, so what is counted of its own alone is counted once in a cluster.
+/// The process that proposed an entry. Counting only local proposals counts each entry once across the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proposed {
     /// This process.
     Here,
-    /// Another one, or an earlier one of this node.
+    /// Another node, or an earlier run of this node.
     Elsewhere,
 }
 
-/// What a snapshot is made of: does not change while the state goes on.
+/// An immutable view of the state, from which a snapshot is written.
 pub trait Frozen: Send + Sync {
-    /// The snapshot in chunks, to be walked off the apply thread.
+    /// Encodes the view in chunks. Do not iterate on the apply thread.
     fn chunks(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_>;
 }
 
-/// The state of a group. The machine calls these one at a time; readers may look meanwhile.
+/// The state of a group. The state machine makes one call at a time, but readers may access the state concurrently.
 pub trait Content: Send + Sync + 'static {
-    /// Applies what an entry holds. Who proposed it changes nothing but what this process counts.
+    /// Applies an entry's payload. `proposed` affects only this process's metrics.
     ///
     /// # Errors
-    /// The entry is of another kind of group: the log is not what it should be.
+    /// Fails if the entry belongs to the other kind of group, which means that the log is invalid.
     fn apply(&self, data: Data, proposed: Proposed) -> io::Result<Replies>;
-    /// A run of entries has been applied.
+    /// Called after a batch of entries has been applied.
     fn applied(&self);
-    /// The state as it is now. Cheap.
+    /// Returns a view of the current state. Cheap.
     fn freeze(&self) -> Box<dyn Frozen>;
-    /// Where the chunks of a snapshot are put together, apart from the state in use.
+    /// Returns a builder that decodes a snapshot without touching the live state.
     fn rebuild(&self) -> Box<dyn Rebuild>;
-    /// Puts another state in place of this one, and gives this one back where freeing it takes a while.
+    /// Replaces the state. Returns a value for the caller to drop, which may be slow.
     ///
     /// # Errors
-    /// The state was written by another version of the program.
-    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState>;
-    /// An apply has panicked: the state may be half-changed and must not be used.
+    /// Fails if the state was written by an incompatible version.
+    fn replace(&self, state: DetachedState) -> io::Result<DetachedState>;
+    /// Whether an apply has panicked. The state may then be inconsistent and must not be used.
     fn is_broken(&self) -> bool;
 }
 
-/// A state on its way from a snapshot.
+/// Builds a state from snapshot chunks.
 pub trait Rebuild: Send {
-    /// Takes the next chunk.
+    /// Adds the next chunk.
     ///
     /// # Errors
-    /// [`ReadError`], where it does not decode or is too much.
+    /// Returns [`ReadError`] if the chunk is invalid or the state is too large.
     fn push(&mut self, chunk: &[u8]) -> Result<(), ReadError>;
-    /// All chunks are there.
+    /// Returns the finished state.
     ///
     /// # Errors
-    /// [`ReadError`], where some are missing.
+    /// Returns [`ReadError`] if chunks are missing.
     fn finish(self: Box<Self>) -> Result<DetachedState, ReadError>;
 }
 
-/// A whole state that is not in use.
+/// A complete state that no group is using.
 pub enum DetachedState {
     Ledger(Box<Ledger>),
     Opaque(Vec<u8>),

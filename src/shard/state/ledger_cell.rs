@@ -1,6 +1,6 @@
-//! A shard's ledger behind a lock: applied by the group's machine, read by readers and by the proposer.
+//! A shard's ledger behind a lock. The state machine writes it; readers and the proposer read it.
 //!
-//! The lock is held for one entry, or for one read: no IO, no await, and nothing that grows with the ledger.
+//! The lock is held for one entry or one read, never across I/O, an await or work that grows with the ledger.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -22,26 +22,25 @@ use crate::shard::snapshot::format::ReadError;
 use crate::shard::types::{Batch, Data, Replies};
 use crate::telemetry::names;
 
-/// [`LedgerCell::next_due`] when nothing is due.
+/// The value of `next_due` when no timer is pending.
 const NEVER: u64 = u64::MAX;
 
-/// What the machine, the readers and the proposer of a shard share.
 pub struct LedgerCell {
     ledger: Mutex<Ledger>,
-    /// When something is due next; kept beside the ledger so that looking at it takes no lock.
+    /// Cached time of the ledger's next timer, readable without the lock.
     next_due: AtomicU64,
-    /// Since when the ledger's time is known here, in monotonic ms.
+    /// Monotonic time at which the ledger's time was last updated on this node.
     known_ms: AtomicU64,
-    /// The last outcome that `outcomes_changed` has told of.
+    /// The last outcome signalled through `outcomes_changed`.
     told_outcome: AtomicU64,
-    /// Changes whenever some shard has new outcomes.
+    /// Changes whenever any shard has new outcomes.
     outcomes_changed: Arc<watch::Sender<u64>>,
-    /// What came of the commands that this process proposed, by [`OutcomeKind`]; of all shards together.
+    /// Outcomes of the commands that this process proposed, by [`OutcomeKind`]. Shared by all shards.
     outcomes_made: [Counter; OutcomeKind::ALL.len()],
 }
 
 impl LedgerCell {
-    /// An empty ledger.
+    /// Creates an empty ledger.
     pub fn new(outcomes_changed: Arc<watch::Sender<u64>>) -> LedgerCell {
         LedgerCell {
             ledger: Mutex::new(Ledger::default()),
@@ -53,12 +52,12 @@ impl LedgerCell {
         }
     }
 
-    /// Reads the ledger.
+    /// Calls `read` with the ledger locked.
     pub fn read<T>(&self, read: impl FnOnce(&Ledger) -> T) -> T {
         read(&self.ledger())
     }
 
-    /// The rules that the ledger goes by; none where an apply has panicked.
+    /// The ledger's rule version, or `None` if an apply has panicked.
     pub fn version(&self) -> Option<Version> {
         self.ledger.lock().ok().map(|ledger| ledger.settings().version)
     }
@@ -68,7 +67,7 @@ impl LedgerCell {
         self.ledger().outcomes_spilled(copies);
     }
 
-    /// When something is due next.
+    /// The time of the ledger's next timer.
     pub fn next_due(&self) -> Option<LedgerTime> {
         match self.next_due.load(Ordering::Acquire) {
             NEVER => None,
@@ -76,24 +75,24 @@ impl LedgerCell {
         }
     }
 
-    /// The ledger's time, and since when it is known here, in monotonic ms.
+    /// Returns the ledger's time, and the monotonic time in ms at which it was last updated on this node.
     pub fn time(&self) -> (LedgerTime, u64) {
         let ledger = self.ledger();
         (ledger.now(), self.known_ms.load(Ordering::Acquire))
     }
 
     fn ledger(&self) -> MutexGuard<'_, Ledger> {
-        self.ledger.lock().expect("an apply that panics ends the process")
+        self.ledger.lock().expect("ledger lock poisoned by a panic during apply")
     }
 
-    /// Notes what is read without the lock, which is held.
+    /// Updates the cached values. The caller holds the lock.
     fn note(&self, ledger: &Ledger) {
         self.known_ms.store(clock::monotonic_ms(), Ordering::Release);
         self.next_due.store(ledger.next_due().map_or(NEVER, |due| due.0), Ordering::Release);
     }
 }
 
-/// The outcomes that a ledger ever had.
+/// The ledger's lifetime outcome counts, by kind.
 fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
     OutcomeKind::ALL.map(|what| ledger.outcomes().total(what))
 }
@@ -101,7 +100,7 @@ fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
 impl Content for LedgerCell {
     fn apply(&self, data: Data, proposed: Proposed) -> io::Result<Replies> {
         let Data::Commands(Batch { at, commands }) = data else {
-            return Err(io::Error::other("an entry of the meta group is in a shard's log"));
+            return Err(io::Error::other("shard log contains a metadata group entry"));
         };
         let at = if mutant!(OwnClockInApply) { LedgerTime(clock::wall_ms()) } else { at };
         let mut ledger = self.ledger();
@@ -131,8 +130,8 @@ impl Content for LedgerCell {
         Box::new(Rebuilding(Restore::default()))
     }
 
-    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState> {
-        let DetachedState::Ledger(new) = whole else { return Err(io::Error::other("a snapshot of the meta group is in a shard's place")) };
+    fn replace(&self, state: DetachedState) -> io::Result<DetachedState> {
+        let DetachedState::Ledger(new) = state else { return Err(io::Error::other("expected a shard snapshot, found a metadata group snapshot")) };
         let mut ledger = self.ledger();
         self.note(&new);
         Ok(DetachedState::Ledger(Box::new(mem::replace(&mut ledger, *new))))

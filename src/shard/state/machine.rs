@@ -1,4 +1,4 @@
-//! openraft's state machine: drives what the group replicates. Every replica applies; replies go to who proposed, and there is nobody on a follower.
+//! The openraft state machine. Every replica applies every entry, but only the proposing node returns the replies.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -18,21 +18,20 @@ use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::types::{Entry, LogId, Membership, Replies, SnapshotMeta, TypeConfig, group_name};
 use crate::telemetry::names;
 
-/// Entries between two chances for other tasks, while a long log is replayed.
-const ENTRIES_AT_A_STRETCH: u32 = 16;
+/// Number of entries applied between yields, so that a long replay does not starve other tasks.
+const ENTRIES_PER_YIELD: u32 = 16;
 
-/// The machine that openraft drives.
 pub struct Machine {
     shared: Arc<MachineShared>,
     snapshots: Arc<SnapshotStore>,
     apply_seconds: Histogram,
 }
 
-/// What the machine and the rest of a group share.
+/// State shared between the state machine and the rest of the group.
 pub struct MachineShared {
     shard: ShardId,
     content: Arc<dyn Content>,
-    /// Held for moments.
+    /// Held only briefly.
     marks: Mutex<Marks>,
     applied: watch::Sender<Applied>,
 }
@@ -41,7 +40,7 @@ pub struct MachineShared {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
     pub index: u64,
-    /// In which it was proposed.
+    /// The term in which the entry was proposed.
     pub term: u64,
 }
 
@@ -49,12 +48,12 @@ pub struct Applied {
 struct Marks {
     last_applied: Option<LogId>,
     membership: Membership,
-    /// The content is changing, and may be ahead of `last_applied`.
+    /// The content is being changed and may be ahead of `last_applied`.
     is_within: bool,
 }
 
 impl Machine {
-    /// One whose content is what was restored from the snapshot `restored`, or empty.
+    /// Creates a state machine. `content` must be empty or hold the snapshot described by `restored`.
     pub fn new(
         shard: ShardId,
         snapshots: Arc<SnapshotStore>,
@@ -89,7 +88,7 @@ impl MachineShared {
         self.applied.borrow().index
     }
 
-    /// Follows the last applied entry.
+    /// The index of the last applied membership entry.
     pub fn members_index(&self) -> Option<u64> {
         self.marks().membership.log_id().map(|id| id.index)
     }
@@ -98,13 +97,13 @@ impl MachineShared {
         self.applied.subscribe()
     }
 
-    /// An apply has panicked.
+    /// Whether an apply has panicked.
     pub fn is_broken(&self) -> bool {
         self.content.is_broken()
     }
 
     fn marks(&self) -> MutexGuard<'_, Marks> {
-        self.marks.lock().expect("no holder panics")
+        self.marks.lock().expect("lock poisoned")
     }
 
     fn apply(&self, entry: Entry, proposed: Proposed) -> io::Result<Replies> {
@@ -124,17 +123,19 @@ impl MachineShared {
         Ok(replies)
     }
 
-    /// What a snapshot is made from, as of now. Exact where openraft asks, which applies nothing meanwhile; for others, the state may be an entry ahead.
+    /// Returns a view for a snapshot. It matches the metadata exactly when openraft calls this, because openraft does
+    /// not apply concurrently. For other callers, the view may be one entry ahead.
     pub fn freeze(&self) -> (SnapshotMeta, Box<dyn Frozen>) {
         let marks = self.marks();
         let meta = SnapshotMeta { last_log_id: marks.last_applied, last_membership: marks.membership.clone() };
         (meta, self.content.freeze())
     }
 
-    /// The state exactly at the last applied entry, and its index; none while one is being applied. Cheap, and safe beside openraft.
+    /// Returns the last applied index and a view at exactly that entry, or `None` during an apply. Cheap, and safe to
+    /// call concurrently with openraft.
     pub fn freeze_at_entry(&self) -> Option<(u64, Box<dyn Frozen>)> {
         let marks = self.marks();
-        // With the marks held no entry begins.
+        // No apply can start while `marks` is locked.
         (!marks.is_within && !self.is_broken()).then(|| (marks.applied().index, self.content.freeze()))
     }
 
@@ -158,17 +159,17 @@ impl RaftStateMachine<TypeConfig> for Machine {
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
         let started = clock::monotonic();
-        let mut stretch = 0;
+        let mut applied_count = 0;
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
-            // Only the process that proposed an entry waits for its replies, also where it leads no more.
+            // Only the proposing process has a responder, even if it has since lost leadership.
             let proposed = if responder.is_some() { Proposed::Here } else { Proposed::Elsewhere };
             let replies = self.shared.apply(entry, proposed)?;
             if let Some(responder) = responder {
                 responder.send(replies);
             }
-            stretch += 1;
-            if stretch % ENTRIES_AT_A_STRETCH == 0 {
+            applied_count += 1;
+            if applied_count % ENTRIES_PER_YIELD == 0 {
                 tokio::task::yield_now().await;
             }
         }
@@ -196,7 +197,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
         let index = self.shared.applied_index();
         info!(shard = group_name(self.shared.shard), index, took_ms, "snapshot installed");
-        // Freeing a whole ledger takes a while, and nobody needs to wait for it.
+        // Dropping a whole ledger is slow, so do it in the background.
         tokio::spawn(crate::blocking::run(move || drop(old)));
         Ok(())
     }
@@ -208,7 +209,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
     }
 }
 
-/// Writes a snapshot from a view, while the state goes on.
+/// Writes a snapshot from a frozen view while the group continues to apply entries.
 pub struct SnapshotBuilder {
     shard: ShardId,
     meta: SnapshotMeta,
@@ -221,10 +222,10 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> Result<openraft::alias::SnapshotOf<TypeConfig, SnapshotData>, io::Error> {
         let started = clock::monotonic();
-        let view = self.view.take().ok_or_else(|| io::Error::other("a snapshot is built once"))?;
+        let view = self.view.take().ok_or_else(|| io::Error::other("snapshot builder was already used"))?;
         let (snapshots, meta) = (self.snapshots.clone(), self.meta.clone());
         let (bytes, current) = blocking(move || Ok((snapshots.save(&meta, view.chunks())?, snapshots.read_current()?))).await?;
-        let (meta, snapshot) = current.ok_or_else(|| io::Error::other("the snapshot that was just written is gone"))?;
+        let (meta, snapshot) = current.ok_or_else(|| io::Error::other("snapshot is missing after it was written"))?;
         let took = clock::monotonic().saturating_duration_since(started);
         counter!(names::SNAPSHOTS_TOTAL).increment(1);
         histogram!(names::SNAPSHOT_SECONDS).record(took);
@@ -239,7 +240,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     }
 }
 
-/// Runs what blocks on a thread that may block.
+/// Runs blocking I/O on the blocking thread pool.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
     crate::blocking::run(work).await.map_err(io::Error::other)?
 }

@@ -1,4 +1,4 @@
-//! What the meta group replicates, plugged in from outside: state behind commands of which this room knows only the bytes.
+//! The interface to the metadata group's state. This module treats its commands and snapshots as opaque bytes.
 
 use std::io;
 use std::sync::Arc;
@@ -9,37 +9,38 @@ use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
 use crate::shard::snapshot::format::ReadError;
 use crate::shard::types::{Data, Replies};
 
-/// About how large a chunk of a snapshot gets.
+/// Size of a snapshot chunk.
 const CHUNK_BYTES: usize = 256 * 1024;
-/// The state is kept whole in memory, and is small.
+/// Size limit for the state, which is kept entirely in memory.
 const STATE_MAX_BYTES: usize = 256 * 1024 * 1024;
 
-/// A replicated state. The same commands in the same order must give the same state and the same replies on every node: it may look at nothing else.
+/// A replicated state. It must be deterministic: the same commands in the same order produce the same state and replies
+/// on every node.
 pub trait Replicated: Send + Sync + 'static {
-    /// Applies a command. One that can't be read must be answered with a reply that says so: it is in the log for good.
+    /// Applies a command. An undecodable command must produce an error reply, because it stays in the log permanently.
     fn apply(&self, command: &[u8]) -> Bytes;
-    /// All of the state, as bytes.
+    /// Serializes the whole state.
     fn save(&self) -> Bytes;
-    /// Puts the state in place that `save` gave, on this node or another.
+    /// Replaces the state with the output of `save` from any node.
     ///
     /// # Errors
-    /// [`SavedStateError`], where it was written by another version of the program.
+    /// Returns [`SavedStateError`] if the state was written by an incompatible version.
     fn restore(&self, saved: &[u8]) -> Result<(), SavedStateError>;
 }
 
-/// A saved state can't be read.
+/// A saved state cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the saved state can't be read: {0}")]
+#[error("cannot read the saved state: {0}")]
 pub struct SavedStateError(pub String);
 
-/// It as the content of a group.
+/// Adapts a [`Replicated`] to [`Content`].
 pub(crate) struct Opaque(pub Arc<dyn Replicated>);
 
 impl Content for Opaque {
     fn apply(&self, data: Data, _: Proposed) -> io::Result<Replies> {
         match data {
             Data::Opaque(command) => Ok(Replies::Opaque(self.0.apply(&command))),
-            Data::Commands(_) => Err(io::Error::other("an entry of a shard is in the meta group's log")),
+            Data::Commands(_) => Err(io::Error::other("metadata group log contains a shard entry")),
         }
     }
 
@@ -53,9 +54,9 @@ impl Content for Opaque {
         Box::new(OpaqueBuilder(Vec::new()))
     }
 
-    fn replace(&self, whole: DetachedState) -> io::Result<DetachedState> {
-        let DetachedState::Opaque(saved) = whole else {
-            return Err(io::Error::other("a snapshot of a shard is in the meta group's place"));
+    fn replace(&self, state: DetachedState) -> io::Result<DetachedState> {
+        let DetachedState::Opaque(saved) = state else {
+            return Err(io::Error::other("expected a metadata group snapshot, found a shard snapshot"));
         };
         self.0.restore(&saved).map_err(io::Error::other)?;
         Ok(DetachedState::Opaque(saved))
@@ -79,7 +80,7 @@ struct OpaqueBuilder(Vec<u8>);
 impl Rebuild for OpaqueBuilder {
     fn push(&mut self, chunk: &[u8]) -> Result<(), ReadError> {
         if self.0.len() + chunk.len() > STATE_MAX_BYTES {
-            return Err(ReadError::Encoding(format!("a state of more than {STATE_MAX_BYTES} bytes")));
+            return Err(ReadError::Encoding(format!("state exceeds {STATE_MAX_BYTES} bytes")));
         }
         self.0.extend_from_slice(chunk);
         Ok(())

@@ -1,6 +1,6 @@
-//! Spills packed outcomes: their bytes go from memory to a file, which is mapped, so that a week of outcomes takes no memory that something else needs.
+//! Moves packed outcomes from the heap to memory-mapped files, so that the OS can page out old outcomes.
 //!
-//! The file has no name and ends with the process. What a restart reads are the log and the snapshots, as before.
+//! The files are unnamed and disappear when the process exits. Recovery uses only the log and snapshots.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -17,14 +17,14 @@ use crate::blocking;
 use crate::shard::group::groups::Groups;
 
 const ROUND: Duration = Duration::from_secs(2);
-/// Less of a shard stays in memory.
+/// Minimum size worth spilling.
 const BYTES_MIN: u64 = 256 * 1024;
-/// Each file is a mapping, and a process may have 65,530: where more is kept, there is more in each.
+/// Each file needs a mapping, and a process may have only 65,530. With higher retention, the files grow instead.
 const FILES_MAX: u64 = 32_768;
-/// So much is copied at once, about.
+/// Approximate maximum size of one spill.
 const BYTES_MAX: u64 = 16 * 1024 * 1024;
 
-/// Looks after all shards of a node, for as long as it has them.
+/// Periodically spills the outcomes of all shards until the groups are dropped.
 pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
     let mut has_failed = false;
     loop {
@@ -36,12 +36,12 @@ pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
             match spilled.flatten() {
                 Ok(true) if has_failed => {
                     has_failed = false;
-                    info!("outcomes go to the disk again");
+                    info!("spilling outcomes to disk resumed");
                 }
-                // Once: it is tried again all the time.
+                // Log only the first failure, because every round retries.
                 Err(error) if !has_failed => {
                     has_failed = true;
-                    warn!(%error, "outcomes stay in memory; hint: see that the disk of data_dir has room");
+                    warn!(%error, "cannot spill outcomes to disk; keeping them in memory; hint: check the free space in data_dir");
                 }
                 Ok(_) | Err(_) => {}
             }
@@ -49,7 +49,7 @@ pub(crate) async fn spill_all(groups: Weak<Groups>, folder: PathBuf) {
     }
 }
 
-/// Copies what is worth it. Returns whether there was something. Blocks.
+/// Spills outcomes if enough have accumulated, and returns whether it did. Blocks.
 fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
     let (waiting, kept_max) = ledger.read(|ledger| (ledger.outcomes().packed_bytes().0, ledger.settings().outcomes_bytes_max));
     if waiting < bytes_min(kept_max) {
@@ -70,7 +70,8 @@ fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
     Ok(true)
 }
 
-/// From how much on a shard that may keep so many bytes makes a file. There may be this many shards on a node, and more.
+/// Returns the spill threshold for a shard that retains up to `kept_max` bytes. Assumes 16 shards per node, although
+/// there may be more.
 fn bytes_min(kept_max: u64) -> u64 {
     const SHARDS: u64 = 16;
     BYTES_MIN.max(kept_max / (FILES_MAX / SHARDS))
@@ -78,7 +79,7 @@ fn bytes_min(kept_max: u64) -> u64 {
 
 #[expect(unsafe_code, reason = "a file that changes while it is mapped would be undefined behaviour")]
 fn map(file: &File) -> io::Result<Mmap> {
-    // SAFETY: the file has no name, so that no other process opens it, and nobody here writes to it any more.
+    // SAFETY: the file is unnamed, so no other process can open it, and this process no longer writes to it.
     unsafe { Mmap::map(file) }
 }
 
@@ -99,7 +100,7 @@ mod tests {
     use crate::shard::types::{Batch, Data};
 
     fn user(number: u64) -> UserId {
-        // Long and all different, so that they are not packed to next to nothing.
+        // Long, distinct IDs keep the outcomes from compressing too well.
         UserId::parse(&format!("{:016x}{:016x}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15), !number.wrapping_mul(0xbf58_476d_1ce4_e5b9)))
             .unwrap()
     }
@@ -113,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn outcomes_in_a_file_are_read_and_forgotten_like_others() {
+    fn spilled_outcomes_can_be_read_and_erased() {
         let cell = LedgerCell::new(Arc::new(watch::Sender::new(0)));
         apply(&cell, vec![Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() })]);
         let notice = |number: u64| Command::Notice {
@@ -124,7 +125,7 @@ mod tests {
         };
         let folder = tempfile::tempdir().unwrap();
         apply(&cell, vec![notice(0)]);
-        assert!(!spill(&cell, folder.path()).unwrap(), "a few stay in memory");
+        assert!(!spill(&cell, folder.path()).unwrap(), "too few outcomes to spill");
         apply(&cell, (1..20_000).map(notice).collect());
         let before = outcomes(&cell);
         let asked = cell.read(|ledger| ledger.outcomes().spillable(u64::MAX));
@@ -132,12 +133,12 @@ mod tests {
         let (in_memory, in_files) = cell.read(|ledger| ledger.outcomes().packed_bytes());
         assert_eq!((in_memory, in_files > BYTES_MIN), (0, true));
         assert_eq!(outcomes(&cell), before);
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "nothing is left to be cleaned up");
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "spill files must be unnamed");
 
         apply(&cell, vec![Command::Forget { user: user(7) }]);
         let is_known = |cell: &LedgerCell| outcomes(cell).iter().any(|(_, outcome)| outcome.user == user(7));
         assert!(!is_known(&cell));
-        // A copy that was begun before the user was forgotten.
+        // Complete a spill that started before the user was erased.
         let copies = asked.into_iter().map(|outcomes| (outcomes.clone(), outcomes.packed)).collect();
         cell.outcomes_spilled(copies);
         assert!(!is_known(&cell));

@@ -1,5 +1,5 @@
-//! What a replica holds, as one number: the hash of its ledger's snapshot at an exact log entry. Two replicas of a shard that differ at the same entry have come apart,
-//! which nothing else would show before it is too late.
+//! Hashes a replica's ledger at an exact log index. Different hashes at the same index reveal diverged replicas, which
+//! nothing else detects early.
 
 use std::time::Duration;
 
@@ -13,13 +13,15 @@ use crate::ports::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas}
 use crate::shard::group::shard_group::Group;
 use crate::shard::shards::Shards;
 
-/// An entry takes microseconds to apply; one that is met so often is no coincidence.
+/// An apply takes microseconds, so this many collisions with one indicate a real problem.
 const TRIES_MAX: u32 = 100;
 const BETWEEN_TRIES: Duration = Duration::from_millis(1);
 
 impl Shards {
-    /// What this node's replica of a shard holds now. Reads all of it, on the caller's thread; none where this node is no member of the shard's group, or the
-    /// replica is within an entry, which one that is asked between two steps of a simulation never is.
+    /// Hashes this node's replica of a shard, reading the whole ledger on the calling thread.
+    ///
+    /// Returns `None` if this node is not a member or an entry is being applied. The latter never happens between two
+    /// simulation steps.
     #[must_use]
     pub fn state_hash(&self, shard: ShardId) -> Option<ReplicaState> {
         let group = self.member_of(shard)?;
@@ -27,7 +29,7 @@ impl Shards {
         Some(ReplicaState { shard, applied_index, state_hash: hash_of(view.as_ref()) })
     }
 
-    /// The same of all replicas, each at an entry of its own.
+    /// Hashes all replicas on this node, each at its own applied index.
     ///
     /// # Errors
     /// [`ReplicaBusy`].

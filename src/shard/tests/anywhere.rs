@@ -1,7 +1,8 @@
-//! One place of a data directory is damaged, drawn at random: then the node starts with the same state, or refuses with a word on which file it is. What was confirmed is
-//! never lost in silence, and nothing hangs or panics.
+//! Damages a data directory at a random position. The node must then start with the same state, or fail with an error
+//! that names the file. It must never hang, panic or silently lose committed data.
 //!
-//! `ENGAGE_PLACES=500 cargo test --lib anywhere -- --nocapture` is the full set; `ENGAGE_SEED` draws other places.
+//! Run the full set with `ENGAGE_PLACES=500 cargo test --lib anywhere -- --nocapture`. Set `ENGAGE_SEED` to choose
+//! other positions.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,7 +19,7 @@ use crate::ports::Read;
 use crate::shard::ShardsConfig;
 use crate::shard::log::disk::Disk;
 
-/// A start that takes longer hangs.
+/// A start that takes longer counts as a hang.
 const START_MAX: Duration = Duration::from_secs(60);
 const USERS: usize = 50;
 
@@ -39,7 +40,7 @@ fn config_of(folder: &Path) -> ShardsConfig {
     config
 }
 
-/// A data directory in memory: the zeros at the end of a file that was set aside for more take no room.
+/// An in-memory copy of a data directory, without the trailing zeros of preallocated files.
 struct Image {
     name: &'static str,
     files: Vec<(PathBuf, Vec<u8>, u64)>,
@@ -63,10 +64,10 @@ impl Image {
     }
 }
 
-/// Of a node that runs, at a moment at which it writes nothing: as a kill leaves it.
+/// Copies the directory of a running node while it is idle, which is the state that a kill leaves.
 async fn still(name: &'static str, folder: &Path, state: State) -> Image {
     let mut image = Image::of(name, folder, state.clone());
-    eventually("nothing is written any more", async || {
+    eventually("the node stops writing", async || {
         tokio::time::sleep(Duration::from_millis(50)).await;
         let next = Image::of(name, folder, state.clone());
         std::mem::replace(&mut image, next).files == image.files
@@ -91,7 +92,8 @@ fn collect(root: &Path, folder: &Path, files: &mut Vec<(PathBuf, Vec<u8>, u64)>)
     }
 }
 
-/// Directories of a node that was stopped, of the same node killed later, and of that one with the note on its log lost, as a loss of power may leave it.
+/// Returns images of a stopped node, a killed node, and a killed node that lost its log high-water mark in a power
+/// loss.
 async fn images() -> [Image; 3] {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config_of(folder.path())).await.unwrap();
@@ -118,12 +120,12 @@ async fn images() -> [Image; 3] {
     }
     let [stopped, killed] = <[Image; 2]>::try_from(images).ok().unwrap();
     let files = killed.files.iter().filter(|(path, ..)| path != Path::new("log.witness")).cloned().collect();
-    let without_note = Image { name: "without the note", files, state: killed.state.clone() };
-    assert!(without_note.files.len() < killed.files.len(), "there is no note");
-    [stopped, killed, without_note]
+    let without_mark = Image { name: "without the mark", files, state: killed.state.clone() };
+    assert!(without_mark.files.len() < killed.files.len(), "log.witness does not exist");
+    [stopped, killed, without_mark]
 }
 
-/// What is done to one file.
+/// Damage to one file.
 #[derive(Clone, Debug)]
 enum Damage {
     FlippedBit(u64),
@@ -133,7 +135,7 @@ enum Damage {
     Removed,
 }
 
-/// A damage, and where.
+/// The location and kind of damage.
 struct Place<'i> {
     image: &'i Image,
     file: &'i Path,
@@ -147,7 +149,7 @@ impl fmt::Display for Place<'_> {
 }
 
 impl<'i> Place<'i> {
-    /// Half of the places fall on files, however short; the other half on bytes.
+    /// Half of the draws choose uniformly among files, and the other half among bytes.
     fn draw(image: &'i Image, random: &mut StdRng) -> Place<'i> {
         let all: usize = image.files.iter().map(|(_, content, _)| content.len()).sum();
         let mut at = random.random_range(0..all);
@@ -196,13 +198,13 @@ impl<'i> Place<'i> {
     }
 }
 
-/// What came of a damage.
+/// The result of starting from a damaged directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum End {
-    /// All is there.
+    /// The state is unchanged.
     Equal,
     Refused,
-    /// Something that was confirmed is not there.
+    /// Committed data is missing.
     Lost,
 }
 
@@ -219,49 +221,49 @@ async fn start_damaged(place: &Place<'_>) -> (End, String) {
         }
         Err(error) => {
             let text = error.to_string();
-            assert!(text.contains(folder.path().to_str().unwrap()), "{place}: the refusal names no file: {text}");
+            assert!(text.contains(folder.path().to_str().unwrap()), "{place}: the error names no file: {text}");
             (End::Refused, text)
         }
     }
 }
 
-/// How often what came of damages to the files of a kind.
+/// Result counts by image and file kind.
 type Ends = BTreeMap<(&'static str, String, End), u32>;
 
 fn kind(file: &Path) -> String {
     let name = file.file_name().unwrap().to_string_lossy();
     match file.extension() {
         Some(ending) if ending == "jnl" => "journal".to_owned(),
-        _ if file.starts_with("log") => "tables and their lists".to_owned(),
+        _ if file.starts_with("log") => "tables and manifests".to_owned(),
         _ => name.into_owned(),
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_damaged_place_anywhere_is_refused_by_name_or_loses_nothing() {
+async fn random_damage_is_reported_or_harmless() {
     let (seed, places) = (number("ENGAGE_SEED", 1), number("ENGAGE_PLACES", 24));
     println!("seed {seed}, {places} places");
     let images = images().await;
-    let [stopped, killed, without_note] = &images;
+    let [stopped, killed, without_mark] = &images;
     let mut random = StdRng::seed_from_u64(seed);
     let mut ends = Ends::new();
     for number in 0..places {
         let image = match number % 4 {
             0 | 2 => stopped,
             1 => killed,
-            _ => without_note,
+            _ => without_mark,
         };
         let place = Place::draw(image, &mut random);
         let (end, error) = start_damaged(&place).await;
         println!("{number}: {place}: {end:?} {error}");
-        // Who lost power and the end of the synced log at once is out of reach, and counted.
-        let may_lose = image.name == without_note.name && kind(place.file) == "journal";
-        assert!(end != End::Lost || may_lose, "seed {seed}, place {number}, {place}: what was confirmed is lost in silence");
+        // Losing both the mark and the end of the synced log is undetectable, so it is only counted.
+        let may_lose = image.name == without_mark.name && kind(place.file) == "journal";
+        assert!(end != End::Lost || may_lose, "seed {seed}, place {number}, {place}: committed data was silently lost");
         *ends.entry((image.name, kind(place.file), end)).or_default() += 1;
     }
     for ((image, kind, end), count) in &ends {
         println!("{image:>16} {kind:>24} {end:>8?} {count:>4}");
     }
-    assert!(ends.keys().any(|(.., end)| *end == End::Refused), "no damage was found out: the test checked nothing");
+    assert!(ends.keys().any(|(.., end)| *end == End::Refused), "no damage was detected: the test checked nothing");
     assert!(ends.keys().any(|(.., end)| *end == End::Equal), "nothing started: the test checked nothing");
 }

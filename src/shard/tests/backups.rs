@@ -1,4 +1,4 @@
-//! A backup holds all that was confirmed, and a new cluster of one that is restored from it goes on from there.
+//! A backup contains all committed state, and a cluster restored from it continues from that state.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ use crate::shard::backup::restore::{self, NewNode, RestoreError};
 use crate::shard::data_dir::set_aside;
 use crate::shard::{Home, ShardError, Shards};
 
-/// Users in every state: some wait, some are offered, shown, dismissed, withdrawn.
+/// Creates users with waiting, offered, shown, dismissed and withdrawn deliveries.
 async fn fill(shards: &Shards) -> Vec<String> {
     let names: Vec<String> = (0..50).map(|number| format!("u{number}")).collect();
     for (number, name) in names.iter().enumerate() {
@@ -38,15 +38,15 @@ async fn fill(shards: &Shards) -> Vec<String> {
     names
 }
 
-/// Makes a file as the command line does.
+/// Writes a backup file the way the CLI does.
 async fn back_up(shards: &Shards, folder: &Path) -> PathBuf {
     let path = folder.join("backup");
     let header = BackupHeader { cluster_id: shards.cluster_id().to_owned(), shards: shards.shard_count(), made_at_ms: 7 };
     let mut writer = Writer::begin(std::fs::File::create(&path).unwrap(), &header).unwrap();
     for shard in 0..shards.shard_count() {
-        let mut pieces = shards.shard(ShardId(shard)).await.unwrap();
-        while let Some(piece) = pieces.recv().await {
-            writer.piece(&piece).unwrap();
+        let mut chunks = shards.shard(ShardId(shard)).await.unwrap();
+        while let Some(chunk) = chunks.recv().await {
+            writer.piece(&chunk).unwrap();
         }
         writer.end_shard().unwrap();
     }
@@ -59,7 +59,7 @@ fn new_node(data_dir: &Path) -> NewNode<'_> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_restored_is_what_was_backed_up_and_settled_stays_settled() {
+async fn restore_reproduces_the_backed_up_state() {
     let (old, new, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(Some(old.path()))).await.unwrap();
     let names = fill(&shards).await;
@@ -73,21 +73,21 @@ async fn what_is_restored_is_what_was_backed_up_and_settled_stays_settled() {
     let summary = restore::restore(&path, &new_node(new.path()), |done| told.push(done)).unwrap();
     assert_eq!((summary.users, told), (50, vec![1, 2]));
     assert_eq!(summary, restore::check(&path, |_| {}).unwrap());
-    // Twice: from what was restored, and from what the restored node wrote.
+    // Start twice: from the restored data, then from the data that the restored node wrote.
     for _ in 0..2 {
         let shards = start(config(Some(new.path()))).await.unwrap();
         assert_ne!(shards.cluster_id(), old_id);
         assert_eq!(all_of(&shards, &names).await, before);
         assert_eq!(shards.user(&user("later")).await.unwrap(), None);
         let again = propose(&shards, publish("u0", "first")).await.unwrap();
-        assert!(again.effects.is_empty(), "what is settled is not offered again");
+        assert!(again.effects.is_empty(), "a settled delivery must not be offered again");
         assert_eq!(shards.deliveries(&user("u0"), 0, 10).await.unwrap()[0].state, State::Completed);
         shards.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_an_owner_copies_a_shard() {
+async fn backup_requires_ownership() {
     let shards = start(config(None)).await.unwrap();
     assert_eq!(shards.shard(ShardId(9)).await.err(), Some(BackupError::NotOwner));
     let gone = shards.clone();
@@ -96,7 +96,7 @@ async fn only_an_owner_copies_a_shard() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_is_restored_into_an_empty_directory_only_and_whole_or_not_at_all() {
+async fn restore_is_atomic_and_needs_an_empty_directory() {
     let (new, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(None)).await.unwrap();
     fill(&shards).await;
@@ -106,7 +106,7 @@ async fn a_backup_is_restored_into_an_empty_directory_only_and_whole_or_not_at_a
     let bytes = std::fs::read(&path).unwrap();
     std::fs::write(&path, &bytes[..bytes.len() - 20]).unwrap();
     let error = restore::restore(&path, &new_node(new.path()), |_| {}).unwrap_err().to_string();
-    assert!(error.contains("can't be used"), "{error}");
+    assert!(error.contains("cannot read"), "{error}");
     assert!(!new.path().join("snapshots").exists() && !new.path().join("node.json").exists());
 
     std::fs::write(&path, &bytes).unwrap();
@@ -117,9 +117,9 @@ async fn a_backup_is_restored_into_an_empty_directory_only_and_whole_or_not_at_a
     assert!(matches!(restore::restore(&path, &new_node(new.path()), |_| {}), Err(RestoreError::NotEmpty { .. })));
 }
 
-/// The old data was set aside, and an empty cluster took its place.
+/// Otherwise an empty cluster would replace the data that was set aside.
 #[tokio::test(flavor = "multi_thread")]
-async fn no_node_starts_where_a_restore_was_cut_short_until_it_has_been_run_again() {
+async fn interrupted_restore_blocks_startup() {
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(Some(data.path()))).await.unwrap();
     let names = fill(&shards).await;
@@ -128,7 +128,7 @@ async fn no_node_starts_where_a_restore_was_cut_short_until_it_has_been_run_agai
     shards.stop().await;
 
     let is_refused = || {
-        // As a start does.
+        // Same steps as node startup.
         set_aside::finish(data.path()).unwrap();
         let refused = Home::open(Some(data.path())).err();
         matches!(&refused, Some(error @ ShardError::RestoreCutShort { .. }) if error.to_string().contains("`engage restore` again"))
@@ -136,12 +136,12 @@ async fn no_node_starts_where_a_restore_was_cut_short_until_it_has_been_run_agai
     let kept = set_aside::make_room(data.path()).unwrap().expect("there was data");
     assert!(kept.join("node.json").exists() && is_refused(), "nothing is restored yet");
     std::fs::rename(&kept, data.path().join("set-aside/unfinished")).unwrap();
-    assert!(is_refused() && kept.join("node.json").exists(), "it was cut short while the old data moved");
-    let killed = || restore::restore(&path, &new_node(data.path()), |_| panic!("the process ends here"));
+    assert!(is_refused() && kept.join("node.json").exists(), "interrupted while moving the old data");
+    let killed = || restore::restore(&path, &new_node(data.path()), |_| panic!("simulated crash"));
     std::panic::catch_unwind(killed).unwrap_err();
     assert!(is_refused(), "one of two shards is restored");
 
-    // Nothing but the very last file can't be written.
+    // Make only the last file unwritable.
     std::fs::create_dir(data.path().join("node.json.unfinished")).unwrap();
     restore::restore(&path, &new_node(data.path()), |_| {}).unwrap_err();
     assert!(is_refused() && data.path().join("snapshots").exists());
@@ -154,17 +154,17 @@ async fn no_node_starts_where_a_restore_was_cut_short_until_it_has_been_run_agai
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_restored_is_not_moved_along_with_old_data_that_was_being_set_aside() {
+async fn restore_finishes_an_interrupted_set_aside_first() {
     let (new, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(None)).await.unwrap();
     let path = back_up(&shards, folder.path()).await;
     shards.stop().await;
-    // All had moved when that was cut short.
+    // The move was interrupted after all files had moved.
     let unfinished = new.path().join("set-aside/unfinished");
     std::fs::create_dir_all(&unfinished).unwrap();
     std::fs::write(unfinished.join("node.json"), "old").unwrap();
     restore::restore(&path, &new_node(new.path()), |_| {}).unwrap();
-    // As the next start does.
+    // Same step as node startup.
     set_aside::finish(new.path()).unwrap();
     assert_eq!(std::fs::read_to_string(new.path().join("set-aside/1/node.json")).unwrap(), "old");
     assert!(Home::open(Some(new.path())).unwrap().is_founding());

@@ -1,4 +1,4 @@
-//! A cluster in one process: nodes with real groups, and links that can fail.
+//! An in-process cluster with real Raft groups and links that can fail.
 //!
 //! The cluster runs on one thread in paused time, so a stalled machine cannot cause an election or a timeout.
 
@@ -24,7 +24,7 @@ use crate::shard::group::shard_group::Group;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::{ChangeError, Home, Members, Replicated, SavedStateError, ShardPorts, Shards, ShardsConfig};
 
-/// What a node's actors were told.
+/// A notification to a node's actors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Told {
     Owned(ShardId, u64),
@@ -32,7 +32,7 @@ pub enum Told {
     Effects,
 }
 
-/// Keeps it.
+/// Records the notifications.
 #[derive(Default)]
 pub struct EffectRecorder(pub Mutex<Vec<Told>>);
 
@@ -70,7 +70,7 @@ impl Replicated for Words {
 pub struct TestNode {
     pub id: NodeId,
     pub shards: Arc<Shards>,
-    pub ear: Arc<EffectRecorder>,
+    pub recorder: Arc<EffectRecorder>,
     pub words: Arc<Words>,
     config: ShardsConfig,
 }
@@ -80,12 +80,12 @@ impl TestNode {
         self.shards.groups.shard(shard).unwrap()
     }
 
-    /// What this node's replica holds, whoever leads.
+    /// The user's deliveries in this node's replica, whether or not it leads.
     pub fn held(&self, shard: ShardId, name: &str) -> Vec<DeliveryView> {
         self.group(shard).ledger.read(|ledger| ledger.deliveries(&user(name), 0, 10_000))
     }
 
-    /// All outcomes that this node's replica holds: two replicas that hold the same have decided the same.
+    /// All outcomes in this node's replica. Equal outcomes show that two replicas made the same decisions.
     pub fn outcomes(&self, shard: ShardId) -> Vec<(u64, crate::ledger::outcomes::outcome::Outcome)> {
         self.group(shard).ledger.read(|ledger| ledger.outcomes().after(ledger.outcomes().before_oldest(), 10_000_000).unwrap())
     }
@@ -99,9 +99,9 @@ impl TestNode {
 pub struct Cluster {
     pub net: Arc<Net>,
     pub nodes: Vec<TestNode>,
-    /// None: in memory.
+    /// `None` for in-memory storage.
     folder: Option<PathBuf>,
-    /// What the logs of the first nodes are on; of the others, it is in the folder.
+    /// Simulated log disks for the first nodes. The remaining nodes keep their logs in `folder`.
     disks: Vec<RamDisk>,
     tune: fn(&mut ShardsConfig),
     /// `None` if the test simulates the clocks itself.
@@ -115,17 +115,17 @@ impl Cluster {
         Cluster { net: Arc::default(), nodes: Vec::new(), folder: folder.map(Path::to_owned), disks: disks.to_vec(), tune, _clocks }
     }
 
-    /// One node that is alone, and `count - 1` that have joined and are members of nothing yet.
+    /// Starts a bootstrap node and `count - 1` joined nodes that belong to no group yet.
     pub async fn start(count: u64, folder: Option<&Path>, tune: fn(&mut ShardsConfig)) -> Cluster {
         Cluster::empty(folder, &[], tune).with_nodes(count).await
     }
 
-    /// A node for each disk, all of them voters of all groups.
+    /// Starts one node per disk. All nodes are voters of all shards.
     pub async fn on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
         Cluster::empty(Some(folder), disks, |_| ()).with_nodes(disks.len() as u64).await.widened().await
     }
 
-    /// Nodes in memory that are known to have the released rules alone, all of them voters of all groups.
+    /// Starts in-memory nodes that support only `Version::RELEASED`. All nodes are voters of all shards.
     pub async fn released(count: u64) -> Cluster {
         let cluster = Cluster::empty(None, &[], |_| ());
         cluster.net.all_know(Version::RELEASED);
@@ -140,7 +140,7 @@ impl Cluster {
         self
     }
 
-    /// The same, with all nodes as voters of all groups.
+    /// Like `start`, but all nodes are voters of all shards.
     pub async fn full(count: u64, folder: Option<&Path>) -> Cluster {
         Cluster::start(count, folder, |_| ()).await.widened().await
     }
@@ -181,12 +181,12 @@ impl Cluster {
     }
 
     async fn run_node(&self, id: NodeId, config: ShardsConfig, home: Home) -> TestNode {
-        let (ear, words) = (Arc::new(EffectRecorder::default()), Arc::new(Words::default()));
+        let (recorder, words) = (Arc::new(EffectRecorder::default()), Arc::new(Words::default()));
         let peers = Arc::new(Port { net: self.net.clone(), me: id });
-        let seams = ShardPorts { peers, effects: ear.clone(), meta: words.clone() };
-        let shards = Shards::start(config.clone(), home, seams, Handle::current()).await.unwrap();
+        let ports = ShardPorts { peers, effects: recorder.clone(), meta: words.clone() };
+        let shards = Shards::start(config.clone(), home, ports, Handle::current()).await.unwrap();
         self.net.plug(id, shards.raft_service());
-        TestNode { id, shards, ear, words, config }
+        TestNode { id, shards, recorder, words, config }
     }
 
     /// Stops a node and starts it again, with its disk.
@@ -203,10 +203,10 @@ impl Cluster {
         self.nodes.iter().find(|node| node.id == NodeId(id)).unwrap()
     }
 
-    /// The node that owns the shard, as soon as one does whom a majority stands behind.
+    /// Waits for an owner with a recent quorum acknowledgement and returns it.
     pub async fn owner(&self, shard: ShardId) -> &TestNode {
         let mut found = None;
-        eventually("somebody owns the shard", async || {
+        eventually("the shard has an owner", async || {
             let owned = |node: &&TestNode| node.shards.ownership().iter().any(|owned| owned.shard == shard && owned.quorum_age_ms < 200);
             found = self.nodes.iter().filter(owned).max_by_key(|node| node.shards.newest_term(shard)).map(|node| node.id);
             found.is_some()
@@ -222,17 +222,17 @@ impl Cluster {
             let name = format!("n{}", node.id);
             self.change("the learner is added", shard, async |leader| leader.shards.add_learner(shard, node.id, &name).await).await;
         }
-        self.change("all vote", shard, async |leader| leader.shards.set_voters(shard, &all).await).await;
+        self.change("all nodes are voters", shard, async |leader| leader.shards.set_voters(shard, &all).await).await;
     }
 
-    /// Asks the owner for a change until it is made.
+    /// Retries a change on the owner until it succeeds.
     pub async fn change(&self, what: &str, shard: ShardId, change: impl AsyncFn(&TestNode) -> Result<(), ChangeError>) {
         eventually(what, async || change(self.owner(shard).await).await.is_ok()).await;
     }
 
-    /// Waits until all replicas have applied the same.
+    /// Waits until all replicas have applied the whole log.
     pub async fn settle(&self, shard: ShardId) {
-        eventually("all replicas are equally far", async || {
+        eventually("all replicas have caught up", async || {
             let applied: Vec<u64> = self.nodes.iter().map(|node| node.group(shard).core.machine.applied_index()).collect();
             let last = self.owner(shard).await.members(shard).last_index;
             applied.iter().all(|index| *index == last)
@@ -240,7 +240,7 @@ impl Cluster {
         .await;
     }
 
-    /// Proposes at the owner until it is applied.
+    /// Retries a command on the owner until it is applied.
     pub async fn propose(&self, command: Command) -> Applied {
         let shard = self.nodes[0].shards.shard_of(command.user().unwrap());
         let mut applied = None;
@@ -260,7 +260,7 @@ impl Cluster {
     }
 }
 
-/// Proposes once; a result that is late is one that is not known.
+/// Proposes once. A timeout counts as an unknown result.
 pub async fn try_propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
     let (sender, receiver) = oneshot::channel();
     shards.propose(
@@ -275,7 +275,7 @@ pub async fn try_propose(shards: &Shards, command: Command) -> Result<Applied, P
     }
 }
 
-/// A user of that shard.
+/// Returns the name of a user in `shard`.
 pub fn user_of(shards: &Shards, shard: ShardId) -> String {
     (0..).map(|number| format!("u{number}")).find(|name| shards.shard_of(&user(name)) == shard).unwrap()
 }

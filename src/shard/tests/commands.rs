@@ -1,4 +1,4 @@
-//! What becomes of commands: each is answered once, in order, with its own reply; what does not fit is refused at once.
+//! Each command completes once, in order, with its own reply. A full queue rejects commands immediately.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -9,7 +9,7 @@ use crate::ledger::model::reply::{PublishReply, Reply};
 use crate::ports::{Propose, ProposeError, Read};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_is_answered_with_its_own_reply() {
+async fn command_gets_its_own_reply() {
     let shards = start(config(None)).await.unwrap();
     let first = propose(&shards, publish("ann", "nps")).await.unwrap();
     assert!(matches!(first.reply, Reply::Publish(PublishReply::Queued { .. })));
@@ -21,7 +21,7 @@ async fn a_command_is_answered_with_its_own_reply() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn results_come_in_the_order_of_the_calls() {
+async fn results_keep_proposal_order() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let shards = start(config(data_dir)).await.unwrap();
@@ -32,16 +32,16 @@ async fn results_come_in_the_order_of_the_calls() {
                 move |result: Result<_, _>| seen.lock().unwrap().push((number, Result::<crate::ledger::Applied, _>::unwrap(result).at));
             shards.propose(publish("ann", &format!("e{}", number % 100)), Box::new(done));
         }
-        eventually("all are answered", async || seen.lock().unwrap().len() == 5_000).await;
+        eventually("all commands complete", async || seen.lock().unwrap().len() == 5_000).await;
         let seen = seen.lock().unwrap().clone();
         assert!(seen.iter().map(|(number, _)| *number).eq(0..5_000));
-        assert!(seen.is_sorted_by_key(|(_, at)| *at), "ledger time ran back");
+        assert!(seen.is_sorted_by_key(|(_, at)| *at), "ledger time went backwards");
         shards.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_queue_refuses_at_once_and_every_command_is_answered_once() {
+async fn full_queue_completes_every_command_once() {
     let mut config = config(None);
     config.shard_count = 1;
     config.tuning.queue_commands_max = 8;
@@ -52,7 +52,7 @@ async fn a_full_queue_refuses_at_once_and_every_command_is_answered_once() {
         let done = move |result| match result {
             Ok(_) => applied.fetch_add(1, Ordering::SeqCst),
             Err(ProposeError::Unavailable) => refused.fetch_add(1, Ordering::SeqCst),
-            Err(ProposeError::Unknown | ProposeError::TooNew) => panic!("nothing is unknown here"),
+            Err(ProposeError::Unknown | ProposeError::TooNew) => panic!("unexpected error"),
         };
         shards.propose(
             publish("ann", "nps"),
@@ -61,14 +61,14 @@ async fn a_full_queue_refuses_at_once_and_every_command_is_answered_once() {
             }),
         );
     }
-    eventually("all are answered", async || applied.load(Ordering::SeqCst) + refused.load(Ordering::SeqCst) == 20_000).await;
+    eventually("all commands complete", async || applied.load(Ordering::SeqCst) + refused.load(Ordering::SeqCst) == 20_000).await;
     assert!(applied.load(Ordering::SeqCst) > 0);
     assert!(refused.load(Ordering::SeqCst) > 0, "the queue was never full: the test checked nothing");
     shards.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stopped_shard_refuses_and_has_answered_all_that_it_took() {
+async fn stop_completes_pending_commands_and_rejects_new_ones() {
     let shards = start(config(None)).await.unwrap();
     let answered = Arc::new(AtomicUsize::new(0));
     for number in 0..1_000 {
@@ -87,14 +87,14 @@ async fn a_stopped_shard_refuses_and_has_answered_all_that_it_took() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_shards_own_commands_are_not_taken_from_outside() {
+async fn internal_commands_are_rejected() {
     let shards = start(config(None)).await.unwrap();
     assert_eq!(propose(&shards, Command::Advance).await, Err(ProposeError::Unavailable));
     shards.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_status_tells_how_the_shards_are() {
+async fn status_reports_shard_state() {
     let shards = start(config(None)).await.unwrap();
     for number in 0..20 {
         propose(&shards, publish(&format!("u{number}"), "nps")).await.unwrap();

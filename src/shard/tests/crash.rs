@@ -1,4 +1,4 @@
-//! What a crash may leave on the disk: the newest writes torn or missing. All that was confirmed is there again; where it can't be, the node refuses to start.
+//! A crash may leave the newest writes torn or missing. The node must recover all committed data or fail to start.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use crate::ledger::Command;
 use crate::ports::{Propose, Read};
 use crate::shard::Shards;
 
-/// Files before folders: the note on the log (`log.witness`) must not be newer than the log, which is copied while the node writes on. A crash leaves both as they are
-/// at one moment.
+/// Copies files before folders. The node keeps writing during the copy, and `log.witness` must not be newer than the
+/// log, which cannot happen in a real crash.
 fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     let mut entries: Vec<_> = std::fs::read_dir(from).unwrap().map(Result::unwrap).collect();
@@ -41,7 +41,7 @@ async fn publishes_of(shards: &Shards) -> usize {
     count
 }
 
-/// Publishes without end, one at a time, and counts what was confirmed.
+/// Publishes in a loop, one command at a time, and counts the commits.
 fn publish_on(shards: Arc<Shards>, number: usize, confirmed: Arc<AtomicUsize>) {
     let next = shards.clone();
     let done = move |result: Result<_, _>| {
@@ -54,7 +54,7 @@ fn publish_on(shards: Arc<Shards>, number: usize, confirmed: Arc<AtomicUsize>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_confirmed_is_on_the_disk_at_any_moment() {
+async fn committed_commands_are_always_on_disk() {
     let (folder, copies) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(Some(folder.path()))).await.unwrap();
     let confirmed = Arc::new(AtomicUsize::new(0));
@@ -62,7 +62,7 @@ async fn what_was_confirmed_is_on_the_disk_at_any_moment() {
     let mut moments = Vec::new();
     for moment in 0..4 {
         let at_least = 100 * (moment + 1);
-        eventually("some more are confirmed", async || confirmed.load(Ordering::SeqCst) >= at_least).await;
+        eventually("more commands are committed", async || confirmed.load(Ordering::SeqCst) >= at_least).await;
         let to = copies.path().join(moment.to_string());
         let known = confirmed.load(Ordering::SeqCst);
         let from = folder.path().to_owned();
@@ -74,13 +74,13 @@ async fn what_was_confirmed_is_on_the_disk_at_any_moment() {
     for (copy, known) in moments {
         let shards = start(config(Some(&copy))).await.unwrap();
         let found = publishes_of(&shards).await;
-        assert!(found >= known, "{known} were confirmed, {found} are there");
+        assert!(found >= known, "{known} commands were committed, but {found} were recovered");
         shards.stop().await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_file_with_a_flipped_bit_is_refused_or_loses_nothing() {
+async fn journal_bit_flip_is_rejected_or_harmless() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
     for number in 0..300 {
@@ -93,7 +93,7 @@ async fn a_log_file_with_a_flipped_bit_is_refused_or_loses_nothing() {
     for step in 0..24 {
         let copies = tempfile::tempdir().unwrap();
         copy(folder.path(), copies.path());
-        // Spread over the file, and over the parts of its records.
+        // Spread the flips across the file and across the fields of its records.
         flip(&copies.path().join(journal.strip_prefix(folder.path()).unwrap()), 16 + step * (length - 4096) / 24 + step);
         match start(config(Some(copies.path()))).await {
             Ok(shards) => {
@@ -106,18 +106,18 @@ async fn a_log_file_with_a_flipped_bit_is_refused_or_loses_nothing() {
             }
         }
     }
-    assert!(refused > 0, "no flip was found out: the test checked nothing");
+    assert!(refused > 0, "no flip was detected: the test checked nothing");
 }
 
-/// The last entry is confirmed and no committed mark was written behind it: only the note on the log's end knows of it.
+/// No committed mark follows the last entry, so only the log high-water mark reveals its loss.
 #[tokio::test(flavor = "multi_thread")]
-async fn the_loss_of_the_last_entry_is_noticed_after_a_stop_and_after_a_kill() {
+async fn lost_last_entry_is_detected() {
     let (folder, killed) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let shards = start(config(Some(folder.path()))).await.unwrap();
     propose(&shards, command(0)).await.unwrap();
     propose(&shards, command(1)).await.unwrap();
     let content = |folder: &Path| read_trimmed(&journal(&folder.join("log"))).unwrap().0;
-    eventually("nothing is written any more", async || {
+    eventually("the node stops writing", async || {
         let before = content(folder.path());
         tokio::time::sleep(Duration::from_millis(50)).await;
         before == content(folder.path())
@@ -129,13 +129,13 @@ async fn the_loss_of_the_last_entry_is_noticed_after_a_stop_and_after_a_kill() {
         let journal = journal(&folder.join("log"));
         let last = content(folder).len() - 1;
         std::fs::File::options().write(true).open(journal).unwrap().set_len(last as u64 - 20).unwrap();
-        let error = start(config(Some(folder))).await.err().expect("it refuses").to_string();
-        assert!(error.contains("it was synced, and is gone"), "{error}");
+        let error = start(config(Some(folder))).await.err().expect("startup must fail").to_string();
+        assert!(error.contains("synced data is missing"), "{error}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_log_file_that_was_cut_short_is_refused() {
+async fn truncated_journal_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
     for number in 0..100 {
@@ -144,6 +144,6 @@ async fn a_log_file_that_was_cut_short_is_refused() {
     shards.stop().await;
     let journal = journal(&folder.path().join("log"));
     std::fs::File::options().write(true).open(journal).unwrap().set_len(10_000).unwrap();
-    let error = start(config(Some(folder.path()))).await.err().expect("it refuses").to_string();
-    assert!(error.contains("it was synced, and is gone"), "{error}");
+    let error = start(config(Some(folder.path()))).await.err().expect("startup must fail").to_string();
+    assert!(error.contains("synced data is missing"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! What is damaged is refused, with a word on where and what to do; a disk that fails ends the group.
+//! Damaged data is rejected with its location and a hint. A disk failure stops the group.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -35,22 +35,22 @@ async fn filled(folder: &Path) {
 
 async fn refusal(folder: &Path) -> ShardError {
     match start(config(Some(folder))).await {
-        Ok(_) => panic!("it started"),
+        Ok(_) => panic!("startup should have failed"),
         Err(error) => error,
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_looks_after_the_shards_learns_that_a_ledger_has_panicked() {
+async fn ledger_panic_marks_shards_unsound() {
     let shards = start(config(None)).await.unwrap();
     let (version, ledger) = (shards.version(), shards.groups.shard(ShardId(0)).unwrap().ledger.clone());
-    std::thread::spawn(move || ledger.read(|_| panic!("as an apply does that meets a bug"))).join().unwrap_err();
-    assert_eq!(shards.version(), version, "the others still say it");
+    std::thread::spawn(move || ledger.read(|_| panic!("simulated panic during apply"))).join().unwrap_err();
+    assert_eq!(shards.version(), version, "the other shards still report the version");
     assert!(!shards.is_sound());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_snapshot_is_refused_by_name() {
+async fn damaged_snapshot_error_names_the_file() {
     let folder = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
     let path = folder.path().join("snapshots/1/snapshot");
@@ -69,7 +69,7 @@ async fn a_damaged_snapshot_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_snapshot_is_noticed_when_the_log_was_purged_behind_it() {
+async fn missing_snapshot_is_detected_after_a_purge() {
     let folder = tempfile::tempdir().unwrap();
     let mut config = config(Some(folder.path()));
     config.tuning.snapshot_log_bytes = 128 * 1024;
@@ -89,16 +89,16 @@ async fn a_lost_snapshot_is_noticed_when_the_log_was_purged_behind_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bent_log_entry_is_refused_by_shard_and_index() {
+async fn corrupt_entry_error_names_shard_and_index() {
     let folder = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
-    Disk::open(&folder.path().join("log")).unwrap().bend_entry(ShardId(1), 9);
+    Disk::open(&folder.path().join("log")).unwrap().corrupt_entry(ShardId(1), 9);
     let error = refusal(folder.path()).await.to_string();
-    assert!(error.contains("entry 9 of shard 1") && error.contains("its checksum does not match") && error.contains("hint: "), "{error}");
+    assert!(error.contains("entry 9 of shard 1") && error.contains("checksum mismatch") && error.contains("hint: "), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bit_that_flipped_in_the_log_file_is_found_out() {
+async fn journal_bit_flip_is_detected() {
     let folder = tempfile::tempdir().unwrap();
     filled(folder.path()).await;
     let journal = journal(&folder.path().join("log"));
@@ -111,7 +111,7 @@ async fn a_bit_that_flipped_in_the_log_file_is_found_out() {
     assert!(error.to_string().contains("hint: "), "{error}");
 }
 
-/// A disk that fails when it is told to.
+/// A disk that fails on demand.
 struct Failing {
     disk: Disk,
     is_failing: Arc<AtomicBool>,
@@ -143,7 +143,7 @@ impl LogStore for Failing {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_disk_that_fails_ends_the_group_and_nothing_unwritten_is_confirmed() {
+async fn disk_failure_stops_the_group_without_committing() {
     let folder = tempfile::tempdir().unwrap();
     let is_failing = Arc::new(AtomicBool::new(false));
     let disk = Disk::open(&folder.path().join("log")).unwrap();

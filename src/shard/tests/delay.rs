@@ -1,4 +1,5 @@
-//! With a commit delay, publishes and acks wait for each other: no longer than that, and only where it can save something. In virtual time, in which nothing else takes any.
+//! The commit delay batches publishes and acks, never exceeds its limit, and ends early when waiting saves nothing.
+//! Time is paused, so nothing else takes any time.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ fn delayed(config: &mut ShardsConfig) {
     config.tuning.commit_delay_ms = DELAY_MS;
 }
 
-/// One node at the beginning of a delay, and a user of [`SHARD`].
+/// Returns a single node at the start of a delay interval, and a user in [`SHARD`].
 async fn node_with(tune: fn(&mut ShardsConfig)) -> (Cluster, String) {
     clock::simulate(Some(Clocks { start: clock::monotonic(), wall_at_start_ms: 1_900_000_000_000, agreement: Box::leak(Box::default()) }));
     let cluster = Cluster::start(1, None, tune).await;
@@ -38,7 +39,7 @@ async fn end(cluster: Cluster) {
     clock::simulate(None);
 }
 
-/// Publishes to each user so many ms from now. Tells after how many ms from now each was answered.
+/// Publishes to each user after the given number of ms. Returns each completion time, in ms from now.
 async fn answered_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (&str, u64)>) -> Vec<u64> {
     let started_ms = clock::monotonic_ms();
     join_all(publishes.into_iter().enumerate().map(async |(number, (name, after_ms))| {
@@ -50,7 +51,7 @@ async fn answered_after(cluster: &Cluster, publishes: impl IntoIterator<Item = (
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_of_one_delay_share_an_entry_and_none_prolongs_the_wait_of_another() {
+async fn commands_in_one_interval_share_an_entry() {
     let (cluster, name) = node_with(delayed).await;
     let before = cluster.node(1).members(SHARD).last_index;
     let answered = answered_after(&cluster, [1, 20, 45, 55, 95].map(|after_ms| (name.as_str(), after_ms))).await;
@@ -61,7 +62,7 @@ async fn commands_of_one_delay_share_an_entry_and_none_prolongs_the_wait_of_anot
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_shards_of_a_node_commit_at_the_same_moment() {
+async fn shards_commit_at_the_same_time() {
     let (cluster, name) = node_with(delayed).await;
     let other = user_of(&cluster.node(1).shards, ShardId(1));
     assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (other.as_str(), 40)]).await, [50, 50]);
@@ -69,35 +70,35 @@ async fn all_shards_of_a_node_commit_at_the_same_moment() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_delay_nobody_waits() {
+async fn zero_delay_commits_immediately() {
     let (cluster, name) = node_with(|_| ()).await;
     assert_eq!(answered_after(&cluster, [(name.as_str(), 5), (name.as_str(), 40)]).await, [5, 40]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_fills_an_entry_waits_no_longer() {
+async fn full_entry_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.entry_commands_max) = (DELAY_MS, 3)).await;
     assert_eq!(answered_after(&cluster, [1, 5, 9, 13].map(|after_ms| (name.as_str(), after_ms))).await, [9, 9, 9, 50]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_actor_that_has_proposed_all_that_it_may_is_not_kept_waiting() {
+async fn user_in_flight_limit_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.user_in_flight_max) = (DELAY_MS, 2)).await;
     assert_eq!(answered_after(&cluster, [1, 5, 9].map(|after_ms| (name.as_str(), after_ms))).await, [5, 5, 50]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_delay_does_not_let_a_short_queue_run_full() {
+async fn half_full_queue_ends_the_delay() {
     let (cluster, name) = node_with(|config| (config.tuning.commit_delay_ms, config.tuning.queue_commands_max) = (DELAY_MS, 4)).await;
     assert_eq!(answered_after(&cluster, (1..=6).map(|after_ms| (name.as_str(), after_ms))).await, [2, 2, 4, 4, 6, 6]);
     end(cluster).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_due_is_not_put_off_and_takes_along_what_waits() {
+async fn due_timer_flushes_delayed_commands() {
     let (cluster, name) = node_with(delayed).await;
     cluster.propose(publish_for(&name, "short", Millis(10))).await;
     assert_eq!(answered_after(&cluster, [(name.as_str(), 3)]).await, [10]);
@@ -105,7 +106,7 @@ async fn what_is_due_is_not_put_off_and_takes_along_what_waits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_ack_on_a_connection_waits_and_what_may_be_a_step_of_something_longer_does_not() {
+async fn connection_ack_is_delayed_but_urgent_commands_are_not() {
     let (cluster, name) = node_with(delayed).await;
     let Command::Attach { attach: hello, .. } = attach(&name, EdgeId(7)) else { unreachable!() };
     let ack = |connection| Command::Ack {
@@ -121,7 +122,7 @@ async fn an_ack_on_a_connection_waits_and_what_may_be_a_step_of_something_longer
     for command in [attach(&name, EdgeId(7)), ack(None), Command::Forget { user: user(&name) }] {
         cluster.propose(command).await;
     }
-    // openraft lets a timer pass between two writes that follow each other at once.
+    // openraft waits for a timer between two back-to-back writes.
     assert!(clock::monotonic_ms() < started_ms + 10);
     cluster.propose(ack(Some(hello.connection))).await;
     assert_eq!(clock::monotonic_ms(), started_ms + DELAY_MS);
@@ -129,7 +130,7 @@ async fn an_ack_on_a_connection_waits_and_what_may_be_a_step_of_something_longer
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_withdraw_does_not_overtake_the_publish_that_is_held_back() {
+async fn withdraw_does_not_overtake_a_delayed_publish() {
     let (cluster, name) = node_with(delayed).await;
     let (answered, withdrawn) = tokio::join!(answered_after(&cluster, [(name.as_str(), 1)]), async {
         sleep(Duration::from_millis(5)).await;
@@ -141,7 +142,7 @@ async fn a_withdraw_does_not_overtake_the_publish_that_is_held_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_held_back_is_not_read_and_is_refused_when_the_node_stops() {
+async fn delayed_command_is_invisible_and_rejected_on_stop() {
     let (cluster, name) = node_with(delayed).await;
     let shards = cluster.node(1).shards.clone();
     let (held, ()) = tokio::join!(try_propose(&shards, publish(&name, "nps")), async {

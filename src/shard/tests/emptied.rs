@@ -1,4 +1,4 @@
-//! A node that has emptied its replica still knows how far it went: it gives its vote to nobody who lacks what it helped to commit.
+//! A node with a wiped replica never votes for a candidate that lacks entries which the node helped to commit.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,12 +18,12 @@ const SHARD: ShardId = ShardId(0);
 const EMPTIED: NodeId = NodeId(2);
 const BEHIND: NodeId = NodeId(3);
 
-/// How far a node's log goes.
+/// The last log ID of a node.
 fn last(cluster: &Cluster, node: NodeId) -> Option<LogId> {
     cluster.node(node.0).group(SHARD).core.log.last()
 }
 
-/// Node 3 stands for election with a log that ends there.
+/// Whether the wiped node grants its vote to node 3, given a log that ends at `last`.
 async fn is_elected(cluster: &Cluster, kind: Kind, last: Option<LogId>) -> bool {
     let vote = Vote::new(cluster.node(1).shards.newest_term(SHARD) + 100, BEHIND.0);
     let port = Port { net: cluster.net.clone(), me: BEHIND };
@@ -32,9 +32,9 @@ async fn is_elected(cluster: &Cluster, kind: Kind, last: Option<LogId>) -> bool 
     wire::parse_answer::<VoteResponse<TypeConfig>>(&answer).is_ok_and(|response| response.vote_granted)
 }
 
-/// Node 3 hears nothing while the others put node 4 in the place of nodes 2 and 3, commit more, and node 2 empties its replica. Where node 3's log ends, and that of
-/// node 1.
-async fn go_on_without_two(cluster: &Cluster) -> (Option<LogId>, Option<LogId>) {
+/// Isolates node 3, commits more entries, replaces nodes 2 and 3 with node 4, and wipes node 2. Returns the last log
+/// IDs of node 3 and node 1.
+async fn advance_without_two(cluster: &Cluster) -> (Option<LogId>, Option<LogId>) {
     let name = user_of(&cluster.node(1).shards, SHARD);
     cluster.settle(SHARD).await;
     let behind = last(cluster, BEHIND);
@@ -47,7 +47,7 @@ async fn go_on_without_two(cluster: &Cluster) -> (Option<LogId>, Option<LogId>) 
     }
     cluster.change("1 and 4 are left", SHARD, async |leader| leader.shards.set_voters(SHARD, &[NodeId(1), NodeId(4)]).await).await;
     let held = last(cluster, EMPTIED);
-    assert!(held > behind, "node 2 has nothing that node 3 lacks: the test shows nothing");
+    assert!(held > behind, "node 2 is not ahead of node 3: the test checked nothing");
     let owner_index = cluster.node(1).group(SHARD).core.machine.applied_index();
     eventually("node 2 is empty", async || {
         let shards = &cluster.node(EMPTIED.0).shards;
@@ -65,7 +65,7 @@ async fn at_start(folder: Option<&Path>) -> Cluster {
     let cluster = Cluster::start(4, folder, |_| ()).await;
     cluster.widen(SHARD).await;
     cluster
-        .change("three vote", SHARD, async |leader| {
+        .change("three nodes are voters", SHARD, async |leader| {
             leader.shards.set_voters(SHARD, &[NodeId(1), EMPTIED, BEHIND]).await?;
             leader.shards.add_learner(SHARD, NodeId(4), "n4").await
         })
@@ -74,11 +74,11 @@ async fn at_start(folder: Option<&Path>) -> Cluster {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_emptied_replica_voted_for_one_that_lacked_what_was_committed() {
+async fn wiped_replica_denies_votes_to_stale_candidates() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let mut cluster = at_start(data_dir).await;
-        let (behind, all) = go_on_without_two(&cluster).await;
+        let (behind, all) = advance_without_two(&cluster).await;
         for restart in [false, true] {
             if restart && data_dir.is_none() {
                 continue;
@@ -86,13 +86,14 @@ async fn an_emptied_replica_voted_for_one_that_lacked_what_was_committed() {
             if restart {
                 cluster.restart(EMPTIED).await;
             }
-            // Whoever has as much gets its vote, once the lease of its last leader is over: what is refused then is refused for the log alone.
-            eventually("the lease is over", async || is_elected(&cluster, Kind::PreVote, all).await).await;
+            // An up-to-date candidate gets the vote once the old leader's lease expires. Any later rejection is due to
+            // the log alone.
+            eventually("the lease expires", async || is_elected(&cluster, Kind::PreVote, all).await).await;
             assert!(!is_elected(&cluster, Kind::PreVote, behind).await, "restarted: {restart}");
             assert!(!is_elected(&cluster, Kind::Vote, behind).await, "restarted: {restart}");
             assert!(!is_elected(&cluster, Kind::Vote, None).await, "restarted: {restart}");
-            let in_vain = LogId::new(CommittedLeader::new(0), all.unwrap().index + 100);
-            assert!(!is_elected(&cluster, Kind::Vote, Some(in_vain)).await, "a longer log of an older term");
+            let older_term = LogId::new(CommittedLeader::new(0), all.unwrap().index + 100);
+            assert!(!is_elected(&cluster, Kind::Vote, Some(older_term)).await, "a longer log of an older term");
         }
         cluster.stop().await;
     }

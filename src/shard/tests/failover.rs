@@ -1,4 +1,5 @@
-//! Failover: what was confirmed outlives the leader; nobody owns a shard twice; and who is cut off can tell.
+//! Failover: committed commands survive the leader, a node's periods of ownership never overlap, and an isolated owner
+//! detects its isolation.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::ports::{Propose, ProposeError, Read};
 const SHARD: ShardId = ShardId(0);
 
 #[tokio::test(start_paused = true)]
-async fn what_was_confirmed_outlives_the_leader_and_all_replicas_hold_the_same() {
+async fn committed_commands_survive_failover() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let cluster = Cluster::full(3, data_dir).await;
@@ -24,11 +25,11 @@ async fn what_was_confirmed_outlives_the_leader_and_all_replicas_hold_the_same()
             for number in 0..20 {
                 cluster.propose(publish(&name, &format!("e{round}-{number}"))).await;
             }
-            // What is under way when it is cut off may or may not come to be.
-            let under_way = publish(&name, &format!("unknown{round}"));
-            leader.shards.propose(under_way, Box::new(drop));
+            // A command in flight when the leader is isolated may or may not be committed.
+            let in_flight = publish(&name, &format!("unknown{round}"));
+            leader.shards.propose(in_flight, Box::new(drop));
             cluster.net.cut_off(leader.id);
-            eventually("another one owns the shard", async || {
+            eventually("another node owns the shard", async || {
                 let others = cluster.nodes.iter().filter(|node| node.id != leader.id);
                 others.flat_map(|node| node.shards.ownership()).any(|owned| owned.shard == SHARD && owned.quorum_age_ms < 200)
             })
@@ -41,91 +42,91 @@ async fn what_was_confirmed_outlives_the_leader_and_all_replicas_hold_the_same()
             cluster.settle(SHARD).await;
         }
         let outcomes = cluster.node(1).outcomes(SHARD);
-        assert!(cluster.nodes.iter().all(|node| node.outcomes(SHARD) == outcomes), "replicas have decided differently");
+        assert!(cluster.nodes.iter().all(|node| node.outcomes(SHARD) == outcomes), "replicas have diverged");
         cluster.stop().await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_ceases_to_own_a_shard_before_it_owns_it_again() {
+async fn ownership_events_alternate() {
     let cluster = Cluster::full(3, None).await;
     for _ in 0..4 {
         let leader = cluster.owner(SHARD).await;
         cluster.net.cut_off(leader.id);
-        eventually("another one owns the shard", async || cluster.owner(SHARD).await.id != leader.id).await;
+        eventually("another node owns the shard", async || cluster.owner(SHARD).await.id != leader.id).await;
         cluster.net.heal();
         cluster.settle(SHARD).await;
     }
-    let mut reigns = 0;
+    let mut terms = 0;
     for node in &cluster.nodes {
-        let told = node.ear.0.lock().unwrap().clone();
+        let told = node.recorder.0.lock().unwrap().clone();
         let mut owned = None;
         let mut last = 0;
         for told in told {
             match told {
                 Told::Owned(SHARD, term) => {
-                    assert_eq!(owned.replace(term), None, "term {term} began before the one before ended");
+                    assert_eq!(owned.replace(term), None, "term {term} began before the previous term ended");
                     assert!(term > last, "term {term} came after {last}");
                     last = term;
-                    reigns += 1;
+                    terms += 1;
                 }
-                Told::Disowned(SHARD) => assert!(owned.take().is_some(), "it ended twice"),
+                Told::Disowned(SHARD) => assert!(owned.take().is_some(), "ownership ended twice"),
                 _ => {}
             }
         }
     }
-    assert!(reigns >= 5, "{reigns} reigns: the test checked nothing");
+    assert!(terms >= 5, "only {terms} terms: the test checked nothing");
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_owner_that_is_cut_off_sees_its_majority_grow_old_and_confirms_nothing() {
+async fn isolated_owner_loses_quorum_and_commits_nothing() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
     let name = user_of(&leader.shards, SHARD);
     cluster.net.cut_off(leader.id);
     let age = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).map(|owned| owned.quorum_age_ms);
-    eventually("its majority is old", async || age().is_none_or(|age_ms| age_ms > 1_500)).await;
+    eventually("the quorum acknowledgement is stale", async || age().is_none_or(|age_ms| age_ms > 1_500)).await;
     let answer = try_propose(&leader.shards, publish(&name, "nps")).await;
     assert!(matches!(answer, Err(ProposeError::Unavailable | ProposeError::Unknown)), "{answer:?}");
-    assert!(leader.shards.user(&user(&name)).await.is_err(), "who is cut off must not read");
+    assert!(leader.shards.user(&user(&name)).await.is_err(), "an isolated owner must not serve reads");
     let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
     assert!(other.shards.newest_term(SHARD) > leader.shards.newest_term(SHARD));
     cluster.net.heal();
-    eventually("it knows", async || leader.shards.newest_term(SHARD) == other.shards.newest_term(SHARD)).await;
+    eventually("the old leader learns the new term", async || leader.shards.newest_term(SHARD) == other.shards.newest_term(SHARD)).await;
     cluster.stop().await;
 }
 
-/// Waits until a node that is not this one owns the shard.
+/// Waits until a node other than `leader` owns the shard.
 async fn another_owns(cluster: &Cluster, leader: &TestNode) {
-    eventually("another one owns the shard", async || cluster.owner(SHARD).await.id != leader.id).await;
+    eventually("another node owns the shard", async || cluster.owner(SHARD).await.id != leader.id).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_what_was_not_committed_nobody_is_told_and_its_caller_learns_that_it_is_not_known() {
+async fn uncommitted_command_is_unknown_and_has_no_effects() {
     let cluster = Cluster::full(3, None).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
     cluster.propose(attach(&name, EdgeId(7))).await;
     let mut was_taken = false;
-    // A leader that was cut off too early to take the command refuses it, which is as good, and shows nothing.
+    // Retry if the leader rejects the command before appending it, which is correct but proves nothing.
     for round in 0..5 {
         let leader = cluster.owner(SHARD).await;
-        let told = || leader.ear.0.lock().unwrap().iter().filter(|told| **told == Told::Effects).count();
+        let told = || leader.recorder.0.lock().unwrap().iter().filter(|told| **told == Told::Effects).count();
         let last_index = || leader.members(SHARD).last_index;
         let (told_before, index_before) = (told(), last_index());
         let (sender, receiver) = oneshot::channel();
         cluster.net.cut_off(leader.id);
-        // It would be offered to the device at once.
+        // If committed, this would be offered to the device immediately.
         let done = move |result: Result<Applied, ProposeError>| sender.send(result.map(drop)).unwrap_or_default();
         leader.shards.propose(publish(&name, &format!("e{round}")), Box::new(done));
         another_owns(&cluster, leader).await;
         was_taken = last_index() > index_before;
-        assert_eq!(told(), told_before, "an offer was told that nobody decided");
+        assert_eq!(told(), told_before, "an uncommitted offer was sent");
         cluster.net.heal();
-        let result = tokio::time::timeout(Duration::from_secs(30), receiver).await.expect("it is answered").unwrap();
+        let result = tokio::time::timeout(Duration::from_secs(30), receiver).await.expect("the command completes").unwrap();
         cluster.settle(SHARD).await;
         if was_taken {
-            assert_eq!(result, Err(ProposeError::Unknown), "it was in a log, and might have been committed");
+            assert_eq!(result, Err(ProposeError::Unknown), "an appended command might have been committed");
             break;
         }
         assert!(result.is_err(), "{result:?}");
@@ -135,7 +136,7 @@ async fn of_what_was_not_committed_nobody_is_told_and_its_caller_learns_that_it_
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_majority_a_shard_takes_nothing_and_with_one_it_goes_on() {
+async fn shard_needs_a_quorum_for_writes_and_reads() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
     let name = user_of(&leader.shards, SHARD);
@@ -153,7 +154,7 @@ async fn without_a_majority_a_shard_takes_nothing_and_with_one_it_goes_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nodes_that_start_again_together_know_everything() {
+async fn cluster_restart_keeps_all_state() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::full(3, Some(folder.path())).await;
     let name = user_of(&cluster.node(1).shards, SHARD);

@@ -1,4 +1,4 @@
-//! Who a node is, from its first start on.
+//! A node's identity through bootstrap, join and restart.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::ports::peers::NodeId;
 use crate::shard::{Home, ShardError, ShardPorts, Shards};
 
 #[test]
-fn an_interrupted_join_goes_on_under_the_same_uuid() {
+fn interrupted_join_keeps_its_uuid() {
     let folder = tempfile::tempdir().unwrap();
     let open = || Home::open(Some(folder.path())).unwrap();
     assert!(matches!(open().joined("c1", NodeId(4), 8), Err(ShardError::NoCluster)));
@@ -21,7 +21,7 @@ fn an_interrupted_join_goes_on_under_the_same_uuid() {
     drop(home);
     let home = open();
     assert_eq!(home.prepare_join().unwrap(), uuid);
-    assert!(matches!(home.found(8), Err(ShardError::Joining { .. })), "it must not make a cluster of its own now");
+    assert!(matches!(home.found(8), Err(ShardError::Joining { .. })), "a joining node must not bootstrap a cluster");
     let identity = home.joined("c1", NodeId(4), 8).unwrap();
     assert_eq!((identity.node_uuid.as_str(), identity.node_id, identity.shards), (uuid.as_str(), NodeId(4), 8));
     drop(home);
@@ -32,9 +32,9 @@ fn an_interrupted_join_goes_on_under_the_same_uuid() {
     assert!(matches!(home.found(9), Err(ShardError::ShardCount { .. })));
 }
 
-/// Found by a test that kills a node as it joins.
+/// Simulates a node that was killed while joining.
 #[tokio::test]
-async fn a_log_that_was_only_begun_when_the_node_was_killed_is_made_again() {
+async fn half_created_log_is_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let home = Home::open(Some(folder.path())).unwrap();
     home.prepare_join().unwrap();
@@ -45,11 +45,11 @@ async fn a_log_that_was_only_begun_when_the_node_was_killed_is_made_again() {
 }
 
 #[tokio::test]
-async fn the_log_of_a_founder_is_not_made_again_once_anything_was_written_to_it() {
+async fn bootstrap_log_is_not_recreated_after_a_write() {
     let folder = tempfile::tempdir().unwrap();
     let log = folder.path().join("log");
     let open = || Home::open(Some(folder.path())).unwrap();
-    // It can't be opened, for whatever reason.
+    // Creates a log that cannot be opened.
     let spoil = || {
         std::fs::create_dir(&log).unwrap();
         std::fs::write(log.join("0.jnl"), "").unwrap();
@@ -57,7 +57,7 @@ async fn the_log_of_a_founder_is_not_made_again_once_anything_was_written_to_it(
     open().found(2).unwrap();
     spoil();
     let home = open();
-    assert!(home.open_log().await.unwrap().is_some(), "it was only begun when the node was killed");
+    assert!(home.open_log().await.unwrap().is_some(), "an unused log must be recreated");
     home.close(Duration::from_secs(30)).await;
 
     std::fs::rename(&log, folder.path().join("elsewhere")).unwrap();
@@ -68,26 +68,26 @@ async fn the_log_of_a_founder_is_not_made_again_once_anything_was_written_to_it(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn that_a_cluster_is_founded_is_noted_as_soon_as_the_disk_takes_it() {
+async fn bootstrap_record_is_retried() {
     let folder = tempfile::tempdir().unwrap();
-    let (papers, unfinished) = (folder.path().join("node.json"), folder.path().join("node.json.unfinished"));
+    let (identity_path, unfinished) = (folder.path().join("node.json"), folder.path().join("node.json.unfinished"));
     let home = Home::open(Some(folder.path())).unwrap();
     home.found(2).unwrap();
-    // No file takes the place of a folder.
-    std::fs::remove_file(&papers).unwrap();
-    std::fs::create_dir(&papers).unwrap();
-    let seams = ShardPorts::alone(Arc::new(Kept::default()));
-    let shards = Shards::start(config(Some(folder.path())), home, seams, Handle::current()).await.unwrap();
+    // A folder at this path makes the rename fail.
+    std::fs::remove_file(&identity_path).unwrap();
+    std::fs::create_dir(&identity_path).unwrap();
+    let ports = ShardPorts::alone(Arc::new(Kept::default()));
+    let shards = Shards::start(config(Some(folder.path())), home, ports, Handle::current()).await.unwrap();
     for _ in 0..2 {
-        eventually("it is tried", async || std::fs::remove_file(&unfinished).is_ok()).await;
+        eventually("the write is attempted", async || std::fs::remove_file(&unfinished).is_ok()).await;
     }
-    std::fs::remove_dir(&papers).unwrap();
-    eventually("it is noted", async || std::fs::read_to_string(&papers).is_ok_and(|text| text.contains("\"member\""))).await;
+    std::fs::remove_dir(&identity_path).unwrap();
+    eventually("bootstrap is recorded", async || std::fs::read_to_string(&identity_path).is_ok_and(|text| text.contains("\"member\""))).await;
     shards.stop().await;
 }
 
 #[test]
-fn a_node_in_memory_is_a_new_one_every_time() {
+fn memory_home_gets_a_new_identity() {
     let draw = || Home::open(None).unwrap().prepare_join().unwrap();
     assert_ne!(draw(), draw());
     let found = || Home::open(None).unwrap().found(2).unwrap();
@@ -95,7 +95,7 @@ fn a_node_in_memory_is_a_new_one_every_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shards_do_not_start_before_it_is_known_who_they_are() {
+async fn shards_need_an_identity_to_start() {
     let start = |home| Shards::start(config(None), home, ShardPorts::alone(Arc::new(Kept::default())), Handle::current());
     assert!(matches!(start(Home::open(None).unwrap()).await, Err(ShardError::NoCluster)));
     let home = Home::open(None).unwrap();
@@ -104,18 +104,18 @@ async fn shards_do_not_start_before_it_is_known_who_they_are() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_whose_log_is_gone_is_refused_and_told_what_to_do() {
+async fn missing_log_is_rejected_with_a_hint() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
-    eventually("it is noted that the cluster is founded", async || {
+    eventually("bootstrap is recorded", async || {
         std::fs::read_to_string(folder.path().join("node.json")).unwrap().contains("\"member\"")
     })
     .await;
     shards.stop().await;
     std::fs::remove_dir_all(folder.path().join("log")).unwrap();
     std::fs::remove_dir_all(folder.path().join("snapshots")).unwrap();
-    let error = start(config(Some(folder.path()))).await.err().expect("it refuses").to_string();
-    for part in ["is gone", "volume is mounted", "engage status", "engage join", "--set-aside"] {
+    let error = start(config(Some(folder.path()))).await.err().expect("startup must fail").to_string();
+    for part in ["is missing", "volume is mounted", "engage status", "engage join", "--set-aside"] {
         assert!(error.contains(part), "{part} is not in: {error}");
     }
     for file in std::fs::read_dir(folder.path()).unwrap() {

@@ -1,4 +1,4 @@
-//! A wall clock that jumps ahead: a shard's leases begin anew, and a leader that can't say so has no trouble with it.
+//! Lease renewal after a forward jump of the wall clock.
 
 use std::time::Duration;
 
@@ -14,16 +14,16 @@ use crate::telemetry::names;
 const SHARD: ShardId = ShardId(0);
 const HOUR_MS: i64 = 3_600_000;
 
-/// How many entries were proposed on this thread.
+/// The number of entries proposed on this thread.
 fn entries(metrics: &PrometheusHandle) -> u64 {
     let text = metrics.render();
     let count = format!("{}_count ", names::ENTRY_COMMANDS);
     text.lines().find_map(|line| line.strip_prefix(&count)).map_or(0, |number| number.parse().unwrap())
 }
 
-/// Found by the simulation, seeds 20298 and 20450: it proposed without a pause that leases begin anew, and was refused each time.
+/// A leader without a quorum must not retry a rejected lease renewal in a busy loop.
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_has_lost_its_majority_does_not_wear_itself_out_when_its_clock_jumps_ahead() {
+async fn leader_without_quorum_does_not_spin_after_a_clock_jump() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let metrics = recorder.handle();
     let _recording = metrics::set_default_local_recorder(&recorder);
@@ -36,19 +36,19 @@ async fn a_leader_that_has_lost_its_majority_does_not_wear_itself_out_when_its_c
     for node in cluster.nodes.iter().filter(|node| node.id != leader.id) {
         cluster.net.cut_off(node.id);
     }
-    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("nobody else can lead").quorum_age_ms;
-    eventually("its lease has run out", async || age_ms() > 1_500).await;
+    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
+    eventually("the leader's lease expires", async || age_ms() > 1_500).await;
     clocks.wall_at_start_ms += HOUR_MS;
     clock::simulate(Some(clocks));
     assert_eq!(try_propose(&leader.shards, publish(&name, "nps")).await.err(), Some(ProposeError::Unavailable));
     let before = entries(&metrics);
-    assert!(before > 0, "nothing is counted");
+    assert!(before > 0, "no entries were counted");
     tokio::time::sleep(Duration::from_secs(1)).await;
     let proposed = entries(&metrics) - before;
     assert!(proposed < 50, "{proposed} entries within a second");
     cluster.net.heal();
     let applied = cluster.propose(publish(&name, "nps")).await;
-    // Another one may lead by now.
+    // Another node may be the leader by now.
     eventually(&format!("{applied:?}"), async || !leader.held(SHARD, &name).is_empty()).await;
     cluster.stop().await;
     clock::simulate(None);

@@ -1,4 +1,4 @@
-//! A node that left a group lets go of everything but its vote; and may come back as a learner.
+//! A node that leaves a group deletes everything except its vote, and can rejoin as a learner.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::shard::{ChangeError, Leave};
 const SHARD: ShardId = ShardId(0);
 
 #[tokio::test(start_paused = true)]
-async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
+async fn wiped_replica_keeps_its_vote_and_can_rejoin() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let mut cluster = Cluster::full(2, data_dir).await;
@@ -29,15 +29,15 @@ async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
         let stays = cluster.owner(SHARD).await.id;
         let leaves = NodeId(3 - stays.0);
         assert_eq!(cluster.node(stays.0).shards.wipe(SHARD, Leave { last_change: 0, owner_index: 0 }).await, Err(ChangeError::Leads));
-        cluster.change("one leaves", SHARD, async |leader| leader.shards.set_voters(SHARD, &[stays]).await).await;
+        cluster.change("one voter is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[stays]).await).await;
 
         let vote = cluster.node(leaves.0).group(SHARD).core.log.vote();
         assert!(vote.is_some());
-        let last_change = cluster.node(leaves.0).shards.last_change(SHARD).expect("it holds something");
+        let last_change = cluster.node(leaves.0).shards.last_change(SHARD).expect("the replica is not empty");
         assert_eq!(
             cluster.node(leaves.0).shards.wipe(SHARD, Leave { last_change: last_change + 1, owner_index: 0 }).await,
             Err(ChangeError::Busy),
-            "another change has come"
+            "a later membership change must prevent the wipe"
         );
         cluster.node(leaves.0).shards.wipe(SHARD, Leave { last_change, owner_index: 0 }).await.unwrap();
         let wiped = cluster.node(leaves.0).group(SHARD);
@@ -46,7 +46,7 @@ async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
         assert_eq!(
             cluster.node(leaves.0).shards.wipe(SHARD, Leave { last_change: 0, owner_index: 0 }).await,
             Ok(()),
-            "again, there is nothing to do"
+            "wiping is idempotent"
         );
         drop(wiped);
 
@@ -63,33 +63,34 @@ async fn a_group_that_was_emptied_keeps_its_vote_and_can_be_filled_again() {
     }
 }
 
-/// Found by the simulation, seed 84: a founder that was emptied and added again read first that it is the only voter, elected itself, and what the others had was truncated.
+/// A wiped bootstrap node first replays the entry in which it is the only voter. Electing itself at that point would
+/// truncate the other replicas' logs.
 #[tokio::test(start_paused = true)]
-async fn a_node_that_left_does_not_elect_itself_as_it_reads_how_the_group_began() {
+async fn wiped_replica_does_not_elect_itself_during_replay() {
     const LONG: Duration = Duration::from_secs(2);
-    let (founder, other) = (NodeId(1), NodeId(2));
+    let (bootstrap, other) = (NodeId(1), NodeId(2));
     let cluster = Cluster::full(2, None).await;
     cluster.settle(SHARD).await;
-    if cluster.owner(SHARD).await.id == founder {
-        cluster.change("the other leads", SHARD, async |leader| leader.shards.transfer(SHARD, other).await).await;
+    if cluster.owner(SHARD).await.id == bootstrap {
+        cluster.change("the other node leads", SHARD, async |leader| leader.shards.transfer(SHARD, other).await).await;
     }
     cluster.owner(SHARD).await;
-    cluster.change("the founder leaves", SHARD, async |leader| leader.shards.set_voters(SHARD, &[other]).await).await;
+    cluster.change("the bootstrap node is removed", SHARD, async |leader| leader.shards.set_voters(SHARD, &[other]).await).await;
     cluster.owner(SHARD).await;
-    let last_change = cluster.node(founder.0).shards.last_change(SHARD).expect("it holds something");
-    let owner_index = cluster.node(other.0).shards.members(SHARD).expect("it leads").applied_index;
-    cluster.node(founder.0).shards.wipe(SHARD, Leave { last_change, owner_index }).await.unwrap();
+    let last_change = cluster.node(bootstrap.0).shards.last_change(SHARD).expect("the replica is not empty");
+    let owner_index = cluster.node(other.0).shards.members(SHARD).expect("the leader knows its members").applied_index;
+    cluster.node(bootstrap.0).shards.wipe(SHARD, Leave { last_change, owner_index }).await.unwrap();
 
-    let group = cluster.node(founder.0).group(SHARD);
-    assert_eq!(group.core.guard.far().map(|far| far.index), Some(owner_index));
-    let alone = Membership::new(vec![BTreeSet::from([founder.0])], BTreeMap::from([(founder.0, Node::default())])).unwrap();
+    let group = cluster.node(bootstrap.0).group(SHARD);
+    assert_eq!(group.core.guard.left_at().map(|left_at| left_at.index), Some(owner_index));
+    let alone = Membership::new(vec![BTreeSet::from([bootstrap.0])], BTreeMap::from([(bootstrap.0, Node::default())])).unwrap();
     let first = Entry::new_membership(LogId::new(CommittedLeader::new(0), 0), alone);
-    let vote = cluster.node(other.0).group(SHARD).core.log.vote().expect("it leads");
+    let vote = cluster.node(other.0).group(SHARD).core.log.vote().expect("the leader has a vote");
     let begun = AppendEntriesRequest { vote, prev_log_id: None, entries: vec![first], leader_commit: None };
     group.core.raft.append_entries(begun).await.unwrap();
-    let leads = async || group.core.raft.wait(Some(LONG)).state(ServerState::Leader, "it leads").await;
-    assert!(leads().await.is_err(), "it has elected itself");
-    // Which is what it would do.
+    let leads = async || group.core.raft.wait(Some(LONG)).state(ServerState::Leader, "becomes leader").await;
+    assert!(leads().await.is_err(), "the wiped node elected itself");
+    // Without the guard, the node does elect itself.
     group.core.raft.runtime_config().elect(true);
     assert!(leads().await.is_ok());
     cluster.stop().await;

@@ -1,4 +1,4 @@
-//! The meta group: commands of which only the bytes are known are applied by all nodes alike, and outlive leaders and restarts.
+//! The metadata group applies opaque commands identically on all nodes, and keeps them across failovers and restarts.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use crate::ports::peers::NodeId;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
-    /// The node that leads the meta group.
+    /// Waits for the metadata group's leader and returns it.
     pub async fn meta_leader(&self) -> &TestNode {
         let mut found = None;
-        eventually("somebody leads the meta group", async || {
+        eventually("the metadata group has a leader", async || {
             for node in &self.nodes {
                 if node.shards.meta().is_leader() && node.shards.meta().linearize(Duration::from_millis(500)).await.is_ok() {
                     found = Some(node.id);
@@ -27,10 +27,10 @@ impl Cluster {
         self.node(found.unwrap().0)
     }
 
-    /// Makes all nodes voters of the meta group.
+    /// Makes all nodes voters of the metadata group.
     pub async fn widen_meta(&self) {
         let all: Vec<NodeId> = self.nodes.iter().map(|node| node.id).collect();
-        eventually("all vote", async || {
+        eventually("all nodes are voters", async || {
             let leader = self.meta_leader().await.shards.meta();
             for id in &all {
                 if leader.add_learner(*id, &format!("n{id}")).await.is_err() {
@@ -44,7 +44,7 @@ impl Cluster {
 
     async fn say(&self, word: &'static str) -> Bytes {
         let mut reply = None;
-        eventually("it is said", async || {
+        eventually("the command is committed", async || {
             reply = self.meta_leader().await.shards.meta().propose(Bytes::from_static(word.as_bytes()), TIMEOUT).await.ok();
             reply.is_some()
         })
@@ -52,18 +52,18 @@ impl Cluster {
         reply.unwrap()
     }
 
-    async fn all_have_heard(&self, words: &str) {
-        eventually("all have heard it", async || self.nodes.iter().all(|node| *node.words.0.lock().unwrap() == words.as_bytes())).await;
+    async fn wait_until_applied(&self, words: &str) {
+        eventually("all nodes have applied the commands", async || self.nodes.iter().all(|node| *node.words.0.lock().unwrap() == words.as_bytes())).await;
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_are_applied_by_all_and_outlive_the_leader() {
+async fn commands_replicate_and_survive_failover() {
     let cluster = Cluster::start(3, None, |_| ()).await;
     assert_eq!(cluster.say("one ").await, "4");
     cluster.widen_meta().await;
     cluster.say("two ").await;
-    cluster.all_have_heard("one two ").await;
+    cluster.wait_until_applied("one two ").await;
     let leader = cluster.meta_leader().await;
     let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
     let refused = other.shards.meta().propose(Bytes::from_static(b"not here"), TIMEOUT).await;
@@ -73,16 +73,16 @@ async fn commands_are_applied_by_all_and_outlive_the_leader() {
 
     let mut led = leader.shards.meta().leading();
     cluster.net.cut_off(leader.id);
-    eventually("another one leads", async || cluster.meta_leader().await.id != leader.id).await;
+    eventually("another node leads", async || cluster.meta_leader().await.id != leader.id).await;
     cluster.say("three ").await;
     cluster.net.heal();
     led.wait_for(Option::is_none).await.unwrap();
-    cluster.all_have_heard("one two three ").await;
+    cluster.wait_until_applied("one two three ").await;
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_state_comes_back_from_the_disk_and_goes_over_in_a_snapshot() {
+async fn state_survives_restart_and_snapshot_transfer() {
     let folder = tempfile::tempdir().unwrap();
     let tune = |config: &mut crate::shard::ShardsConfig| {
         config.tuning.snapshot_log_bytes = 1_000;
@@ -104,13 +104,13 @@ async fn the_state_comes_back_from_the_disk_and_goes_over_in_a_snapshot() {
     cluster.say("after a restart ").await;
     words.push_str("after a restart ");
     cluster.widen_meta().await;
-    cluster.all_have_heard(&words).await;
-    assert!(cluster.node(2).shards.meta().core.snapshots.current_meta().is_some(), "it came by the log: the test checked nothing");
+    cluster.wait_until_applied(&words).await;
+    assert!(cluster.node(2).shards.meta().core.snapshots.current_meta().is_some(), "no snapshot was sent: the test checked nothing");
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_counts_as_one_when_an_entry_of_its_term_is_applied() {
+async fn leader_is_reported_after_applying_its_term() {
     let cluster = Cluster::start(1, None, |_| ()).await;
     let meta = cluster.node(1).shards.meta();
     let term = *meta.leading().borrow();

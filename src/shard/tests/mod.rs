@@ -1,4 +1,4 @@
-//! Tests of the room as a whole: promises of the shards, on real groups, with a real log. What one file promises is tested in that file.
+//! Tests of the whole module, with real Raft groups and a real log. Unit tests are next to the code that they cover.
 
 mod support;
 mod net;

@@ -1,4 +1,4 @@
-//! Links between nodes of one process, with faults: nodes that are cut off, messages that are lost.
+//! In-process links between nodes, with partitions and message loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Ser
 use crate::shard::replication::wire::{self, Kind};
 use crate::shard::types::TypeConfig;
 
-/// Says of a question whether it gets lost.
+/// Decides whether to drop a request.
 type Loses = Box<dyn Fn(&[u8]) -> bool + Send>;
 
 /// All links.
@@ -26,10 +26,10 @@ struct State {
     services: BTreeMap<NodeId, Arc<dyn Serve>>,
     cut_off: BTreeSet<NodeId>,
     loses: Option<Loses>,
-    /// How long entries take to this node.
+    /// Added latency for entries sent to one node.
     slow: Option<(NodeId, Duration)>,
     append_counts: BTreeMap<NodeId, usize>,
-    /// What all nodes are known to have of the ledger's rules; none: the newest.
+    /// The rule version that all nodes support. `None` means the newest.
     version: Option<Version>,
 }
 
@@ -42,7 +42,7 @@ impl Net {
         self.0.lock().unwrap().services.remove(&node);
     }
 
-    /// Nobody reaches this node any more, nor does it reach anybody.
+    /// Isolates a node in both directions.
     pub fn cut_off(&self, node: NodeId) {
         self.0.lock().unwrap().cut_off.insert(node);
     }
@@ -53,17 +53,17 @@ impl Net {
         (state.loses, state.slow) = (None, None);
     }
 
-    /// Entries arrive at this node so much later, and are answered.
+    /// Delays the entries sent to `node`.
     pub fn slow_down(&self, node: NodeId, by: Duration) {
         self.0.lock().unwrap().slow = Some((node, by));
     }
 
-    /// Questions get lost of which this is true.
+    /// Drops the requests for which `loses` returns `true`.
     pub fn lose(&self, loses: impl Fn(&[u8]) -> bool + Send + 'static) {
         self.0.lock().unwrap().loses = Some(Box::new(loses));
     }
 
-    /// From now on, all nodes are known to have these rules.
+    /// Sets the rule version that all nodes support.
     pub fn all_know(&self, version: Version) {
         self.0.lock().unwrap().version = Some(version);
     }
@@ -81,7 +81,7 @@ impl Net {
         self.0.lock().unwrap().append_counts.get(&to).copied().unwrap_or(0)
     }
 
-    /// Counts a message with entries, and tells how long it takes.
+    /// Counts a message with entries and returns its delay.
     fn delay(&self, to: NodeId, body: &Bytes) -> Option<Duration> {
         let (_, Kind::Append, message) = wire::parse(body).ok()? else { return None };
         wire::message::<AppendEntriesRequest<TypeConfig>>(&message).ok()?.entries.first()?;
@@ -118,7 +118,7 @@ impl Peers for Port {
             tokio::time::sleep(delay).await;
         }
         let (sender, receiver) = oneshot::channel();
-        // A lost question keeps its sender waiting, like a lost answer.
+        // Keep the channel open, so that a lost request times out like a lost response.
         let kept = if self.net.loses(&body) {
             Some(sender)
         } else {
@@ -130,7 +130,7 @@ impl Peers for Port {
         };
         let answer = tokio::time::timeout(timeout, receiver).await;
         drop(kept);
-        // The link may have been cut meanwhile.
+        // The link may have been cut during the request.
         self.net.way(self.me, to).map_err(|_| PeerError::NoAnswer)?;
         answer.map_err(|_| PeerError::NoAnswer)?.map_err(|_| PeerError::NoAnswer)
     }

@@ -1,4 +1,4 @@
-//! What a loss of power may take: all that was written and not synced. Nothing that was answered is among it.
+//! A power loss discards all unsynced writes, but never an acknowledged one.
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,7 +18,7 @@ use crate::shard::types::{CommittedLeader, Entry, LogId, Vote};
 
 const SHARD: ShardId = ShardId(3);
 
-/// A disk that keeps in its cache what it need not sync yet.
+/// A disk that caches writes until the next sync.
 struct Cached {
     disk: Disk,
     cache: Mutex<Vec<Write>>,
@@ -54,7 +54,7 @@ impl LogStore for Cached {
     }
 }
 
-/// One group's log on such a disk.
+/// One group's log on a `Cached` disk.
 struct Powered {
     log: GroupLog,
     committer: Committer,
@@ -75,7 +75,7 @@ impl Powered {
         self.log.blocking_append(indexes.map(|index| Entry::new_blank(id(term, index)))).await.unwrap();
     }
 
-    /// The cache is lost, and the node starts again.
+    /// Discards the cache and reopens the log.
     async fn fails(self, folder: &Path) -> Powered {
         self.store.cache.lock().unwrap().clear();
         self.committer.send(Request::Stop).await.unwrap();
@@ -90,10 +90,10 @@ fn id(term: u64, index: u64) -> LogId {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_that_was_answered_outlives_a_loss_of_power() {
+async fn vote_survives_power_loss() {
     let folder = tempfile::tempdir().unwrap();
     let mut powered = Powered::on(folder.path());
-    // The first write of all, one after an append, and one over another.
+    // Covers the first write, a vote after an append, and overwriting a vote.
     for (term, voted_for) in [(3, 1), (4, 2), (5, 1)] {
         let vote = Vote::new(term, voted_for);
         powered.log.save_vote(&vote).await.unwrap();
@@ -105,7 +105,7 @@ async fn a_vote_that_was_answered_outlives_a_loss_of_power() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn entries_that_were_acknowledged_outlive_a_loss_of_power() {
+async fn acknowledged_entries_survive_power_loss() {
     let folder = tempfile::tempdir().unwrap();
     let mut powered = Powered::on(folder.path());
     powered.log.save_vote(&Vote::new_committed(1, 1)).await.unwrap();
@@ -119,12 +119,12 @@ async fn entries_that_were_acknowledged_outlive_a_loss_of_power() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn entries_that_a_new_leader_replaced_do_not_come_back() {
+async fn truncated_entries_do_not_reappear() {
     let folder = tempfile::tempdir().unwrap();
     let mut powered = Powered::on(folder.path());
     powered.log.save_vote(&Vote::new_committed(1, 1)).await.unwrap();
     powered.append(1, 0..5).await;
-    // A log is never cut before its node has voted for who has it cut.
+    // A node always stores the new leader's vote before truncating its log.
     powered.log.save_vote(&Vote::new_committed(2, 1)).await.unwrap();
     powered.log.truncate_after(Some(id(1, 1))).await.unwrap();
     powered.append(2, 2..3).await;

@@ -1,4 +1,4 @@
-//! Replicas: a group grows and shrinks while it serves, and all of its members hold the same.
+//! A group grows and shrinks while serving, and its replicas stay identical.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,7 +19,7 @@ use crate::shard::{ChangeError, ShardsConfig};
 const SHARD: ShardId = ShardId(0);
 
 #[tokio::test(start_paused = true)]
-async fn a_group_of_one_grows_to_three_and_shrinks_again_and_loses_nothing() {
+async fn group_grows_and_shrinks_without_loss() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let cluster = Cluster::start(3, data_dir, |_| ()).await;
@@ -39,10 +39,10 @@ async fn a_group_of_one_grows_to_three_and_shrinks_again_and_loses_nothing() {
 
         let owner = cluster.owner(SHARD).await.id;
         let last = if owner == NodeId(3) { NodeId(2) } else { NodeId(3) };
-        cluster.change("another leads", SHARD, async |leader| leader.shards.transfer(SHARD, last).await).await;
-        cluster.change("one is left", SHARD, async |leader| leader.shards.set_voters(SHARD, &[last]).await).await;
-        // What is told of the members follows the change.
-        eventually("one is left, and settled", async || {
+        cluster.change("another node leads", SHARD, async |leader| leader.shards.transfer(SHARD, last).await).await;
+        cluster.change("one voter remains", SHARD, async |leader| leader.shards.set_voters(SHARD, &[last]).await).await;
+        // The reported membership lags behind the change.
+        eventually("the membership change is complete", async || {
             let members = cluster.node(last.0).members(SHARD);
             (members.voters, members.learners, members.is_settled) == (vec![last], Vec::new(), true)
         })
@@ -54,7 +54,7 @@ async fn a_group_of_one_grows_to_three_and_shrinks_again_and_loses_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_that_is_made_already_is_no_error_and_one_that_makes_no_sense_says_why() {
+async fn membership_changes_are_idempotent_and_validated() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
     let all = [NodeId(1), NodeId(2), NodeId(3)];
@@ -74,22 +74,22 @@ async fn a_change_that_is_made_already_is_no_error_and_one_that_makes_no_sense_s
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_learner_that_cannot_be_reached_does_not_become_a_voter() {
+async fn unreachable_learner_is_not_promoted() {
     let cluster = Cluster::start(2, None, |_| ()).await;
     cluster.net.cut_off(NodeId(2));
-    cluster.change("it is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
+    cluster.change("the learner is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
     let leader = &cluster.node(1).shards;
     let lags = Err(ChangeError::Lagging { node: NodeId(2) });
-    // openraft says a moment later who is a member.
-    eventually("it lags", async || leader.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await == lags).await;
+    // openraft reports the new member after a short delay.
+    eventually("the learner is reported as lagging", async || leader.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await == lags).await;
     cluster.propose(publish(&user_of(leader, SHARD), "still served")).await;
     cluster.net.heal();
-    cluster.change("both vote", SHARD, async |leader| leader.shards.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await).await;
+    cluster.change("both nodes are voters", SHARD, async |leader| leader.shards.set_voters(SHARD, &[NodeId(1), NodeId(2)]).await).await;
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_no_member_owns_nothing_and_takes_nothing() {
+async fn non_member_owns_nothing_and_rejects_commands() {
     let cluster = Cluster::start(2, None, |_| ()).await;
     let stranger = &cluster.node(2).shards;
     let name = user_of(stranger, SHARD);
@@ -107,7 +107,7 @@ fn short_logs(config: &mut ShardsConfig) {
     config.tuning.keep_log_entries = 1;
 }
 
-/// Publishes until the beginning of the log is gone.
+/// Publishes until the start of the log is purged.
 async fn outgrow_the_log(cluster: &Cluster, name: &str) {
     let mut number = 0;
     eventually("the log is purged", async || {
@@ -121,15 +121,15 @@ async fn outgrow_the_log(cluster: &Cluster, name: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_learner_that_is_far_behind_gets_a_snapshot_and_then_the_rest() {
+async fn lagging_learner_catches_up_from_a_snapshot() {
     let folder = tempfile::tempdir().unwrap();
     for data_dir in [None, Some(folder.path())] {
         let cluster = Cluster::start(2, data_dir, short_logs).await;
         let name = user_of(&cluster.node(1).shards, SHARD);
         outgrow_the_log(&cluster, &name).await;
-        cluster.change("it is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
+        cluster.change("the learner is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
         cluster.settle(SHARD).await;
-        assert!(cluster.node(2).group(SHARD).status().snapshot_index > 0, "it came by the log: the test checked nothing");
+        assert!(cluster.node(2).group(SHARD).status().snapshot_index > 0, "no snapshot was sent: the test checked nothing");
         assert_eq!(cluster.node(2).outcomes(SHARD), cluster.node(1).outcomes(SHARD));
         cluster.propose(publish(&name, "after it")).await;
         cluster.settle(SHARD).await;
@@ -139,22 +139,22 @@ async fn a_learner_that_is_far_behind_gets_a_snapshot_and_then_the_rest() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_of_which_a_part_got_lost_is_sent_again() {
+async fn snapshot_is_resent_after_a_lost_chunk() {
     let cluster = Cluster::start(2, None, short_logs).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
     outgrow_the_log(&cluster, &name).await;
     let lost = Arc::new(AtomicUsize::new(0));
     let counter = lost.clone();
     cluster.net.lose(move |body| body[3] == Kind::SnapshotChunk as u8 && counter.fetch_add(1, Ordering::SeqCst) == 0);
-    cluster.change("it is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
+    cluster.change("the learner is added", SHARD, async |leader| leader.shards.add_learner(SHARD, NodeId(2), "n2").await).await;
     cluster.settle(SHARD).await;
-    assert!(lost.load(Ordering::SeqCst) > 1, "nothing got lost: the test checked nothing");
+    assert!(lost.load(Ordering::SeqCst) > 1, "no chunk was lost: the test checked nothing");
     assert_eq!(cluster.node(2).outcomes(SHARD), cluster.node(1).outcomes(SHARD));
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_answers_and_lags_does_not_keep_all_of_the_log() {
+async fn slow_replica_does_not_block_log_purging() {
     let cluster = Cluster::start(3, None, short_logs).await;
     cluster.widen(SHARD).await;
     let leader = cluster.owner(SHARD).await;
@@ -170,7 +170,7 @@ async fn a_replica_that_answers_and_lags_does_not_keep_all_of_the_log() {
         // Commits take no paused time. This rate is still twice what the slow replica can receive.
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    // Some is written while it is noticed.
+    // The limit allows for entries written before the lag is detected.
     assert!(kept_most < 2 * 1024 * 1024, "{kept_most} bytes of log were kept for a replica that lags");
     cluster.net.heal();
     cluster.settle(SHARD).await;

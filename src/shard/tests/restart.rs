@@ -1,4 +1,4 @@
-//! What a node still knows when it starts again: everything that it answered.
+//! A restarted node keeps all committed state.
 
 use super::support::*;
 use crate::ledger::model::ids::EdgeId;
@@ -7,7 +7,7 @@ use crate::ports::Read;
 use crate::shard::ShardError;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restarted_node_knows_everything_that_it_answered() {
+async fn restart_keeps_committed_state() {
     let folder = tempfile::tempdir().unwrap();
     let users: Vec<String> = (0..50).map(|number| format!("u{number}")).collect();
     let mut before = None;
@@ -27,7 +27,7 @@ async fn a_restarted_node_knows_everything_that_it_answered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ledger_time_goes_on_over_a_restart() {
+async fn ledger_time_is_monotonic_across_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let mut last = 0;
     for _ in 0..2 {
@@ -40,7 +40,7 @@ async fn ledger_time_goes_on_over_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connections_of_an_earlier_run_get_a_lease() {
+async fn restart_gives_old_connections_a_lease() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
     propose(&shards, attach("ann", EdgeId(7))).await.unwrap();
@@ -56,7 +56,7 @@ async fn connections_of_an_earlier_run_get_a_lease() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_data_directory_serves_one_process_and_one_shard_count() {
+async fn data_dir_enforces_lock_and_shard_count() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
     assert!(matches!(start(config(Some(folder.path()))).await, Err(ShardError::InUse { .. })));
@@ -72,7 +72,7 @@ async fn a_data_directory_serves_one_process_and_one_shard_count() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_in_memory_is_a_new_one_at_every_start() {
+async fn memory_node_gets_a_new_identity() {
     let first = start(config(None)).await.unwrap();
     let second = start(config(None)).await.unwrap();
     assert_ne!(first.cluster_id(), second.cluster_id());

@@ -1,4 +1,4 @@
-//! A disk that takes its time. A group that is stopped meanwhile ends when the disk lets it, and nothing is deleted below one that still runs.
+//! Behaviour on a slow disk: commits avoid it, a stopping group waits for it, and a wipe waits for the group.
 
 use std::ops::Range;
 use std::path::Path;
@@ -29,12 +29,12 @@ use crate::shard::types::{Entry, Vote};
 const SHARD: ShardId = ShardId(0);
 const SHORT: Duration = Duration::from_millis(50);
 
-/// A disk that writes nothing while it is held up.
+/// A disk whose writes can be blocked.
 struct Slow {
     disk: Disk,
     is_held_up: Mutex<bool>,
     changed: Condvar,
-    /// Somebody waits for it.
+    /// A write is currently blocked.
     is_waited_for: AtomicBool,
 }
 
@@ -72,7 +72,7 @@ impl LogStore for Slow {
     }
 }
 
-/// One group on such a disk, which is stopped while it waits for it.
+/// A group that is blocked on a `Slow` disk.
 struct Held {
     store: Arc<Slow>,
     committer: Committer,
@@ -104,11 +104,11 @@ impl Held {
         let group = Group::start(SHARD, StartState::First, common.clone()).await.unwrap();
         group.wait_until_served(Duration::from_secs(30)).await.unwrap();
         store.hold_up(true);
-        // openraft waits for the disk with its vote, and can't end before.
+        // openraft waits for this vote to be synced and cannot shut down until then.
         let (raft, vote) = (group.core.raft.clone(), Vote::new(99, 2));
         let request = openraft::raft::VoteRequest { vote, last_log_id: group.core.log.last(), leadership_transfer: true };
         tokio::spawn(async move { raft.vote(request).await });
-        eventually("it waits for the disk", async || store.is_waited_for.load(Ordering::SeqCst)).await;
+        eventually("a write is blocked", async || store.is_waited_for.load(Ordering::SeqCst)).await;
         Held { store, committer, thread, common, group }
     }
 
@@ -118,16 +118,16 @@ impl Held {
     }
 }
 
-/// A commit needs two of three disks, and the third may be the owner's own.
+/// A commit needs two of three disks, so even the owner's disk may be the slow one.
 #[tokio::test(start_paused = true)]
-async fn nobody_waits_for_one_slow_disk() {
+async fn commits_do_not_wait_for_one_slow_disk() {
     let folder = tempfile::tempdir().unwrap();
     let disks = [(); 3].map(|()| RamDisk::default());
     let cluster = Cluster::on_disks(folder.path(), &disks).await;
     let owner = cluster.owner(SHARD).await;
     let name = user_of(&owner.shards, SHARD);
     let disk = &disks[usize::try_from(owner.id.0).unwrap() - 1];
-    // Longer than any of these is waited for.
+    // Longer than the proposal timeout.
     disk.slow_down(Duration::from_secs(5));
     for number in 0..5 {
         let applied = try_propose(&owner.shards, publish(&name, &format!("e{number}"))).await;
@@ -137,9 +137,9 @@ async fn nobody_waits_for_one_slow_disk() {
     cluster.stop().await;
 }
 
-/// In virtual time, in which only the disks take any.
+/// Time is paused, so only the disks take any time.
 #[tokio::test(start_paused = true)]
-async fn the_p99_of_a_shard_that_is_led_on_a_slow_disk_stays_within_twice_that_of_another() {
+async fn slow_leader_disk_at_most_doubles_p99() {
     const SYNC: Duration = Duration::from_millis(2);
     const SLOW_SYNC: Duration = Duration::from_millis(22);
     const COMMITS: usize = 300;
@@ -162,29 +162,29 @@ async fn the_p99_of_a_shard_that_is_led_on_a_slow_disk_stays_within_twice_that_o
         took.sort();
         (owner.id, took[COMMITS * 99 / 100 - 1])
     };
-    // By then one follower of each is in reserve.
+    // Warm up until each shard has a deferred follower.
     tokio::join!(p99_of(SHARD, "before"), p99_of(ShardId(1), "before"));
     disks[0].slow_down(SLOW_SYNC);
     let ((slow_owner, on_slow_disk), (_, elsewhere)) = tokio::join!(p99_of(SHARD, "after"), p99_of(ShardId(1), "after"));
     assert_eq!(slow_owner, NodeId(1));
     assert!(on_slow_disk <= 2 * elsewhere, "{on_slow_disk:?} and {elsewhere:?}");
-    assert!((SYNC..SLOW_SYNC / 2).contains(&elsewhere), "a commit waits for a sync, and for no slow one: {elsewhere:?}");
+    assert!((SYNC..SLOW_SYNC / 2).contains(&elsewhere), "a commit must wait for a fast sync only: {elsewhere:?}");
     cluster.stop().await;
     clock::simulate(None);
 }
 
-/// On one thread, whoever waits for the disk holds up all groups.
+/// On a single thread, blocking on the disk would stall all groups.
 #[tokio::test(start_paused = true)]
-async fn how_far_a_replica_is_can_be_asked_while_its_snapshot_is_put_in_its_place() {
+async fn last_change_does_not_wait_for_snapshot_io() {
     let folder = tempfile::tempdir().unwrap();
-    // The second node is a member of nothing yet: it has no log that would say it.
+    // The second node has no log yet, so `last_change` must consult the snapshot store.
     let cluster = Cluster::start(2, Some(folder.path()), |_| ()).await;
     let (shards, snapshots) = (cluster.node(2).shards.clone(), cluster.node(2).group(SHARD).core.snapshots.clone());
     let ((begun, is_begun), (release, is_released)) = (mpsc::channel(), mpsc::channel::<()>());
     let publishing = thread::spawn(move || {
         snapshots.change_file(None, || {
             begun.send(()).unwrap();
-            // Until the other end is dropped.
+            // Blocks until the sender is dropped.
             is_released.recv().ok();
             Ok(())
         })
@@ -192,14 +192,14 @@ async fn how_far_a_replica_is_can_be_asked_while_its_snapshot_is_put_in_its_plac
     is_begun.recv().unwrap();
     let (told, is_told) = mpsc::channel();
     thread::spawn(move || told.send(shards.last_change(SHARD)));
-    assert_eq!(is_told.recv_timeout(Duration::from_secs(60)), Ok(None), "it waits for the disk");
+    assert_eq!(is_told.recv_timeout(Duration::from_secs(60)), Ok(None), "last_change blocked on the disk");
     drop(release);
     publishing.join().unwrap().unwrap();
     cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_that_does_not_stop_in_time_ends_later_and_who_speaks_to_it_learns_that() {
+async fn shutdown_completes_after_a_stop_timeout() {
     let folder = tempfile::tempdir().unwrap();
     let held = Held::on(folder.path()).await;
     held.group.stop(SHORT).await;
@@ -208,23 +208,23 @@ async fn a_group_that_does_not_stop_in_time_ends_later_and_who_speaks_to_it_lear
     assert!(!held.group.core.has_ended(SHORT).await);
     held.store.hold_up(false);
     assert!(held.group.core.has_ended(Duration::from_secs(30)).await);
-    // Answered or not, by when it came: but nothing has panicked over it.
+    // The call may succeed or fail, depending on timing, but must not panic.
     drop(message.await.expect("no panic"));
     assert!(held.group.core.raft.is_initialized().await.is_err());
     held.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nothing_is_deleted_below_a_group_that_still_runs() {
+async fn wipe_waits_for_the_group_to_stop() {
     let folder = tempfile::tempdir().unwrap();
     let held = Held::on(folder.path()).await;
     let kept = held.group.core.log.kept();
     assert!(!kept.is_empty());
     let leave = Leave { last_change: wipe::last_change(&held.group), owner_index: 9 };
     let mut wiping = Box::pin(wipe::replace(&held.group, &held.common, leave));
-    assert!(tokio::time::timeout(10 * SHORT, &mut wiping).await.is_err(), "it did not wait for the group");
+    assert!(tokio::time::timeout(10 * SHORT, &mut wiping).await.is_err(), "the wipe did not wait for the group");
     assert_eq!(held.group.core.log.kept(), kept);
-    assert_eq!(held.group.core.guard.far(), None, "it was about to delete");
+    assert_eq!(held.group.core.guard.left_at(), None, "the wipe started too early");
     held.store.hold_up(false);
     let (emptied, was_emptied) = wiping.await.unwrap();
     assert!(was_emptied && emptied.core.log.kept().is_empty());

@@ -1,4 +1,4 @@
-//! Snapshots bound the log, and a start from a snapshot and the log behind it gives what was there before.
+//! Snapshots limit the log's size, and a snapshot plus the remaining log restores the previous state.
 
 use futures_util::future::try_join_all;
 
@@ -35,7 +35,7 @@ async fn wait_for_snapshots(shards: &Shards) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restart_from_snapshot_and_log_gives_what_was_there() {
+async fn restart_recovers_from_snapshot_and_log() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(small(Some(folder.path()))).await.unwrap();
     publish_to_all(&shards, 0..40).await;
@@ -53,7 +53,7 @@ async fn a_restart_from_snapshot_and_log_gives_what_was_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn in_memory_snapshots_bound_the_log_too() {
+async fn snapshots_limit_the_in_memory_log() {
     let shards = start(small(None)).await.unwrap();
     publish_to_all(&shards, 0..40).await;
     wait_for_snapshots(&shards).await;

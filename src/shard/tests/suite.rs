@@ -1,4 +1,4 @@
-//! openraft's own storage suite, on both stores with the real machine.
+//! Runs openraft's storage test suite against both stores, with the real state machine.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -33,11 +33,11 @@ impl StoreBuilder<TypeConfig, GroupLog, Machine> for InMemory {
     }
 }
 
-/// One database for all of the suite's stores, each with a shard of its own.
+/// The suite's stores share one database, and each uses its own shard.
 struct OnDisk {
     disk: LogDisk,
     next_shard: AtomicU16,
-    /// With 0, everything that is synced is read from the disk.
+    /// With 0, all synced entries are read from disk.
     tail_bytes_max: u64,
 }
 
@@ -62,18 +62,18 @@ impl StoreBuilder<TypeConfig, GroupLog, Machine, TempDir> for OnDisk {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_store_in_memory_keeps_what_openraft_asks_for() {
+async fn memory_store_passes_the_suite() {
     Suite::test_all(InMemory).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_store_on_disk_keeps_what_openraft_asks_for() {
+async fn disk_store_passes_the_suite() {
     let folder = tempfile::tempdir().unwrap();
     Suite::test_all(OnDisk::new(&folder, 1024 * 1024)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_store_on_disk_keeps_it_also_without_a_tail() {
+async fn disk_store_without_tail_passes_the_suite() {
     let folder = tempfile::tempdir().unwrap();
     Suite::test_all(OnDisk::new(&folder, 0)).await.unwrap();
 }

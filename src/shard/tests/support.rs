@@ -1,4 +1,4 @@
-//! What the tests of the shards share: starting them, asking them, waiting for something with a deadline.
+//! Shared helpers for the shard tests.
 
 use std::io::Read as _;
 use std::os::unix::fs::FileExt as _;
@@ -22,10 +22,10 @@ use crate::ledger::{Applied, Command};
 use crate::ports::{CarryOut, Propose, ProposeError, Read};
 use crate::shard::{Home, ShardError, ShardPorts, Shards, ShardsConfig};
 
-/// No wait in a test is longer.
+/// Timeout for every wait in a test.
 const DEADLINE: Duration = Duration::from_secs(120);
 
-/// Keeps the effects that nobody asked for.
+/// Records the effects of the proposer's own commands.
 #[derive(Default)]
 pub struct Kept(pub Mutex<Vec<Effect>>);
 
@@ -37,7 +37,7 @@ impl CarryOut for Kept {
     fn disowned(&self, _shard: ShardId) {}
 }
 
-/// Two shards with numbers that fit a test.
+/// A two-shard configuration with frequent maintenance.
 pub fn config(data_dir: Option<&Path>) -> ShardsConfig {
     let mut config = ShardsConfig::new(data_dir.map(Path::to_owned), "n1", Settings::default());
     config.shard_count = 2;
@@ -45,12 +45,12 @@ pub fn config(data_dir: Option<&Path>) -> ShardsConfig {
     config
 }
 
-/// Starts a node that is a cluster of one.
+/// Starts a single-node cluster.
 pub async fn start(config: ShardsConfig) -> Result<Arc<Shards>, ShardError> {
     start_with(config, Arc::new(Kept::default())).await
 }
 
-/// The same, with something that carries effects out.
+/// Like `start`, with a custom effect handler.
 pub async fn start_with(config: ShardsConfig, effects: Arc<dyn CarryOut>) -> Result<Arc<Shards>, ShardError> {
     let home = Home::open(config.data_dir.as_deref())?;
     home.found(config.shard_count)?;
@@ -88,7 +88,7 @@ pub fn attach(name: &str, edge: EdgeId) -> Command {
     Command::Attach { user: user(name), attach }
 }
 
-/// Proposes a command and waits for what came of it.
+/// Proposes a command and waits for its result.
 pub async fn propose(shards: &Shards, command: Command) -> Result<Applied, ProposeError> {
     let (sender, receiver) = oneshot::channel();
     shards.propose(
@@ -97,20 +97,20 @@ pub async fn propose(shards: &Shards, command: Command) -> Result<Applied, Propo
             sender.send(result).ok();
         }),
     );
-    tokio::time::timeout(DEADLINE, receiver).await.expect("the result is late").expect("there is a result")
+    tokio::time::timeout(DEADLINE, receiver).await.expect("proposal timed out").expect("the callback was dropped")
 }
 
-/// Waits until `is_so`.
+/// Polls until `is_so` returns `true`.
 pub async fn eventually(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
     let waiting = async {
         while !is_so().await {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(DEADLINE, waiting).await.unwrap_or_else(|_| panic!("waited in vain until {what}"));
+    tokio::time::timeout(DEADLINE, waiting).await.unwrap_or_else(|_| panic!("timed out waiting until {what}"));
 }
 
-/// All that can be read of these users and of all shards, but what changes with every start.
+/// Returns these users' deliveries and all shards' outcomes, in a form that is stable across restarts.
 pub async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>>, Vec<Vec<(u64, Outcome)>>) {
     let mut deliveries = Vec::new();
     for name in users {
@@ -120,7 +120,7 @@ pub async fn all_of(shards: &Shards, users: &[String]) -> (Vec<Vec<DeliveryView>
     for status in shards.status() {
         let start = shards.outcomes_before_oldest(status.shard).await.unwrap();
         let kept = shards.outcomes(status.shard, start, 1_000_000).await.unwrap().unwrap();
-        // A restored shard counts from elsewhere.
+        // Use relative numbers, because a restore offsets them.
         outcomes.push(kept.into_iter().map(|(number, outcome)| (number - start, outcome)).collect());
     }
     (deliveries, outcomes)

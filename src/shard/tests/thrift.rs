@@ -1,4 +1,5 @@
-//! What a commit costs in entries and messages, and that nobody waits for what is saved. In virtual time: only what is waited for on purpose takes any.
+//! Deferral and batching save entries and messages without delaying commits. Time is paused, so only deliberate waits
+//! take any time.
 
 use std::time::Duration;
 
@@ -14,11 +15,11 @@ use crate::ports::peers::NodeId;
 const SHARD: ShardId = ShardId(0);
 const NEAR: NodeId = NodeId(2);
 const FAR: NodeId = NodeId(3);
-/// Well below the time for which entries are kept from a follower in reserve.
+/// Well below the delay for a deferred follower.
 const MOMENT: Duration = Duration::from_millis(20);
 
-/// Three nodes of which the first leads, and the last is in reserve and has everything; and a user.
-async fn with_reserve() -> (Cluster, String) {
+/// Returns a three-node cluster and a user. Node 1 leads, and node 3 is deferred and caught up.
+async fn with_deferred_follower() -> (Cluster, String) {
     let cluster = Cluster::full(3, None).await;
     let name = user_of(&cluster.node(1).shards, SHARD);
     cluster.net.slow_down(FAR, Duration::from_millis(5));
@@ -34,8 +35,8 @@ fn lag(cluster: &Cluster, node: NodeId) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_that_no_commit_needs_gets_everything_in_few_messages() {
-    let (cluster, name) = with_reserve().await;
+async fn deferred_follower_gets_few_messages() {
+    let (cluster, name) = with_deferred_follower().await;
     let before = [NEAR, FAR].map(|node| cluster.net.append_count(node));
     for number in 0..40 {
         cluster.propose(publish(&name, &format!("e{number}"))).await;
@@ -50,8 +51,8 @@ async fn a_follower_that_no_commit_needs_gets_everything_in_few_messages() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_in_reserve_is_never_far_behind() {
-    let (cluster, name) = with_reserve().await;
+async fn deferred_follower_lag_is_limited() {
+    let (cluster, name) = with_deferred_follower().await;
     for number in 0..80 {
         cluster.propose(publish(&name, &format!("e{number}"))).await;
         sleep(Duration::from_millis(1)).await;
@@ -61,40 +62,40 @@ async fn a_follower_in_reserve_is_never_far_behind() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_reserve_steps_in_for_a_follower_that_has_become_slow() {
-    let (cluster, name) = with_reserve().await;
+async fn deferred_follower_replaces_a_slow_follower() {
+    let (cluster, name) = with_deferred_follower().await;
     cluster.net.slow_down(NEAR, Duration::from_millis(200));
-    timeout(MOMENT, cluster.propose(publish(&name, "overdue"))).await.expect("the reserve is called");
+    timeout(MOMENT, cluster.propose(publish(&name, "overdue"))).await.expect("an overdue commit suspends deferral");
     for number in 0..10 {
         sleep(Duration::from_millis(2)).await;
         let started = clock::monotonic();
         cluster.propose(publish(&name, &format!("e{number}"))).await;
-        assert_eq!(clock::monotonic(), started, "from then on it needs no call");
+        assert_eq!(clock::monotonic(), started, "the follower must no longer be deferred");
     }
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_in_reserve_takes_the_lead_at_once() {
-    let (cluster, name) = with_reserve().await;
+async fn deferred_follower_takes_leadership_promptly() {
+    let (cluster, name) = with_deferred_follower().await;
     cluster.propose(publish(&name, "held")).await;
     assert_eq!(lag(&cluster, FAR), 1);
-    timeout(MOMENT, cluster.node(1).shards.transfer(SHARD, FAR)).await.expect("it is sent what it lacks").unwrap();
+    timeout(MOMENT, cluster.node(1).shards.transfer(SHARD, FAR)).await.expect("the transfer flushes the held entries").unwrap();
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_the_reserve_had_not_got_yet_outlives_the_owner() {
-    let (cluster, name) = with_reserve().await;
+async fn deferred_entries_survive_owner_loss() {
+    let (cluster, name) = with_deferred_follower().await;
     cluster.propose(publish(&name, "held")).await;
     cluster.net.cut_off(NodeId(1));
     assert_eq!(lag(&cluster, FAR), 1);
-    eventually("the other follower has brought it", async || cluster.node(FAR.0).held(SHARD, &name).len() == 4).await;
+    eventually("the other follower has replicated the entry", async || cluster.node(FAR.0).held(SHARD, &name).len() == 4).await;
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_that_come_while_an_entry_is_on_its_way_share_the_next_one() {
+async fn commands_behind_an_in_flight_entry_are_batched() {
     let cluster = Cluster::full(2, None).await;
     let (owner, name) = (cluster.node(1), user_of(&cluster.node(1).shards, SHARD));
     cluster.propose(publish(&name, "first")).await;

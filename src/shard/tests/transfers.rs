@@ -1,4 +1,4 @@
-//! Planned changes of the leader: quick, to somebody who is ready, and leaving no command's fate unknown.
+//! Leadership transfers are fast, go only to a ready voter, and leave no command with an unknown result.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -16,7 +16,7 @@ use crate::shard::{ChangeError, Shards};
 
 const SHARD: ShardId = ShardId(0);
 
-/// What became of commands that are proposed without end.
+/// Result counts of a continuous stream of commands.
 #[derive(Default)]
 struct Fates {
     applied: AtomicUsize,
@@ -25,7 +25,7 @@ struct Fates {
     is_over: AtomicBool,
 }
 
-/// Publishes one thing after the other; whoever is asked.
+/// Publishes in a loop on one node, whether or not it leads.
 fn publish_on(shards: Arc<Shards>, name: String, number: usize, fates: Arc<Fates>) {
     if fates.is_over.load(Ordering::SeqCst) {
         return;
@@ -49,7 +49,7 @@ fn publish_on(shards: Arc<Shards>, name: String, number: usize, fates: Arc<Fates
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_transfer_is_quick_and_no_command_is_left_unknown() {
+async fn transfer_is_fast_and_leaves_no_unknown_results() {
     // Syncs take time, so commands are in flight when a transfer begins.
     let disks = [(); 3].map(|()| RamDisk::default());
     disks.iter().for_each(|disk| disk.slow_down(Duration::from_millis(2)));
@@ -63,7 +63,7 @@ async fn a_transfer_is_quick_and_no_command_is_left_unknown() {
         }
     }
     let mut times_ms = Vec::new();
-    eventually("ten transfers are made", async || {
+    eventually("ten transfers succeed", async || {
         let leader = cluster.owner(SHARD).await;
         let to = cluster.nodes.iter().map(|node| node.id).find(|id| *id != leader.id).unwrap();
         let unknown_before = fates.unknown.load(Ordering::SeqCst);
@@ -85,22 +85,22 @@ async fn a_transfer_is_quick_and_no_command_is_left_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_voter_that_has_not_answered_lately_is_not_given_the_lead() {
+async fn transfer_to_an_unresponsive_voter_is_rejected() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
     let to = cluster.nodes.iter().map(|node| node.id).find(|id| *id != leader.id).unwrap();
     cluster.net.cut_off(to);
-    // Asked sooner, the leader would still take it for one that answers, give up the lead, and have to win it back.
+    // Without this wait, the target would still count as responsive, and the leader would start the transfer.
     tokio::time::sleep(Duration::from_millis(500)).await;
     assert_eq!(leader.shards.transfer(SHARD, to).await, Err(ChangeError::Lagging { node: to }));
     let name = user_of(&leader.shards, SHARD);
-    assert!(try_propose(&leader.shards, publish(&name, "nps")).await.is_ok(), "the leader leads on");
+    assert!(try_propose(&leader.shards, publish(&name, "nps")).await.is_ok(), "the leader must keep serving");
     assert_eq!(leader.shards.transfer(SHARD, NodeId(9)).await, Err(ChangeError::NotMember { node: NodeId(9) }));
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lead_that_is_not_taken_is_led_on_soon() {
+async fn group_recovers_from_a_failed_transfer() {
     let cluster = Cluster::full(3, None).await;
     let leader = cluster.owner(SHARD).await;
     let to = cluster.nodes.iter().map(|node| node.id).find(|id| *id != leader.id).unwrap();
@@ -117,7 +117,7 @@ async fn a_lead_that_is_not_taken_is_led_on_soon() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_about_to_stop_hands_all_over() {
+async fn hand_over_transfers_all_groups() {
     let cluster = Cluster::full(3, None).await;
     cluster.widen_meta().await;
     let leader = cluster.owner(SHARD).await;
@@ -133,7 +133,7 @@ async fn a_node_that_is_about_to_stop_hands_all_over() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_alone_has_nobody_to_hand_over_to() {
+async fn hand_over_skips_single_voter_groups() {
     let cluster = Cluster::start(1, None, |_| ()).await;
     assert_eq!(cluster.node(1).shards.hand_over_all(Duration::from_secs(1), |_| 0).await, 0);
     assert_eq!(cluster.node(1).shards.ownership().len(), 2);

@@ -1,4 +1,4 @@
-//! The rules of a ledger go up when something needs newer ones, and nothing that needs them is committed before.
+//! A ledger's rule version is upgraded when a command needs it, and that command is never committed before the upgrade.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +29,7 @@ async fn takeover_keeps_numbering_and_rules_of_an_empty_shard() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_upgrade_that_was_refused_comes_again_with_the_next_command() {
+async fn rejected_upgrade_is_retried_with_the_next_command() {
     let cluster = Cluster::released(3).await;
     let leader = cluster.owner(SHARD).await;
     let (name, term) = (user_of(&leader.shards, SHARD), leader.shards.newest_term(SHARD));
@@ -38,19 +38,19 @@ async fn an_upgrade_that_was_refused_comes_again_with_the_next_command() {
     cluster.propose(publish(&name, "nps")).await;
     assert_eq!(version(), Some(Version::RELEASED));
 
-    // Nobody answers the leader; and nobody is elected in its place, now or later.
+    // Cut the leader off, and drop all vote requests so that no other node is ever elected.
     let (is_cut, votes) = (Arc::new(AtomicBool::new(true)), [Kind::Vote as u8, Kind::PreVote as u8]);
     let cut = is_cut.clone();
     cluster.net.lose(move |body| cut.load(Ordering::SeqCst) || votes.contains(&body[3]));
-    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("nobody else can lead").quorum_age_ms;
-    eventually("its lease has run out", async || age_ms() > 1_500).await;
+    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
+    eventually("the leader's lease expires", async || age_ms() > 1_500).await;
     cluster.net.all_know(Version::NEWEST);
     assert_eq!(try_propose(&leader.shards, reset.clone()).await.err(), Some(ProposeError::Unavailable));
     assert_eq!(version(), Some(Version::RELEASED));
 
     is_cut.store(false, Ordering::SeqCst);
-    eventually("it is answered again", async || try_propose(&leader.shards, reset.clone()).await.is_ok()).await;
-    assert_eq!(leader.shards.newest_term(SHARD), term, "who takes over looks at the ledger: the test shows nothing");
+    eventually("the command succeeds", async || try_propose(&leader.shards, reset.clone()).await.is_ok()).await;
+    assert_eq!(leader.shards.newest_term(SHARD), term, "a takeover reloaded the version: the test checked nothing");
     assert_eq!(version(), Some(Version::NEWEST));
     cluster.net.heal();
     cluster.stop().await;
