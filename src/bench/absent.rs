@@ -56,7 +56,8 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     if options.waiting_count > 0 {
         cluster.publish_to_all().await?;
         let after = cluster.resident().await?;
-        let label = format!("resident KiB per absent user with {} waiting deliveries of {} bytes", options.waiting_count, options.payload_bytes);
+        let label =
+            format!("resident KiB per absent user with {} waiting deliveries of {} bytes", options.waiting_count, options.payload_bytes);
         report.add("waiting_kib_per_user", &label, cluster.kib_per_user(before, after));
         before = after;
     }

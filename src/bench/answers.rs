@@ -13,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::BenchError;
-use super::absent::{CONCURRENCY, Answer, device, mib, not_taken, resident, taken};
+use super::absent::{Answer, CONCURRENCY, device, mib, not_taken, resident, taken};
 use super::inside::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;

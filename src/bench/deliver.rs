@@ -47,7 +47,8 @@ struct Plan {
 pub(super) async fn begin(nodes: &TargetNodes, options: &Options, show: Show<'_>) -> Result<Workers, BenchError> {
     let every = options.rate.map(|rate| Duration::from_secs_f64(options.thread_count as f64 / rate));
     let plan = Plan { user_count: options.user_count, every };
-    let workers = Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| run_worker(context, share, plan))?;
+    let workers =
+        Workers::start(Shared::new(nodes, options), options.thread_count, move |context, share| run_worker(context, share, plan))?;
     workers.reach((options.user_count as u64, "users connected"), |shared| &shared.connected_count, show).await?;
     let begun = clock::monotonic();
     workers.shared.directive.send_replace(Directive { begun: Some(begun), from: Some(begun + options.warm_up), until: None, dead: None });

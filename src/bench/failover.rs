@@ -93,7 +93,11 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
 }
 
 /// Kills a node and returns how long each shard that it led took to confirm again.
-async fn outage(workers: &Workers, (nodes, victim): (&TargetNodes, usize), (shards, led_count): (Vec<Option<u32>>, usize)) -> Vec<Duration> {
+async fn outage(
+    workers: &Workers,
+    (nodes, victim): (&TargetNodes, usize),
+    (shards, led_count): (Vec<Option<u32>>, usize),
+) -> Vec<Duration> {
     workers.shared.directive.send_modify(|directive| directive.dead = Some(victim));
     let killed_at = clock::monotonic();
     nodes.kill(victim);
@@ -118,7 +122,11 @@ async fn next_confirms(workers: &Workers, since: Instant, (shards, count): (Vec<
 
 /// Restarts a node and waits until leaders are balanced. Returns each shard's highest publish-to-confirm latency during
 /// that time.
-async fn come_back(workers: &Workers, (nodes, victim): (&TargetNodes, usize), shards: &[u32]) -> Result<BTreeMap<u32, Duration>, BenchError> {
+async fn come_back(
+    workers: &Workers,
+    (nodes, victim): (&TargetNodes, usize),
+    shards: &[u32],
+) -> Result<BTreeMap<u32, Duration>, BenchError> {
     let slowest = || workers.shared.slowest.lock().expect("lock is not poisoned");
     *slowest() = Some(Slowest { since: clock::monotonic(), took: vec![Duration::ZERO; shards.len()] });
     nodes.bring_back(victim).await?;

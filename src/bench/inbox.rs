@@ -88,7 +88,8 @@ impl Inbox {
             }
             let items: Vec<&str> = envelopes.iter().map(|envelope| envelope.item.as_str()).collect();
             let body = format!(r#"{{"items":[{}]}}"#, items.join(","));
-            let answers = self.publisher.post(number, "/v1/engagements", &body).await.and_then(|answer| read(&answer.body, envelopes.len()));
+            let answers =
+                self.publisher.post(number, "/v1/engagements", &body).await.and_then(|answer| read(&answer.body, envelopes.len()));
             for (place, envelope) in envelopes.into_iter().enumerate() {
                 let answer = match &answers {
                     Ok(taken) => Ok(taken[place]),

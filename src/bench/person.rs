@@ -186,7 +186,11 @@ impl SimulatedUser {
 }
 
 /// Returns the action that a message requires.
-fn action_for(message: &ServerMessage<'_>, (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>), context: &WorkerContext) -> Option<Todo> {
+fn action_for(
+    message: &ServerMessage<'_>,
+    (held, confirmed): (&BTreeMap<u64, String>, &BTreeSet<u64>),
+    context: &WorkerContext,
+) -> Option<Todo> {
     let number = message.id.as_deref().and_then(body::number);
     match message.kind.as_ref() {
         "offer" => {

@@ -94,7 +94,9 @@ fn length_of(head: &[u8]) -> io::Result<usize> {
         let (name, value) = line.split_once(':')?;
         name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>().ok())?
     });
-    length.filter(|length| *length <= ANSWER_MAX_BYTES && head.len() > 12).ok_or_else(|| io::Error::other("response has no valid content length"))
+    length
+        .filter(|length| *length <= ANSWER_MAX_BYTES && head.len() > 12)
+        .ok_or_else(|| io::Error::other("response has no valid content length"))
 }
 
 #[cfg(test)]

@@ -110,8 +110,12 @@ async fn storm(
 
 async fn all_at_once(context: Rc<WorkerContext>, share: WorkerShare, (count, waiting): (usize, usize)) -> Tally {
     let mut directive = context.shared.directive.subscribe();
-    let begun =
-        directive.wait_for(|directive| directive.begun.is_some()).await.ok().and_then(|directive| directive.begun).unwrap_or_else(clock::monotonic);
+    let begun = directive
+        .wait_for(|directive| directive.begun.is_some())
+        .await
+        .ok()
+        .and_then(|directive| directive.begun)
+        .unwrap_or_else(clock::monotonic);
     let mut users = JoinSet::new();
     for number in share.of(count) {
         let context = Rc::clone(&context);

@@ -132,7 +132,8 @@ mod tests {
     #[test]
     fn readme_names_every_command() {
         let readme = include_str!("../../README.md");
-        let table = readme.split("\n## Commands\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the README has a Commands section");
+        let table =
+            readme.split("\n## Commands\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the README has a Commands section");
         let named: Vec<&str> = table.split('`').skip(1).step_by(2).flat_map(str::split_whitespace).collect();
         let arguments = Arguments::command();
         let missing: Vec<&str> = arguments.get_subcommands().map(clap::Command::get_name).filter(|name| !named.contains(name)).collect();

@@ -210,7 +210,10 @@ impl Bench {
             bail!("{} does not support --data; hint: use --data with idle, deliver, recover or failover", job.name());
         }
         if !self.data.is_empty() && self.data.len() != node_count {
-            bail!("--data has {} entries for {node_count} nodes; hint: give one directory per node, as in --data /a,/b,/c", self.data.len());
+            bail!(
+                "--data has {} entries for {node_count} nodes; hint: give one directory per node, as in --data /a,/b,/c",
+                self.data.len()
+            );
         }
         Ok(self.data.clone())
     }

@@ -211,7 +211,9 @@ impl Put {
         let audience = match (self.everyone, self.listed) {
             (true, _) => json!("everyone"),
             (_, true) => json!("listed"),
-            _ if self.tag.is_empty() => return Err(UsageError("no audience given; hint: use --everyone, --listed or --tag plan=pro").into()),
+            _ if self.tag.is_empty() => {
+                return Err(UsageError("no audience given; hint: use --everyone, --listed or --tag plan=pro").into());
+            }
             _ => {
                 let mut tags = Map::new();
                 for (key, value) in &self.tag {
@@ -276,7 +278,11 @@ impl Add {
                 }
             }
         }
-        output::ignore_broken_pipe(output::data(format!("{} added to {}, {known} already listed", output::count(listed, "user"), self.id)))?;
+        output::ignore_broken_pipe(output::data(format!(
+            "{} added to {}, {known} already listed",
+            output::count(listed, "user"),
+            self.id
+        )))?;
         if rejected > 0 {
             Err(anyhow::anyhow!("{rejected} could not be added; hint: run the command again, users who were added stay listed"))
         } else {
@@ -334,7 +340,8 @@ pub(super) fn time(text: &str) -> Result<u64, String> {
     if let Ok(ms) = text.parse() {
         return Ok(ms);
     }
-    let at = humantime::parse_rfc3339_weak(text).map_err(|_| "expected ms since the epoch, or a time like 2026-12-24T18:00:00Z".to_owned())?;
+    let at =
+        humantime::parse_rfc3339_weak(text).map_err(|_| "expected ms since the epoch, or a time like 2026-12-24T18:00:00Z".to_owned())?;
     let since = at.duration_since(std::time::UNIX_EPOCH).map_err(|_| "the time is before 1970".to_owned())?;
     u64::try_from(since.as_millis()).map_err(|_| "the time is too far in the future".to_owned())
 }

@@ -27,7 +27,10 @@ impl Drain {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
         let wait_limit = WaitLimit::new(self.timeout);
-        output::note(format_args!("draining {}: moving its leaders to other nodes; Ctrl-C stops waiting but does not cancel the drain", self.node));
+        output::note(format_args!(
+            "draining {}: moving its leaders to other nodes; Ctrl-C stops waiting but does not cancel the drain",
+            self.node
+        ));
         wait_limit.call(async || api.drain(&self.node).await, is_transient).await?;
         let node = wait_limit.until(&api, |cluster| self.poll(cluster)).await?;
         if self.json {

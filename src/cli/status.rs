@@ -65,8 +65,9 @@ async fn troubles(api: &Api) -> Vec<String> {
 /// Describes readers that are about to lose outcomes and webhooks that are not active.
 fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
     let losing = readers.iter().filter(|reader| reader.at_risk);
-    let losing =
-        losing.map(|reader| format!("{} is about to lose outcomes, {} behind; hint: resume reading, or delete the reader", reader.name, reader.behind));
+    let losing = losing.map(|reader| {
+        format!("{} is about to lose outcomes, {} behind; hint: resume reading, or delete the reader", reader.name, reader.behind)
+    });
     let failing = webhooks.iter().filter(|hook| hook.state != "active");
     let failing = failing.map(|hook| {
         let why = hook.error.as_deref().map(|error| format!(": {error}")).unwrap_or_default();

@@ -54,8 +54,7 @@ impl Local {
             bail!("the node verifies tokens with a public key; hint: sign tokens where the private key is stored");
         }
         let secrets = made_by_node(&config)?;
-        let secrets =
-            secrets.ok_or_else(|| no_secrets(&config, "cannot sign a token: auth.jwt_secret is not configured", instead))?;
+        let secrets = secrets.ok_or_else(|| no_secrets(&config, "cannot sign a token: auth.jwt_secret is not configured", instead))?;
         Ok(secrets.auth.jwt_secret.expose().to_owned())
     }
 }

@@ -60,7 +60,10 @@ impl WaitLimit {
                 Err(error) => return Err(error.into()),
             };
             if self.is_over() {
-                bail!("timed out after {}: {line}; hint: the operation continues in the background, and it is safe to run this command again", self.timeout);
+                bail!(
+                    "timed out after {}: {line}; hint: the operation continues in the background, and it is safe to run this command again",
+                    self.timeout
+                );
             }
             shown.say(line);
             tokio::time::sleep(POLL_INTERVAL).await;

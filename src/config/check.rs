@@ -94,8 +94,7 @@ fn advertised(advertise: &str, problems: &mut Vec<Problem>) {
     if !is_host_and_port(advertise) {
         problems.push(Problem::of("cluster.advertise", format!("= {advertise:?} is not host:port")));
     } else if advertise.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified()) {
-        let message =
-            format!("= {advertise:?} is a wildcard address; hint: use the host at which other nodes reach this node");
+        let message = format!("= {advertise:?} is a wildcard address; hint: use the host at which other nodes reach this node");
         problems.push(Problem::of("cluster.advertise", message));
     }
 }
@@ -151,7 +150,10 @@ fn holds_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), proble
     let text = String::from_utf8_lossy(&bytes);
     let is_one = |line: &str| line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{label}-----"));
     if !text.lines().any(is_one) {
-        problems.push(Problem::of(key, format!("= {path:?} contains no {what}; hint: expected a PEM file with a -----BEGIN {label}----- line")));
+        problems.push(Problem::of(
+            key,
+            format!("= {path:?} contains no {what}; hint: expected a PEM file with a -----BEGIN {label}----- line"),
+        ));
     }
 }
 
@@ -215,7 +217,10 @@ pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
         if key.is_hashed() && key.digest().is_none() {
             problems.push(Problem::of(
                 &place,
-                format!("({}) has no valid SHA-256 hash after sha256:; hint: printf %s \"$KEY\" | sha256sum prints the 64 hex digits", key.name),
+                format!(
+                    "({}) has no valid SHA-256 hash after sha256:; hint: printf %s \"$KEY\" | sha256sum prints the 64 hex digits",
+                    key.name
+                ),
             ));
         }
         strong(&place, &key.key, API_KEY_MIN_BYTES, problems);
@@ -243,8 +248,10 @@ fn strong(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Probl
             "is an example from the documentation and is not secret; hint: generate one with: openssl rand -base64 32",
         ));
     } else if !(min_bytes..=SECRET_MAX_BYTES).contains(&secret.len_bytes()) {
-        let message =
-            format!("has {} bytes; hint: {min_bytes} to {SECRET_MAX_BYTES} are required; generate one with: openssl rand -base64 32", secret.len_bytes());
+        let message = format!(
+            "has {} bytes; hint: {min_bytes} to {SECRET_MAX_BYTES} are required; generate one with: openssl rand -base64 32",
+            secret.len_bytes()
+        );
         problems.push(Problem::of(key, message));
     }
 }

@@ -92,7 +92,11 @@ fn check_file_keys(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Orig
                 Some(_) => {
                     origins.insert(dotted, source.clone());
                 }
-                None => problems.push(Problem::from(&source, &dotted, format!("is not a known key; hint: did you mean {}?", keys.nearest(&dotted)))),
+                None => problems.push(Problem::from(
+                    &source,
+                    &dotted,
+                    format!("is not a known key; hint: did you mean {}?", keys.nearest(&dotted)),
+                )),
             }
         }
     }

@@ -1,41 +1,26 @@
-//! Networks as operators write them: an address, or one with the length of its prefix.
+//! IP networks in the configuration: a single address, or CIDR notation.
 
-use serde::{Deserialize, Serialize};
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::{fmt, str::FromStr};
 
-/// All addresses that begin as one does: `10.0.0.0/8`, `fd00::/8`, or a single address.
+use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
+
+/// An IP network such as `10.0.0.0/8` or `fd00::/8`, or a single address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Network {
-    address: IpAddr,
-    prefix_bits: u8,
-}
+pub struct Network(IpNet);
 
-/// A text that is no network.
+/// The text is not a valid network.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("holds {0:?}, which is no network; hint: an address, or one with the length of its prefix, like 10.0.0.0/8")]
+#[error("contains {0:?}, which is not a network; hint: use an IP address or CIDR notation, such as 10.0.0.0/8")]
 pub struct NetworkError(String);
 
 impl Network {
-    /// Whether an address is one of them. An IPv4 address is the same in its IPv6 form.
+    /// Returns whether the network contains `address`. An IPv4-mapped IPv6 address counts as its IPv4 address.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
-        let shift = width(self.address) - u32::from(self.prefix_bits);
-        let (own, other) = (self.address, address.to_canonical());
-        let differing = bits(own) ^ bits(other);
-        own.is_ipv4() == other.is_ipv4() && differing.checked_shr(shift).unwrap_or(0) == 0
-    }
-}
-
-fn width(address: IpAddr) -> u32 {
-    if address.is_ipv4() { u32::BITS } else { Ipv6Addr::BITS }
-}
-
-fn bits(address: IpAddr) -> u128 {
-    match address {
-        IpAddr::V4(address) => u128::from(address.to_bits()),
-        IpAddr::V6(address) => address.to_bits(),
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -43,12 +28,12 @@ impl FromStr for Network {
     type Err = NetworkError;
 
     fn from_str(text: &str) -> Result<Network, NetworkError> {
-        let refused = || NetworkError(text.to_owned());
-        let (address, prefix) = text.split_once('/').map_or((text, None), |(address, prefix)| (address, Some(prefix)));
-        let address: IpAddr = address.parse().map_err(|_| refused())?;
-        let prefix_bits = prefix.map_or(Ok(width(address)), str::parse).map_err(|_| refused())?;
-        let prefix_bits = u8::try_from(prefix_bits).ok().filter(|bits| u32::from(*bits) <= width(address)).ok_or_else(refused)?;
-        Ok(Network { address, prefix_bits })
+        // Parse the parts separately: the prefix is optional here, but not in `IpNet::from_str`.
+        let network = match text.split_once('/') {
+            Some((address, prefix)) => address.parse().ok().and_then(|address| IpNet::new(address, prefix.parse().ok()?).ok()),
+            None => text.parse::<IpAddr>().ok().map(IpNet::from),
+        };
+        network.map(Network).ok_or_else(|| NetworkError(text.to_owned()))
     }
 }
 
@@ -68,7 +53,7 @@ impl From<Network> for String {
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.address, self.prefix_bits)
+        self.0.fmt(f)
     }
 }
 
@@ -77,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_has_the_addresses_that_begin_as_it_does() {
+    fn network_contains_addresses_with_its_prefix() {
         let has = |network: &str, address: &str| network.parse::<Network>().unwrap().contains(address.parse().unwrap());
         for (network, address) in [
             ("10.0.0.0/8", "10.255.0.1"),
@@ -99,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_network_is_named() {
+    fn error_quotes_the_invalid_network() {
         for text in ["", "10.0.0.0/33", "::/129", "10.0.0/8", "10.0.0.0/", "10.0.0.0/-1", "proxy.example", "10.0.0.0/8/8"] {
             let error = text.parse::<Network>().unwrap_err().to_string();
             assert!(error.contains(&format!("{text:?}")) && error.contains("10.0.0.0/8"), "{error}");

@@ -64,7 +64,8 @@ fn bounds(config: &Config, problems: &mut Vec<Problem>) {
 fn addresses(config: &Config, problems: &mut Vec<Problem>) {
     let cluster = &config.cluster;
     if config.http.listen == cluster.listen && cluster.listen.port() != 0 {
-        problems.push(Problem::of("cluster.listen", format!("= {} is the same as http.listen; hint: use a different port", cluster.listen)));
+        problems
+            .push(Problem::of("cluster.listen", format!("= {} is the same as http.listen; hint: use a different port", cluster.listen)));
     }
     if cluster.listen.ip().is_unspecified() && cluster.advertise.is_none() {
         let message = format!(
@@ -131,8 +132,7 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     let (wanted, most) = (config.outcomes.max_bytes, Outcomes::IN_MEMORY_MAX);
     // The default also exceeds the limit, but the operator did not choose it.
     if config.node.storage == Storage::Memory && wanted > most && wanted != Outcomes::default().max_bytes {
-        advice
-            .push(format!("outcomes.max_bytes = {wanted} exceeds the in-memory limit of {most}; hint: set storage = \"disk\""));
+        advice.push(format!("outcomes.max_bytes = {wanted} exceeds the in-memory limit of {most}; hint: set storage = \"disk\""));
     }
     if config.http.allowed_origins.iter().any(|origin| origin == Origin::FILE) {
         advice.push("http.allowed_origins contains file://, which also admits sandboxed frames of any site that have a user's token, because browsers send the origin null for both; hint: serve the app's pages from their own scheme or host".to_owned());

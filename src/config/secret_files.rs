@@ -176,7 +176,10 @@ mod tests {
             let (_folder, path) = file(blank);
             let path = path.to_str().unwrap();
             let error = Config::load_from(None, [("ENGAGE_AUTH__API_KEYS_FILE", path)]).unwrap_err().to_string();
-            assert!(error.contains("auth.api_keys_file") && error.contains("is empty and may still be being written"), "{blank:?}: {error}");
+            assert!(
+                error.contains("auth.api_keys_file") && error.contains("is empty and may still be being written"),
+                "{blank:?}: {error}"
+            );
         }
         let (_folder, path) = file("# no keys yet\n");
         Config::load_from(None, [("ENGAGE_AUTH__API_KEYS_FILE", path.to_str().unwrap())]).unwrap();

@@ -362,7 +362,11 @@ fn weak_secrets_are_rejected_and_redacted() {
 #[test]
 fn duplicate_api_keys_are_rejected() {
     let twice = |second: &str| format!("a:0123456789abcdef:read,{second}:publish");
-    assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice("a:fedcba9876543210"))], &["auth.api_keys[1]", "has the same name as another key: a"]);
+    assert_says(
+        "",
+        &[("ENGAGE_AUTH__API_KEYS", &twice("a:fedcba9876543210"))],
+        &["auth.api_keys[1]", "has the same name as another key: a"],
+    );
     let hashed = "b:sha256:9F9f5111f7b27a781f1f1ddde5ebc2dd2b796bfc7365c9c28b548e564176929f";
     for same in ["b:0123456789abcdef", hashed] {
         assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice(same))], &["auth.api_keys[1]", "has the same key as another entry"]);

@@ -11,7 +11,6 @@ use tokio::sync::Notify;
 
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::version::Version;
 use crate::owner::edge_sender::EdgeSender;
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
@@ -57,7 +56,7 @@ impl Routes {
         if to == self.me {
             return self.registry.take(self.me, sender, message);
         }
-        let version: Version = self.peers.version_of(to);
+        let version = self.peers.version_of(to);
         // An older node would drop a message that it cannot decode.
         let message = message.for_version(version);
         let envelope = if version.attach_has_send_time() && matches!(message, ToOwner::Attach { .. }) {

@@ -292,7 +292,7 @@ fn too_much_waits() -> Refusal {
 
 // Type names of version 0.1.0.
 #[doc(hidden)]
-pub use self::{ClientRequest as Heard, RequestOutcome as Spoken};
+pub use self::{ClientRequest as Heard, RequestOutcome as Spoken, ShardObservation as Sight};
 
 #[cfg(test)]
 mod tests;

@@ -48,8 +48,12 @@ impl TokenKeys {
     /// calls [`TokenKeys::answered`] after each fetch.
     #[must_use]
     pub fn of_address(verifier: Verifier) -> TokenKeys {
-        let refresh =
-            Refresh { requested: Notify::new(), answered: watch::Sender::new(0), asked_ms: AtomicU64::new(0), is_open: AtomicBool::new(false) };
+        let refresh = Refresh {
+            requested: Notify::new(),
+            answered: watch::Sender::new(0),
+            asked_ms: AtomicU64::new(0),
+            is_open: AtomicBool::new(false),
+        };
         TokenKeys { refresh: Some(refresh), ..TokenKeys::new(verifier) }
     }
 

@@ -58,11 +58,8 @@ pub fn read_files(paths: &[impl AsRef<Path>]) -> Result<Vec<Entry>, HistoryError
         let later_us = (run.wall_ms - start_ms).checked_mul(1_000);
         for (line, entry) in entries.iter_mut().enumerate() {
             let t = later_us.and_then(|later_us| entry.t.checked_add(later_us));
-            entry.t = t.ok_or_else(|| HistoryError::Line {
-                path: path.clone(),
-                line: line + 1,
-                reason: "timestamp is out of range".to_owned(),
-            })?;
+            entry.t =
+                t.ok_or_else(|| HistoryError::Line { path: path.clone(), line: line + 1, reason: "timestamp is out of range".to_owned() })?;
         }
         merged.extend(entries);
     }

@@ -45,7 +45,9 @@ impl Ledger {
         }
         expected.expiry = Expiry::default();
         expected.expiry.follow(Some(self.users.dues()));
-        hold(expected.counts == self.counts, || format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts))?;
+        hold(expected.counts == self.counts, || {
+            format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
+        })?;
         self.check_totals()?;
         hold(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
         hold(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
@@ -141,10 +143,14 @@ impl Ledger {
         let listed_count = delivery.holders().len() + delivery.former().len();
         hold(distinct.len() == listed_count, || "a device appears twice among its current and former holders".to_string())?;
         hold(delivery.holders().len() <= 1 || !delivery.is_for_active(), || "more than one device holds it".to_string())?;
-        hold(delivery.former().is_empty() || delivery.is_for_active(), || "it has former holders, but does not target the active device".to_string())?;
+        hold(delivery.former().is_empty() || delivery.is_for_active(), || {
+            "it has former holders, but does not target the active device".to_string()
+        })?;
         let are_known = delivery.former().iter().all(|device| user.devices.get(device).is_some());
         hold(are_known, || "a former holder is not among the user's devices".to_string())?;
-        hold(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || "a holder's offer number exceeds the offer count".to_string())?;
+        hold(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || {
+            "a holder's offer number exceeds the offer count".to_string()
+        })?;
         for holder in held_by {
             let device = user.devices.get(holder);
             hold(device.is_some(), || format!("holder {holder} is not among the user's devices"))?;

@@ -179,7 +179,8 @@ impl Ledger {
                     Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
                 );
                 let may_come = wants_answer && is_posted && self.merging.contains(&user);
-                let is_withdraw = may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
+                let is_withdraw =
+                    may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
                 // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
                 // unresponsive source shard cannot keep a delivery on screen for long.
                 let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.takes_in_until(&self.settings)) > Some(self.now);

@@ -40,8 +40,9 @@ pub fn check(config: &Config) -> Vec<Problem> {
     }
     if let Some(document) = auth.jwks_file.as_deref().and_then(|path| std::fs::read_to_string(path).ok()) {
         for kid in long_keys_of(&document) {
-            let message =
-                format!("contains the RSA key {kid:?}, which is longer than 8192 bits, so its tokens are rejected; hint: use 2048 to 8192 bits");
+            let message = format!(
+                "contains the RSA key {kid:?}, which is longer than 8192 bits, so its tokens are rejected; hint: use 2048 to 8192 bits"
+            );
             problems.push(problem("auth.jwks_file", message));
         }
     }
@@ -164,7 +165,8 @@ fn problem(key: &str, message: impl Into<String>) -> Problem {
 /// # Errors
 /// Returns the problem, prefixed with `key`.
 pub(super) fn own_time(key: &str, path: Option<&Path>) -> Result<(), String> {
-    let wrong = path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|own| validity_problem(path, &own)));
+    let wrong =
+        path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|own| validity_problem(path, &own)));
     wrong.map_or(Ok(()), |what| Err(format!("{key} {what}")))
 }
 

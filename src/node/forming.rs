@@ -37,8 +37,7 @@ const LOOKED_FOR: &[u8] = b"looked for";
 const AGREED_BY: Duration = Duration::from_secs(6);
 
 const APART: &str = "all bootstrap nodes are up but see different sets of nodes; hint: start all of them with the same --expect and the same addresses in the same order; a DNS name for several nodes must always resolve to all of them";
-const OLDER: &str =
-    "members of an existing cluster are trying to reach a bootstrap node; hint: to keep that cluster, give the address of one of its members; otherwise stop them";
+const OLDER: &str = "members of an existing cluster are trying to reach a bootstrap node; hint: to keep that cluster, give the address of one of its members; otherwise stop them";
 
 /// The result of the bootstrap.
 #[derive(Debug)]
@@ -203,7 +202,9 @@ impl Forming {
         look.unformed.iter().find_map(|node| {
             let Difference { key, ours, theirs } = self.settings.difference(node.settings.as_ref()?)?;
             let name = &node.name;
-            Some(format!("all bootstrap nodes are up, but {key} is {ours} here and {theirs} on {name}; hint: use the same value on all nodes"))
+            Some(format!(
+                "all bootstrap nodes are up, but {key} is {ours} here and {theirs} on {name}; hint: use the same value on all nodes"
+            ))
         })
     }
 
@@ -231,7 +232,9 @@ impl Forming {
                     // This process, reached through an address that does not look local.
                     Seen::Unformed { host, .. } if host.uuid == uuid => look.is_bootstrap_node |= is_bootstrap_node,
                     Seen::Member(host) => look.members.push(host),
-                    Seen::Unformed { host, says, settings } if is_bootstrap_node && look.unformed.iter().all(|known| known.uuid != host.uuid) => {
+                    Seen::Unformed { host, says, settings }
+                        if is_bootstrap_node && look.unformed.iter().all(|known| known.uuid != host.uuid) =>
+                    {
                         let settings = read_founder_settings(&settings);
                         look.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says, settings });
                     }

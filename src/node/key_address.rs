@@ -71,11 +71,7 @@ impl KeyAddress {
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut has_failed, true) {
-                        warn!(
-                            url,
-                            error,
-                            "cannot fetch JWKS; cached keys stay in use, and without any no client can connect"
-                        );
+                        warn!(url, error, "cannot fetch JWKS; cached keys stay in use, and without any no client can connect");
                     }
                     ASK_EVERY
                 }

@@ -75,9 +75,7 @@ impl From<AckReply> for Answer {
     fn from(reply: AckReply) -> Answer {
         match reply {
             AckReply::Confirm(confirm) => Answer::Confirm(confirm),
-            AckReply::Unknown { id, window } => {
-                Answer::Error(Refusal::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window))
-            }
+            AckReply::Unknown { id, window } => Answer::Error(Refusal::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window)),
             AckReply::SignedOut { id, window } => {
                 Answer::Error(Refusal::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window))
             }

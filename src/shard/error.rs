@@ -28,9 +28,7 @@ pub enum ShardError {
     )]
     Identity { path: PathBuf, reason: String },
     /// The data directory belongs to a node that is about to join.
-    #[error(
-        "the data directory {path} belongs to an unfinished join; hint: run `engage join` again, or give this node another data_dir"
-    )]
+    #[error("the data directory {path} belongs to an unfinished join; hint: run `engage join` again, or give this node another data_dir")]
     Joining { path: PathBuf },
     /// The data directory belongs to a member of another cluster.
     #[error("this node already belongs to cluster {cluster_id}; hint: use an empty data_dir to join another cluster")]
@@ -176,10 +174,7 @@ mod tests {
             [(28, "free up space"), (122, "free up space"), (13, "give this process"), (30, "give this process"), (24, "raise the open")]
         {
             let error = refused(errno);
-            assert!(
-                error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(KEPT),
-                "{error}"
-            );
+            assert!(error.contains(&format!("hint: {first}")) && error.contains("restart this node") && error.contains(KEPT), "{error}");
             assert!(!error.contains("--set-aside") && !error.contains("backup"), "{error}");
         }
         let full = ShardError::Io { what: "writing", path: "node.json".into(), source: io::Error::from_raw_os_error(28) }.to_string();

@@ -77,7 +77,7 @@ test("a key that is not known, or is not enough, is told what is missing, and ge
   await page.getByText("Invalid API key.").waitFor();
   await page.getByLabel(/API key/).fill(READ_KEY);
   await page.keyboard.press("Enter");
-  await page.getByText("this needs a key of role admin; this one has role read").waitFor();
+  await page.getByText("this request requires a key with role admin, but the key has role read").waitFor();
   await shots("login-refused");
   await page.getByLabel(/API key/).fill("with a sign that no header holds: ✓");
   await page.keyboard.press("Enter");

@@ -28,7 +28,7 @@ async fn a_copy_that_is_started_beside_a_living_member_is_refused_and_nobody_els
         copy.start(&["join", &cluster.member(peer).cluster_address()]);
         let (status, _) = copy.wait_for_exit();
         assert_eq!(status.code(), Some(1), "{}", copy.log_tail(20));
-        let first = format!("another process with this node's identity runs at {}", cluster.member(place).cluster_address());
+        let first = format!("another process with this node's identity is running at {}", cluster.member(place).cluster_address());
         assert!(copy.log().contains(&first), "it says where the first one runs: {}", copy.log_tail(20));
         assert!(!copy.log().contains("engage serves"), "{}", copy.log_tail(20));
     }
@@ -54,7 +54,7 @@ async fn a_disk_that_went_back_in_time_does_not_count_and_its_node_comes_back_as
         let (status, _) = cluster.member_mut(place).wait_for_exit();
         let log = cluster.member(place).log_tail(20);
         assert_eq!(status.code(), Some(1), "{log}");
-        assert!(log.contains("has gone back in time") && log.contains("--set-aside"), "{log}");
+        assert!(log.contains("has been rolled back") && log.contains("--set-aside"), "{log}");
         cluster.join_by(place, &[1], &["--set-aside"]);
         cluster.ready(place).await;
         load.fault(&name, Fault::Start);

@@ -55,7 +55,7 @@ async fn a_founder_that_waits_for_want_of_the_right_secret_reads_it_when_it_is_t
     std::fs::write(&file, SECRET).expect("it can be written");
     let process = i32::try_from(members[0].process_id().expect("it runs")).expect("a process id fits");
     kill_process(Pid::from_raw(process).expect("a process id is not 0"), Signal::HUP).expect("it lives");
-    says(&members, "this node makes it").await;
+    says(&members, "creating the cluster").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

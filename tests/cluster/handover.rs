@@ -4,7 +4,7 @@ use crate::outages::stop_leader;
 use crate::support::cluster::{Cluster, Plan};
 
 /// Logged by a leader for each completed transfer.
-const TRANSFERRED: &str = "lead handed over";
+const TRANSFERRED: &str = "leadership transferred";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopping_node_transfers_leadership_without_an_election_timeout() {

@@ -40,7 +40,7 @@ async fn a_node_that_is_stopped_while_it_catches_up_goes_in_good_order_and_goes_
     let joiner = cluster.add();
     cluster.join(joiner);
     let member = cluster.member(joiner);
-    until("it serves", || ready(member.log().contains("node serves").then_some(()))).await;
+    until("it serves", || ready(member.log().contains("node started").then_some(()))).await;
     cluster.stop(joiner).await;
     cluster.join(joiner);
     cluster.whole().await;

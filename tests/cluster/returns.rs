@@ -119,7 +119,7 @@ async fn a_shard_that_fails_for_good_while_the_node_catches_up_ends_the_process(
     // Alone it has no majority, and waits.
     cluster.join_by(1, &[0], &[]);
     let member = cluster.member(1);
-    wait::until("it serves", || std::future::ready((member.log().matches("node serves").count() == 2).then_some(()))).await;
+    wait::until("it serves", || std::future::ready((member.log().matches("node started").count() == 2).then_some(()))).await;
     let process = Pid::from_raw(i32::try_from(member.process_id().expect("it runs")).expect("a process id fits"));
     prlimit(process, Resource::Fsize, Rlimit { current: Some(1), maximum: Some(1) }).expect("a limit can be lowered");
     // With the other one there is something to write down. That it can't be, the log can't say.

@@ -14,7 +14,7 @@ const NEW: &str = "the-new-secret-of-the-nodes-fedcba9876543210";
 async fn say(file: &Path, secrets: &[&str], (cluster, times): (&Cluster, usize)) {
     std::fs::write(file, secrets.join("\n")).expect("it can be written");
     let have_read = || async {
-        let has_read = |place| cluster.member(place).log().matches("what=\"the secret of the cluster\"").count() >= times;
+        let has_read = |place| cluster.member(place).log().matches("what=\"cluster secret\"").count() >= times;
         (0..3).all(has_read).then_some(())
     };
     wait::until("all nodes have read the file", have_read).await;

@@ -72,10 +72,10 @@ fn a_snapshot_that_is_cut_or_of_another_version_is_refused() {
     let mut person = Person::new();
     person.publish(Engagement { scope: Scope::Device, ..engagement("a") });
     let chunks = bytes_of(&person.ledger);
-    assert_eq!(restored(&chunks[..1]).unwrap_err(), SnapshotError::Damaged("it ends early"));
+    assert_eq!(restored(&chunks[..1]).unwrap_err(), SnapshotError::Damaged("unexpected end of data"));
     let mut longer = chunks.clone();
     longer.push(vec![1, 2, 3]);
-    assert_eq!(restored(&longer).unwrap_err(), SnapshotError::Damaged("there is more than it says"));
+    assert_eq!(restored(&longer).unwrap_err(), SnapshotError::Damaged("unexpected trailing data"));
     let mut other = chunks.clone();
     other[0][0] = 99;
     assert_eq!(restored(&other).unwrap_err(), SnapshotError::Version { found: 99, known: SNAPSHOT_VERSION });

@@ -35,7 +35,7 @@ async fn cannot_join(member: &Member, name: &str, settings: Settings) {
     let before = refused(member).await;
     let mut other = Member::new(name, settings, Seat::on_loopback());
     other.start(&["join", &member.cluster_address()]);
-    let said = |log: &str| ["no TLS with", "did not finish the handshake"].iter().any(|part| log.contains(part));
+    let said = |log: &str| ["TLS handshake with", "did not finish the handshake"].iter().any(|part| log.contains(part));
     wait::until(&format!("{name} says why"), || std::future::ready(said(&other.log()).then_some(()))).await;
     assert!(!other.is_ready_now(), "{name} is no member");
     wait::until("the refusal is counted", || async { (refused(member).await > before).then_some(()) }).await;

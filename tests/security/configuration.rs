@@ -131,7 +131,7 @@ fn a_secret_that_the_documentation_shows_is_refused() {
 fn two_api_keys_of_one_name_and_two_roles_or_of_one_secret_are_refused() {
     let expected = answered("exit 1");
     let with = |second: &str| format!("{KEYS},{second}");
-    refused(&expected, &[("auth.api_keys", &with("a:fedcba9876543210:read"))], &["auth.api_keys[1]", "the name of another key"]);
+    refused(&expected, &[("auth.api_keys", &with("a:fedcba9876543210:read"))], &["auth.api_keys[1]", "the same name as another key"]);
     refused(&expected, &[("auth.api_keys", &with("b:0123456789abcdef0123456789abcdef:read"))], &["auth.api_keys[1]", "the same key"]);
     refused(&expected, &[("auth.api_keys", "a:0123456789abcdef0123456789abcdef:root")], &["publish, read, admin"]);
 }
@@ -140,7 +140,7 @@ fn two_api_keys_of_one_name_and_two_roles_or_of_one_secret_are_refused() {
 fn an_allowed_origin_that_is_a_wildcard_or_no_origin_is_refused() {
     let expected = answered("exit 1");
     for origin in ["*", "https://*.example", "null", "app.example", "https://", "https://app.example/", "https://APP.example", "file://x"] {
-        refused(&expected, &[("http.allowed_origins", origin)], &["http.allowed_origins", "no origin"]);
+        refused(&expected, &[("http.allowed_origins", origin)], &["http.allowed_origins", "not an origin"]);
     }
 }
 
@@ -170,13 +170,13 @@ fn a_token_key_that_is_private_or_of_no_use_is_refused() {
         with("auth.jwt_public_key_file", &Issuer::new(algorithm).private_pem, "private key");
     }
     let other_curve = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P384_SHA384).expect("a key pair").public_key_pem();
-    with("auth.jwt_public_key_file", &other_curve, "no public key that can be used");
-    with("auth.jwt_public_key_file", "nothing", "no public key that can be used");
+    with("auth.jwt_public_key_file", &other_curve, "unsupported public key");
+    with("auth.jwt_public_key_file", "nothing", "unsupported public key");
     let symmetric = json!({"keys": [{"kty": "oct", "kid": "s", "alg": "HS256", "k": "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LXNlY3JldA"}]});
-    with("auth.jwks_file", &symmetric.to_string(), "no key that can be used");
+    with("auth.jwks_file", &symmetric.to_string(), "no usable key");
     let mut nameless = Issuer::new(Algorithm::EdDSA).jwk("x");
     nameless.as_object_mut().expect("an object").remove("kid");
-    with("auth.jwks_file", &json!({"keys": [nameless]}).to_string(), "no key that can be used");
+    with("auth.jwks_file", &json!({"keys": [nameless]}).to_string(), "no usable key");
 }
 
 #[test]
@@ -189,11 +189,11 @@ fn tls_files_that_are_missing_halved_or_do_not_fit_are_refused() {
     let gone = home.path().join("gone.pem");
     refused(&expected, &[("http.tls_cert", cert)], &["http.tls_key is missing"]);
     refused(&expected, &[("http.tls_key", key)], &["http.tls_cert is missing"]);
-    refused(&expected, &[("http.tls_cert", text(&gone)), ("http.tls_key", key)], &["http.tls_cert", "can't be read"]);
-    refused(&expected, &[("http.tls_cert", key), ("http.tls_key", cert)], &["holds no certificate", "holds no private key"]);
-    refused(&expected, &[("http.tls_cert", cert), ("http.tls_key", text(&other.key))], &["the key must be the certificate's"]);
+    refused(&expected, &[("http.tls_cert", text(&gone)), ("http.tls_key", key)], &["http.tls_cert", "cannot be read"]);
+    refused(&expected, &[("http.tls_cert", key), ("http.tls_key", cert)], &["contains no certificate", "contains no private key"]);
+    refused(&expected, &[("http.tls_cert", cert), ("http.tls_key", text(&other.key))], &["the key must match the certificate"]);
     refused(&expected, &[("cluster.tls_cert", cert), ("cluster.tls_key", key)], &["cluster.tls_ca is missing"]);
     refused(&expected, &[("cluster.tls_ca", ca)], &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
     let mismatched = [("cluster.tls_cert", cert), ("cluster.tls_key", text(&other.key)), ("cluster.tls_ca", ca)];
-    refused(&expected, &mismatched, &["the key must be the certificate's"]);
+    refused(&expected, &mismatched, &["the key must match the certificate"]);
 }

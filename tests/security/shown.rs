@@ -153,7 +153,7 @@ async fn secrets_tokens_and_payloads_stand_in_no_log_metric_or_output() {
     assert!(node.wait_for_exit().0.success());
     let log = node.log();
     planted.not_in("the log", &log);
-    assert!(log.contains("node serves") && log.lines().count() > 5, "{}: but the log says what happens: {log}", expected.words());
+    assert!(log.contains("node started") && log.lines().count() > 5, "{}: but the log says what happens: {log}", expected.words());
 }
 
 #[tokio::test]

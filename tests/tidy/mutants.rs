@@ -40,7 +40,9 @@ fn each_mutant_is_planted_and_has_its_place_in_the_table() {
     let mut found: Vec<String> = unplanted.map(|name| format!("{name} is not planted")).collect();
     let in_table: BTreeSet<String> = rows().into_iter().map(|row| row.mutant).collect();
     let in_code: BTreeSet<String> = declared.into_iter().collect();
-    found.extend(in_code.symmetric_difference(&in_table).map(|name| format!("{name} stands in one of src/mutant.rs and tests/mutants/table.md")));
+    found.extend(
+        in_code.symmetric_difference(&in_table).map(|name| format!("{name} stands in one of src/mutant.rs and tests/mutants/table.md")),
+    );
     nothing_in(&found, "plant it, and say in tests/mutants/table.md which tests kill it");
 }
 

@@ -30,7 +30,7 @@ export function mayBeDone(error) {
 export function notDone(error, what = "The request") {
   if (!mayBeDone(error)) return `${what} failed: ${error.message}.`;
   // What the node advises is said in other words here.
-  const why = error.message.replace(/(: [^:]*)?; hint: (send it|try) again.*$/, "");
+  const why = error.message.replace(/(: [^:]*)?; hint: (send it again|try again|retry).*$/, "");
   return `${what} may or may not have succeeded: ${why}. Try again.`;
 }
 

@@ -143,7 +143,8 @@ impl Balancer {
         let meta = self.context.leaders.members(self.context.directory.node(), Group::Meta).await.ok();
         let has_leaving = self.context.finish_removals(&state, meta.as_ref()).await;
         let live = self.context.live(&state);
-        let to_do: Vec<Group> = self.context.groups(&state).filter(|group| self.context.has_work(*group, &state, meta.as_ref(), &live)).collect();
+        let to_do: Vec<Group> =
+            self.context.groups(&state).filter(|group| self.context.has_work(*group, &state, meta.as_ref(), &live)).collect();
         let (now, still) = (clock::monotonic(), live.without_moves());
         let first = to_do.iter().position(|group| Some(*group) > self.last).unwrap_or(0);
         for group in to_do.iter().cycle().skip(first).take(to_do.len()).copied() {
@@ -151,7 +152,8 @@ impl Balancer {
             let is_cooled_down = is_over(self.cooldowns.get(&group));
             let leader_stays = self.leader_stays.get(&group).copied();
             // During the leader cooldown, start a pass only if there is other work.
-            let is_ready = is_cooled_down && (is_over(leader_stays.as_ref()) || self.context.has_work(group, &state, meta.as_ref(), &still));
+            let is_ready =
+                is_cooled_down && (is_over(leader_stays.as_ref()) || self.context.has_work(group, &state, meta.as_ref(), &still));
             if self.busy.len() < GROUPS_AT_ONCE && is_ready && self.busy.insert(group) {
                 self.last = Some(group);
                 self.working.spawn(Arc::clone(&self.context).pass(group, leader_stays));

@@ -10,7 +10,7 @@ use crate::cluster::balancer::ops::{ServeSteps, Step};
 use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::testing::{FakeGroups, FakeMetaLog, FakeLocalReport, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
+use crate::cluster::testing::{FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
 use crate::ports::peers::Service;
 
 /// Reports the fake groups that one node leads.

@@ -267,9 +267,14 @@ async fn ownership_changes_propagate_immediately() {
     owning[0].now_owns([(0, 1), (2, 1), (3, 1)]);
     owning[1].now_owns([(1, 2)]);
     until("both know the new owner", || (0..2).all(|node| owner(node, 1) == Some((2, 2)))).await;
-    assert!(clock::monotonic().saturating_duration_since(started) < std::time::Duration::from_millis(900), "the change waited for a periodic heartbeat");
-    until("node 1 reports that it is ready", || directories[1].neighbour(NodeId(1)).is_some_and(|node| node.about.state == NodeState::Ready))
-        .await;
+    assert!(
+        clock::monotonic().saturating_duration_since(started) < std::time::Duration::from_millis(900),
+        "the change waited for a periodic heartbeat"
+    );
+    until("node 1 reports that it is ready", || {
+        directories[1].neighbour(NodeId(1)).is_some_and(|node| node.about.state == NodeState::Ready)
+    })
+    .await;
     assert_eq!(directories[1].reachable().len(), 2);
     directories[0].stop();
     until("node 1 reports that it is shutting down", || {

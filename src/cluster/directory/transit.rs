@@ -60,7 +60,8 @@ mod tests {
     #[test]
     fn clock_drift_is_not_counted_as_delay() {
         let ran = |ms: u64| ms + ms / 2_000;
-        let transit = (1..86_400).fold(TransitEstimate::new(1, 0, 0), |transit, second| transit.heard(1, 1_000 * second, ran(1_000 * second)));
+        let transit =
+            (1..86_400).fold(TransitEstimate::new(1, 0, 0), |transit, second| transit.heard(1, 1_000 * second, ran(1_000 * second)));
         assert!(transit.delay_ms(86_400_000, ran(86_400_000)) <= 60);
     }
 

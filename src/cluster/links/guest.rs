@@ -16,7 +16,7 @@ use super::handshake::{self, DialRequest, HandshakeError, Me, Peer, Wire};
 use super::hello::{HelloExtension, Identity, Role};
 use super::inbox::InboxError;
 use super::refusal::LinkRefusal;
-use super::socket::{Duplex, is_self_connection, connect, is_here, secure_dialed, tune};
+use super::socket::{Duplex, connect, is_here, is_self_connection, secure_dialed, tune};
 use super::tls::LinkTls;
 use super::unformed::SETTINGS_QUESTION;
 use crate::ledger::model::ids::EdgeId;

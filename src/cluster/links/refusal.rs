@@ -42,7 +42,9 @@ pub enum LinkRefusal {
     WrongUuid = 11,
     #[error("too many pending connections")]
     Busy = 12,
-    #[error("another process with the same identity is already running; hint: run one process per data directory, and do not copy one to add a node")]
+    #[error(
+        "another process with the same identity is already running; hint: run one process per data directory, and do not copy one to add a node"
+    )]
     RunsElsewhere = 13,
     #[error("the node's disk has gone back in time and lost acknowledged writes")]
     DiskWentBack = 14,

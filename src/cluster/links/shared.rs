@@ -235,7 +235,8 @@ impl LinkState {
 
     /// Whether to hold off linking with `run`, because there is an identity conflict that `run` has not reported.
     fn gives_way_at(&self, run: EdgeId) -> bool {
-        !self.is_heard.load(Ordering::Relaxed) && self.conflict(clock::monotonic()).as_ref().is_some_and(|conflict| !conflict.by.contains(&run))
+        !self.is_heard.load(Ordering::Relaxed)
+            && self.conflict(clock::monotonic()).as_ref().is_some_and(|conflict| !conflict.by.contains(&run))
     }
 
     /// Locks the conflict state, clearing it if the last report is more than two dial attempts old.

@@ -89,8 +89,8 @@ pub fn tune(stream: &TcpStream, tuning: &LinkTuning) {
 /// The host is not a valid server name, or the peer's certificate is not accepted.
 pub async fn secure_dialed(stream: TcpStream, address: &str, tls: Option<&LinkTls>) -> io::Result<Box<dyn Duplex>> {
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
-    let name = server_name(address)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the host is not a valid TLS server name"))?;
+    let name =
+        server_name(address).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the host is not a valid TLS server name"))?;
     let stream = TlsConnector::from(tls.client()).connect(name, stream).await?;
     Ok(Box::new(TlsStream::from(stream)))
 }

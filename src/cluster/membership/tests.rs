@@ -11,7 +11,7 @@ use crate::cluster::membership::wire::{JoinError, read_answer};
 use crate::cluster::meta::command::Command;
 use crate::cluster::meta::group::Meta;
 use crate::cluster::meta::{Difference, Placed};
-use crate::cluster::testing::{FakeMetaLog, FakeLocalReport, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
+use crate::cluster::testing::{FakeLocalReport, FakeMetaLog, Net, SHARDS, directory, do_to, introduction, meta_of, settings, until};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 
 struct Cluster {

@@ -58,7 +58,9 @@ impl Replicated for Meta {
     fn apply(&self, command: &[u8]) -> Bytes {
         let reply = match format::decode::<Command>(command) {
             Ok(command) => self.change(command),
-            Err(error @ Unreadable::Version { .. }) => panic!("the metadata group contains a command that this version can't read: {error}"),
+            Err(error @ Unreadable::Version { .. }) => {
+                panic!("the metadata group contains a command that this version can't read: {error}")
+            }
             Err(Unreadable::Damaged) => {
                 // Every replica sees the same bytes, so all of them reject the command.
                 warn!("failed to decode metadata command");

@@ -133,10 +133,9 @@ impl Session {
             AttachRefused::Overloaded => limited("user_queue", too_much_waits()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
-            AttachRefused::SignedOut => Ending::refused(&Refusal::new(
-                Code::Unauthorized,
-                "the user signed out after this token was issued; hint: get a new token",
-            )),
+            AttachRefused::SignedOut => {
+                Ending::refused(&Refusal::new(Code::Unauthorized, "the user signed out after this token was issued; hint: get a new token"))
+            }
             AttachRefused::Late => Ending::refused(&Refusal::new(Code::Unavailable, "the device reconnected while this hello was delayed")),
         });
     }

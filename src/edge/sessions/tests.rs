@@ -424,7 +424,8 @@ async fn acks_follow_hello_but_precede_reattach() {
     let again = Greeting::Again { window: None, steps: Vec::new(), is_caught_up: true };
     node.hear(with_ack(remote_hello(2), again));
     until("the ack and re-attach are proposed", || kinds(&node) == ["attach", "ack", "ack", "attach"]).await;
-    until("the session resumes", || node.sent().iter().any(|to_edge| to_edge.attempt.number == 2 && to_edge.items == [Item::Resumed])).await;
+    until("the session resumes", || node.sent().iter().any(|to_edge| to_edge.attempt.number == 2 && to_edge.items == [Item::Resumed]))
+        .await;
 }
 
 #[actix_web::test]

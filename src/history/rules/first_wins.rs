@@ -134,10 +134,8 @@ fn replaced(facts: &Facts<'_>, delivery: &Delivery<'_>) -> Vec<Violation> {
         if let Entry { t, what: Event::Offer { session, payload, .. }, .. } = &facts.entries[*place]
             && *payload != first.payload
         {
-            let text = format!(
-                "{key} was offered to session {session} with a different payload than the first publish, call {}",
-                first.call
-            );
+            let text =
+                format!("{key} was offered to session {session} with a different payload than the first publish, call {}", first.call);
             found.push(Violation::new("G3", *t, text).of(key).on(*session));
         }
     }

@@ -70,7 +70,10 @@ fn of_key(facts: &Facts<'_>, delivery: &Delivery<'_>, sent: &Sent<'_>) -> Vec<Vi
                     say(format!("{key} was confirmed to session {session}, which belongs to {}", connection.user));
                 }
                 if *yours && !acked_by.contains(connection.device) {
-                    say(format!("a confirm in session {session} reports that {} settled {key}, but that device sent no ack", connection.device));
+                    say(format!(
+                        "a confirm in session {session} reports that {} settled {key}, but that device sent no ack",
+                        connection.device
+                    ));
                 }
             }
             Event::Outcome { state: Some(state), .. } if matches!(state.as_str(), "completed" | "dismissed") && acked_by.is_empty() => {

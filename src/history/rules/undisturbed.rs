@@ -53,7 +53,8 @@ fn ended(facts: &Facts<'_>, connection: &Connection<'_>) -> Option<Violation> {
     if connection.end.is_some() || is_replaced || is_late || is_excused(facts, connection, (connection.hello, t)) {
         return None;
     }
-    let text = format!("session {} of {} on {} was disconnected (close code {code:?})", connection.session, connection.user, connection.node);
+    let text =
+        format!("session {} of {} on {} was disconnected (close code {code:?})", connection.session, connection.user, connection.node);
     Some(Violation::new("G8", t, text).on(connection.session))
 }
 
@@ -90,7 +91,8 @@ fn unanswered(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> 
         found.push(Violation::new("G8", *hello, text).on(*session));
     }
     for (reference, asked) in connection.asked.iter().filter(|(_, asked)| is_late(asked.t, asked.answered)) {
-        let text = format!("ack {reference} for {} in session {session} on {node} got no response in time ({:?})", asked.key, asked.answered);
+        let text =
+            format!("ack {reference} for {} in session {session} on {node} got no response in time ({:?})", asked.key, asked.answered);
         found.push(Violation::new("G8", asked.t, text).of(asked.key).on(*session));
     }
     found

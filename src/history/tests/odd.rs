@@ -116,10 +116,7 @@ fn publishing() -> Vec<Odd> {
             "abandoned publish takes effect later",
             nobody().fault("all", Fault::NoMajority).gave_up(1).fault("all", Fault::Majority).hello(1).offer(1, 1),
         ),
-        (
-            "retried publish is reported as a duplicate",
-            nobody().unanswered(1).published(1, 200, "queued").hello(1).offer(1, 1),
-        ),
+        ("retried publish is reported as a duplicate", nobody().unanswered(1).published(1, 200, "queued").hello(1).offer(1, 1)),
         ("offer arrives before the publish response", nobody().hello(1).offer(1, 1).published(1, 201, "queued")),
         ("a duplicate", Sample::settled().publish(2).published(2, 200, "completed")),
         ("duplicate in flight while the delivery settles", in_flight_while_settling()),

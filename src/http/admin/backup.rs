@@ -37,8 +37,7 @@ use crate::http::state::Api;
 pub async fn shard(api: web::Data<Api>, cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let last = u64::from(api.read.shard_count().saturating_sub(1));
     let shard = Query::read(&request, &["shard"])?.number("shard", 0..=last)?;
-    let missing =
-        || Problem::new(Code::BadRequest, "the parameter `shard` is required; hint: request one shard at a time").field("shard");
+    let missing = || Problem::new(Code::BadRequest, "the parameter `shard` is required; hint: request one shard at a time").field("shard");
     let shard = ShardId(u16::try_from(shard.ok_or_else(missing)?).expect("the shard number is below the shard count"));
     let permit = Arc::clone(&cluster.backups).try_acquire_owned().map_err(too_many)?;
     match cluster.backup.shard(shard).await {

@@ -380,7 +380,11 @@ pub async fn users(
         return Err(refused(&api, CampaignError::Ended));
     }
     if view.campaign.wanted.audience != Audience::Listed {
-        return Err(BodyError::bad("users", "cannot be added because the campaign's `audience` is not \"listed\"; hint: PUT the campaign with that audience").into());
+        return Err(BodyError::bad(
+            "users",
+            "cannot be added because the campaign's `audience` is not \"listed\"; hint: PUT the campaign with that audience",
+        )
+        .into());
     }
     let (api, campaigns, id) = (&api, &campaigns, &id);
     let name = |parsed: Result<UserId, BodyError>| async move {

@@ -200,8 +200,9 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
 
 fn words<T>(fields: &Fields<'_>, name: &str, max_count: usize, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, BodyError> {
     let list = fields.list(name, max_count)?.unwrap_or_default();
-    let word =
-        |value: &&serde_json::value::RawValue| serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned());
+    let word = |value: &&serde_json::value::RawValue| {
+        serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned())
+    };
     list.iter().map(|value| word(value).and_then(|text| parse(&text)).map_err(|must| BodyError::bad(name, must))).collect()
 }
 

@@ -49,7 +49,9 @@ async fn take(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     let claims = match (token, bearer) {
         (Some(token), _) => edge.verify(&token.0).await.map_err(|error| refuse(admission::refusal(error)))?,
         (None, Some(claims)) => claims,
-        (None, None) => return Err(refuse(Refusal::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body"))),
+        (None, None) => {
+            return Err(refuse(Refusal::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body")));
+        }
     };
     if claims.device.as_ref().is_some_and(|allowed| *allowed != device) {
         return Err(refuse(Refusal::new(Code::Forbidden, "the token is for another device")));
@@ -165,7 +167,9 @@ impl<'a> Poster<'a> {
             ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Ping { reference } => Slot::Pong { reference },
-            ClientMessage::Hello(_) => Slot::Refused(Refusal::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream")),
+            ClientMessage::Hello(_) => {
+                Slot::Refused(Refusal::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream"))
+            }
         }
     }
 
@@ -191,9 +195,7 @@ impl<'a> Poster<'a> {
     fn tell(&self, message: ToOwner) -> Slot<'a> {
         match self.edge.edge.sessions.post(message) {
             Ok(()) => Slot::Done,
-            Err(_) => {
-                Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second"))
-            }
+            Err(_) => Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second")),
         }
     }
 

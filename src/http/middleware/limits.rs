@@ -94,7 +94,8 @@ impl Limits {
         };
         counter!(LIMITED_TOTAL, "limit" => "publishes").increment(1);
         let rate = self.bounds.publishes_per_second;
-        Err(Problem::new(Code::RateLimited, format!("the key {:?} is limited to {rate} publishes per second", caller.name)).retry_after(wait))
+        Err(Problem::new(Code::RateLimited, format!("the key {:?} is limited to {rate} publishes per second", caller.name))
+            .retry_after(wait))
     }
 }
 
@@ -120,7 +121,10 @@ impl Gate {
     pub fn enter(&self) -> Result<Permit, Problem> {
         Arc::clone(&self.free).try_acquire_owned().map(Permit).map_err(|_| {
             counter!(LIMITED_TOTAL, "limit" => self.name).increment(1);
-            Problem::new(Code::RateLimited, format!("the limit of {} concurrent {} is reached; hint: try again in a second", self.max, self.name))
+            Problem::new(
+                Code::RateLimited,
+                format!("the limit of {} concurrent {} is reached; hint: try again in a second", self.max, self.name),
+            )
         })
     }
 }

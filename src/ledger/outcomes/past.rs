@@ -41,7 +41,8 @@ impl Ledger {
         // Under rule version 1, outcomes have no answers and are not anonymized when a user is erased.
         let outcomes = if self.settings.version.hides_past_outcomes() { OutcomeLog::default() } else { self.outcomes.clone() };
         // From rule version 5, every reset has an outcome, so it need not be inferred from a missing record.
-        let remembered_since = if !self.settings.version.reset_always_reports_outcome() { self.now.before(carry) } else { LedgerTime(u64::MAX) };
+        let remembered_since =
+            if !self.settings.version.reset_always_reports_outcome() { self.now.before(carry) } else { LedgerTime(u64::MAX) };
         (PastView { timeline: Vec::new(), other_ids, remembered_since }, outcomes)
     }
 }

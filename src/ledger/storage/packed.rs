@@ -42,7 +42,9 @@ impl Packed {
         packed.put(&record.window.0.to_le_bytes());
         packed.put(&record.fingerprint.to_le_bytes());
         let state = STATES.iter().position(|state| *state == record.state).expect("invariant: a settled delivery has a settled state");
-        let reason = record.reason.map_or(0, |reason| 1 + Reason::ALL.iter().position(|known| *known == reason).expect("`Reason::ALL` lists every reason"));
+        let reason = record
+            .reason
+            .map_or(0, |reason| 1 + Reason::ALL.iter().position(|known| *known == reason).expect("`Reason::ALL` lists every reason"));
         let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
         let device = flag(record.scope == Scope::Device, DEVICE);
         let carried = flag(record.times.may_be_carried, MAY_BE_CARRIED);

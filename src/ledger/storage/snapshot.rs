@@ -213,7 +213,10 @@ impl fmt::Display for SnapshotError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             SnapshotError::Version { found, known } => {
-                write!(f, "snapshot format {found} is not supported (the newest supported format is {known}); hint: run the Engage version that wrote the snapshot")
+                write!(
+                    f,
+                    "snapshot format {found} is not supported (the newest supported format is {known}); hint: run the Engage version that wrote the snapshot"
+                )
             }
             SnapshotError::Damaged(what) => write!(f, "snapshot is corrupt: {what}"),
         }

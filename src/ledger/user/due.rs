@@ -70,7 +70,8 @@ impl User {
 
     fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
         let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
-        let had_no_turn = context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
+        let had_no_turn =
+            context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
         if (is_spaced || had_no_turn) && delivery.holders().is_empty() {
             return Reason::Spacing;
         }
@@ -92,7 +93,8 @@ impl User {
                 self.replay.get_mut(index).unseen_at = later;
                 continue;
             }
-            let may_not = context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
+            let may_not =
+                context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
             let may_yet = may_not && context.campaigns.is_paused(&delivery.content) || !self.is_still_meant(context, delivery);
             let is_unseen = !delivery.is_seen();
             if is_unseen && !may_not && !may_yet {
@@ -152,7 +154,9 @@ impl User {
     /// lease. The extension is at most the delivery's lifetime or the carry, whichever is shorter. A `ttl` is never
     /// extended.
     fn ends_at(&self, delivery: &Delivery, settings: &Settings) -> LedgerTime {
-        let may_go_on = settings.version.shown_delivery_outlives_window() && delivery.state >= State::Shown && delivery.expires_at == delivery.closes_at;
+        let may_go_on = settings.version.shown_delivery_outlives_window()
+            && delivery.state >= State::Shown
+            && delivery.expires_at == delivery.closes_at;
         if !may_go_on || mutant!(ClockTakesFromScreen) {
             return delivery.expires_at;
         }

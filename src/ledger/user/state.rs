@@ -92,8 +92,9 @@ impl User {
     pub fn is_packable(&self) -> bool {
         const RECORDS_MAX: usize = 64;
         let has_nothing_open = self.replay.is_empty() && self.spreads.is_empty() && self.devices.is_empty() && self.window.is_none();
-        let waits =
-            self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) || self.is_moving() || self.open_merges().next().is_some();
+        let waits = self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty())
+            || self.is_moving()
+            || self.open_merges().next().is_some();
         has_nothing_open && !waits && self.settled.len() <= RECORDS_MAX
     }
 
@@ -142,8 +143,8 @@ impl User {
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
     pub fn may_be_taking_in(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
-        let is_taking_in =
-            context.settings.version.publish_waits_for_merge() && self.takes_in_until(context.settings).is_some_and(|until| until > context.at);
+        let is_taking_in = context.settings.version.publish_waits_for_merge()
+            && self.takes_in_until(context.settings).is_some_and(|until| until > context.at);
         is_taking_in && self.known(context, engagement).is_none()
     }
 
@@ -178,8 +179,8 @@ impl User {
             None => {
                 // A session window opened under a longer `window_length` can outlast this delivery's record. Using its
                 // ID would allow the same key to be issued twice.
-                let outlives =
-                    context.settings.version.avoids_window_id_reuse() && session.closes_at > context.at.plus(context.settings.window_length);
+                let outlives = context.settings.version.avoids_window_id_reuse()
+                    && session.closes_at > context.at.plus(context.settings.window_length);
                 let id = if outlives || self.reset_in == Some(session.id) { context.next_window() } else { session.id };
                 Window::open(id, context.at, context.settings.window_length)
             }
@@ -482,7 +483,8 @@ impl User {
             if let Some(profile) = &mut self.profile {
                 profile.tags = None;
             }
-            self.evaluated_change = if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
+            self.evaluated_change =
+                if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
         }
         self.profile.take_if(|profile| profile.is_empty());
     }

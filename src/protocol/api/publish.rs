@@ -243,7 +243,8 @@ fn too_long(engagement: &Engagement, purpose: Purpose) -> Vec<Fault> {
     let ends_after = ttl.unwrap_or(window).min(window);
     if unseen_after.is_some_and(|unseen_after| unseen_after >= ends_after) {
         let ends_after = duration::format(ends_after);
-        let must = format!("would never fire, because the engagement ends after {ends_after}; hint: shorten it, or extend `window` and `ttl`");
+        let must =
+            format!("would never fire, because the engagement ends after {ends_after}; hint: shorten it, or extend `window` and `ttl`");
         faults.push(Fault { field: UNSEEN_AFTER.to_owned(), must });
     }
     faults
@@ -280,8 +281,7 @@ fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
         let must = format!("has {} bytes of JSON, but the limit is {PAYLOAD_MAX_BYTES}", text.len());
         return Err(BodyError::TooLarge { field: "payload".to_owned(), must });
     }
-    let meaning =
-        serde_json::from_str(text).map_err(|error| BodyError::bad("payload", format!("is not valid JSON: {error}")))?;
+    let meaning = serde_json::from_str(text).map_err(|error| BodyError::bad("payload", format!("is not valid JSON: {error}")))?;
     if !json::is_sound(text) {
         return Err(BodyError::bad("payload", format!("is nested too deeply; the limit is {} levels", json::DEPTH_MAX)));
     }

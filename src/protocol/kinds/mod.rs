@@ -102,7 +102,8 @@ pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let place = now.iter().enumerate().position(|(place, id)| has_moved(place, id))?;
     Some(Fault {
         field: format!("payload.questions[{place}]"),
-        must: "has moved, so users in progress may see a question twice or miss one; hint: PUT the questions in their original order".to_owned(),
+        must: "has moved, so users in progress may see a question twice or miss one; hint: PUT the questions in their original order"
+            .to_owned(),
     })
 }
 

@@ -101,7 +101,9 @@ impl<'a> PlacedObject<'a> {
                     }
                 }
             }
-            Some(_) => self.refuse(name, "must be a string, or an object with one string per language: {\"en\":\"…\",\"de\":\"…\"}", faults),
+            Some(_) => {
+                self.refuse(name, "must be a string, or an object with one string per language: {\"en\":\"…\",\"de\":\"…\"}", faults)
+            }
         }
     }
 
@@ -158,7 +160,11 @@ impl<'a> PlacedObject<'a> {
         if is_name(id) {
             return Some(id);
         }
-        self.refuse("id", "must start with a lower-case letter and have at most 32 characters from a-z, 0-9 and _, because it is the key for answers", faults);
+        self.refuse(
+            "id",
+            "must start with a lower-case letter and have at most 32 characters from a-z, 0-9 and _, because it is the key for answers",
+            faults,
+        );
         None
     }
 

@@ -119,7 +119,9 @@ fn read_rating<'a>(rating: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a
     }
     match look {
         Some("stars") if least == 0 => rating.refuse("look", "cannot be \"stars\" if the scale starts at 0", faults),
-        Some("faces") if least == 0 || most > 5 => rating.refuse("look", "can be \"faces\" only if the scale starts at 1 and ends at 5 or lower", faults),
+        Some("faces") if least == 0 || most > 5 => {
+            rating.refuse("look", "can be \"faces\" only if the scale starts at 1 and ends at 5 or lower", faults)
+        }
         _ => {}
     }
     rating.texts("low", Length::Label, faults);

@@ -61,6 +61,8 @@ impl Write for ChunkWriter {
             return Ok(());
         }
         let chunk = std::mem::replace(&mut self.next, Vec::with_capacity(CHUNK_BYTES));
-        self.chunks.blocking_send(Bytes::from(chunk)).map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the backup reader disconnected"))
+        self.chunks
+            .blocking_send(Bytes::from(chunk))
+            .map_err(|_| io::Error::new(io::ErrorKind::BrokenPipe, "the backup reader disconnected"))
     }
 }

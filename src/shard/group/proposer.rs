@@ -410,8 +410,7 @@ impl Proposer {
         }
         // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
         // upgrade.
-        let is_optional =
-            |command: &Command| matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. });
+        let is_optional = |command: &Command| matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. });
         let is_needed = |command: &Command| command.version() > version && !is_optional(command);
         self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| is_needed(&queued.command));
         self.is_upgrading.then_some(newest)

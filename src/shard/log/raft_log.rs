@@ -297,12 +297,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
         let removed = self.shared.tail().truncate(last_log_id);
         if !removed.is_empty() {
-            debug!(
-                shard = group_name(self.shared.shard),
-                from = removed.start,
-                to = removed.end,
-                "conflicting log entries truncated"
-            );
+            debug!(shard = group_name(self.shared.shard), from = removed.start, to = removed.end, "conflicting log entries truncated");
         }
         match &self.disk {
             Some(disk) if !removed.is_empty() => {

@@ -118,7 +118,9 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     }
     let snapshots = old.core.snapshots.clone();
     blocking(move || snapshots.remove()).await.map_err(failed)?;
-    Group::start(shard, StartState::Emptied(Emptied { vote: old.core.log.vote(), left_at }), common.clone()).await.map(|group| (group, true))
+    Group::start(shard, StartState::Emptied(Emptied { vote: old.core.log.vote(), left_at }), common.clone())
+        .await
+        .map(|group| (group, true))
 }
 
 /// Deletes the newest entries first, so that a crash leaves a shorter but valid log.

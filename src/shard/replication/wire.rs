@@ -201,7 +201,11 @@ mod tests {
         for position in HEAD_BYTES + 16..body.len() {
             let mut corrupted = body.to_vec();
             corrupted[position] ^= 1;
-            assert_eq!(SnapshotChunk::decode(&parse(&Bytes::from(corrupted)).unwrap().2).err(), Some(GroupRefusal::Damaged), "byte {position}");
+            assert_eq!(
+                SnapshotChunk::decode(&parse(&Bytes::from(corrupted)).unwrap().2).err(),
+                Some(GroupRefusal::Damaged),
+                "byte {position}"
+            );
         }
         assert_eq!(SnapshotChunk::decode(&body.slice(HEAD_BYTES..HEAD_BYTES + 9)).err(), Some(GroupRefusal::Unreadable));
     }

@@ -182,9 +182,10 @@ impl Transfer {
             warn!(shard = group_name(group), %error, "cannot read back a received snapshot");
             GroupRefusal::Stopped
         })?;
-        if let Some(reason) =
-            meta.map_or_else(|error| Some(error.to_string()), |meta| (meta != begin.meta).then(|| "metadata does not match the announcement".to_owned()))
-        {
+        if let Some(reason) = meta.map_or_else(
+            |error| Some(error.to_string()),
+            |meta| (meta != begin.meta).then(|| "metadata does not match the announcement".to_owned()),
+        ) {
             warn!(shard = group_name(group), reason, "received snapshot is damaged");
             return Err(GroupRefusal::Damaged);
         }

@@ -131,7 +131,9 @@ impl Content for LedgerCell {
     }
 
     fn replace(&self, state: DetachedState) -> io::Result<DetachedState> {
-        let DetachedState::Ledger(new) = state else { return Err(io::Error::other("expected a shard snapshot, found a metadata group snapshot")) };
+        let DetachedState::Ledger(new) = state else {
+            return Err(io::Error::other("expected a shard snapshot, found a metadata group snapshot"));
+        };
         let mut ledger = self.ledger();
         self.note(&new);
         Ok(DetachedState::Ledger(Box::new(mem::replace(&mut ledger, *new))))

@@ -82,7 +82,8 @@ async fn bootstrap_record_is_retried() {
         eventually("the write is attempted", async || std::fs::remove_file(&unfinished).is_ok()).await;
     }
     std::fs::remove_dir(&identity_path).unwrap();
-    eventually("bootstrap is recorded", async || std::fs::read_to_string(&identity_path).is_ok_and(|text| text.contains("\"member\""))).await;
+    eventually("bootstrap is recorded", async || std::fs::read_to_string(&identity_path).is_ok_and(|text| text.contains("\"member\"")))
+        .await;
     shards.stop().await;
 }
 
@@ -107,10 +108,8 @@ async fn shards_need_an_identity_to_start() {
 async fn missing_log_is_rejected_with_a_hint() {
     let folder = tempfile::tempdir().unwrap();
     let shards = start(config(Some(folder.path()))).await.unwrap();
-    eventually("bootstrap is recorded", async || {
-        std::fs::read_to_string(folder.path().join("node.json")).unwrap().contains("\"member\"")
-    })
-    .await;
+    eventually("bootstrap is recorded", async || std::fs::read_to_string(folder.path().join("node.json")).unwrap().contains("\"member\""))
+        .await;
     shards.stop().await;
     std::fs::remove_dir_all(folder.path().join("log")).unwrap();
     std::fs::remove_dir_all(folder.path().join("snapshots")).unwrap();

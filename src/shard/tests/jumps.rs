@@ -36,7 +36,8 @@ async fn leader_without_quorum_does_not_spin_after_a_clock_jump() {
     for node in cluster.nodes.iter().filter(|node| node.id != leader.id) {
         cluster.net.cut_off(node.id);
     }
-    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
+    let age_ms =
+        || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
     eventually("the leader's lease expires", async || age_ms() > 1_500).await;
     clocks.wall_at_start_ms += HOUR_MS;
     clock::simulate(Some(clocks));

@@ -53,7 +53,10 @@ impl Cluster {
     }
 
     async fn wait_until_applied(&self, words: &str) {
-        eventually("all nodes have applied the commands", async || self.nodes.iter().all(|node| *node.words.0.lock().unwrap() == words.as_bytes())).await;
+        eventually("all nodes have applied the commands", async || {
+            self.nodes.iter().all(|node| *node.words.0.lock().unwrap() == words.as_bytes())
+        })
+        .await;
     }
 }
 

@@ -42,7 +42,8 @@ async fn rejected_upgrade_is_retried_with_the_next_command() {
     let (is_cut, votes) = (Arc::new(AtomicBool::new(true)), [Kind::Vote as u8, Kind::PreVote as u8]);
     let cut = is_cut.clone();
     cluster.net.lose(move |body| cut.load(Ordering::SeqCst) || votes.contains(&body[3]));
-    let age_ms = || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
+    let age_ms =
+        || leader.shards.ownership().iter().find(|owned| owned.shard == SHARD).expect("no other node can be elected").quorum_age_ms;
     eventually("the leader's lease expires", async || age_ms() > 1_500).await;
     cluster.net.all_know(Version::NEWEST);
     assert_eq!(try_propose(&leader.shards, reset.clone()).await.err(), Some(ProposeError::Unavailable));

@@ -206,9 +206,9 @@ async fn an_edit_is_told_what_it_loses() {
     device.expect("caught_up").await;
     device.ack(&offer, 1).await;
     let warnings = put(&api, &id, &survey(["a", "b"])).await.ok(200)["warnings"].to_string();
-    assert!(warnings.contains("`engagement.payload.questions[0]` stood at another place"), "{warnings}");
+    assert!(warnings.contains("`engagement.payload.questions[0]` has moved"), "{warnings}");
     let warnings = put(&api, &id, &survey(["better", "b"])).await.ok(200)["warnings"].to_string();
-    assert!(warnings.contains("`engagement.payload.questions[0]` stands where `a` stood"), "{warnings}");
+    assert!(warnings.contains("`engagement.payload.questions[0]` replaces `a`"), "{warnings}");
 }
 
 /// People had a copy at once, which expired before it could be offered, or waited on when the campaign no longer did.
@@ -295,7 +295,7 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
 
 #[tokio::test]
 async fn every_recipe_of_the_manual_is_taken_as_it_stands() {
-    let manual = include_str!("../../../docs/campaigns.md");
+    let manual = include_str!("../../../docs/guides/campaigns.md");
     let recipes: Vec<(&str, &str)> =
         manual.split("```json ").skip(1).filter_map(|rest| rest.split("```").next()?.split_once('\n')).collect();
     assert!(recipes.len() >= 5, "{recipes:?}");

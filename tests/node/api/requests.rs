@@ -49,24 +49,24 @@ async fn a_parameter_that_a_call_does_not_have_changes_nothing_and_is_named() {
     let (api, user) = (Api::admin(common()), fresh("user"));
     let path = engagements(&user);
     let answer = api.post(&format!("{path}?_=17&fast=yes&dry_run=false"), &json!({"id": "x", "payload": 1})).await;
-    assert_eq!(answer.ok(201)["warnings"], json!(["there is no parameter `_`", "there is no parameter `fast`"]));
-    assert_eq!(answer.header("engage-warning"), "there is no parameter `_`, there is no parameter `fast`");
+    assert_eq!(answer.ok(201)["warnings"], json!(["unknown parameter `_`", "unknown parameter `fast`"]));
+    assert_eq!(answer.header("engage-warning"), "unknown parameter `_`, unknown parameter `fast`");
     // Beside what the ready-made views can't draw.
     let toast = json!({"id": "toast", "payload": {"kind": "toast"}});
     let both = api.post(&format!("{path}?_=17"), &toast).await;
-    assert_eq!(both.ok(201)["warnings"], json!(["there is no parameter `_`", "`payload.title` or `text` is needed"]));
+    assert_eq!(both.ok(201)["warnings"], json!(["unknown parameter `_`", "`payload.title` or `text` is required"]));
     let many = api.post("/v1/engagements", &json!({"users": [fresh("user")], "engagement": toast})).await.ok(200);
-    assert_eq!(many["warnings"], json!(["`engagement.payload.title` or `text` is needed"]));
+    assert_eq!(many["warnings"], json!(["`engagement.payload.title` or `text` is required"]));
     for late in
         [json!({"id": "late", "payload": 1, "ttl": "1m", "unseen_after": "2m"}), json!({"id": "later", "payload": 1, "unseen_after": "2d"})]
     {
         let warnings = api.post(&path, &late).await.ok(201)["warnings"].to_string();
-        assert!(warnings.contains("`unseen_after` would never be told"), "{warnings}");
+        assert!(warnings.contains("`unseen_after` would never fire"), "{warnings}");
     }
     let plain = api.get(&engagement(&user, "x")).await;
     assert!(plain.ok(200).get("warnings").is_none() && plain.header("engage-warning").is_empty(), "{plain:?}");
     let health = api.get("/healthz?probe=1").await;
-    assert_eq!((health.ok(200), health.header("engage-warning")), (json!({"status": "ok"}), "there is no parameter `probe`"));
+    assert_eq!((health.ok(200), health.header("engage-warning")), (json!({"status": "ok"}), "unknown parameter `probe`"));
     let document = api.get("/openapi.json?v=2").await;
     assert!(document.ok(200).get("warnings").is_none(), "a document is served as it is");
     // Where a misspelt one would read something else.

@@ -86,7 +86,7 @@ async fn a_webhook_that_has_ended_keeps_its_secret_when_that_of_the_cluster_chan
     wait::until("its secret is encrypted anew", told("under those that the cluster has now", 1)).await;
     std::fs::write(&file, new).expect("it can be written");
     node.hang_up();
-    wait::until("the old one is gone", told("read again, and in force", 2)).await;
+    wait::until("the old one is gone", told("files reloaded", 2)).await;
     let nothing = json!({});
     let (tried, _) = tokio::join!(api.post("/v1/webhooks/crm/test", &nothing), receiver.next());
     assert_eq!(tried.ok(200)["delivered"], true);

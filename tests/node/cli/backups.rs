@@ -54,7 +54,7 @@ async fn a_node_that_is_restored_from_a_backup_goes_on_where_the_old_one_was() {
     let summary: Value = serde_json::from_str(&made.stdout).expect("JSON on stdout");
     assert_eq!((&summary["users"], &summary["shards"]), (&json!(1), &json!(4)), "{summary}");
     let twice = back_up(&node, &file, ADMIN_KEY);
-    assert!(twice.code == 1 && twice.stderr.contains("replaces nothing"), "{}", twice.stderr);
+    assert!(twice.code == 1 && twice.stderr.contains("never overwrites a file"), "{}", twice.stderr);
     api.queue_plain(&user, "too late for it").await;
     node.kill();
 
@@ -112,7 +112,7 @@ async fn a_backup_takes_an_admin_and_leaves_nothing_behind_when_it_fails() {
     assert_eq!(std::fs::read_dir(folder.path()).expect("it can be listed").count(), 0);
     std::fs::write(&file, "no backup").expect("it can be written");
     let ran = restore(&file, &folder.path().join("data"));
-    assert!(ran.code == 1 && ran.stderr.contains("it is no backup"), "{}", ran.stderr);
+    assert!(ran.code == 1 && ran.stderr.contains("not a backup file"), "{}", ran.stderr);
 }
 
 #[tokio::test]

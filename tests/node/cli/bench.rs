@@ -71,7 +71,7 @@ fn one_disk_can_be_slower_and_is_told_apart() {
     // So slow that it leads no shard: told all the same.
     assert!(report["figures"]["offer_on_slow_disk_p50_ms"].is_number(), "{report}");
     let refused = bench(&["recover", "--slow-disk", "20ms"]);
-    assert!(refused.code == 1 && refused.stderr.contains("--slow-disk is for `deliver`"), "{}", refused.stderr);
+    assert!(refused.code == 1 && refused.stderr.contains("--slow-disk requires `deliver`"), "{}", refused.stderr);
 }
 
 #[test]
@@ -138,6 +138,6 @@ fn growth_is_a_series_of_runs() {
 fn a_load_on_another_machine_is_refused() {
     let ran = bench(&["deliver", "--url", "http://192.0.2.1:7400", "--key", "a-key-of-16-bytes"]);
     assert_eq!(ran.code, 1);
-    assert!(ran.stderr.contains("loads go to loopback only"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("benchmarks only use loopback addresses"), "{}", ran.stderr);
     assert_eq!(bench(&["sprint"]).code, 2);
 }

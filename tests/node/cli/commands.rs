@@ -34,8 +34,7 @@ async fn a_token_of_the_command_line_is_good_for_its_user() {
 #[test]
 fn a_token_that_no_node_would_take_is_not_given_out() {
     let (long_tag, long_id) = (format!("k={}", "x".repeat(2_000)), "u".repeat(129));
-    for (arguments, why) in [(&["--user", "ann", "--tag", &long_tag][..], "tags are longer than 1 KiB"), (&["--user", &long_id], "a user")]
-    {
+    for (arguments, why) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "a user")] {
         let ran = run(&[&["token"][..], arguments].concat(), &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
         assert!(ran.code == 1 && ran.stdout.is_empty() && ran.stderr.contains(why), "{}: {}{}", ran.code, ran.stdout, ran.stderr);
     }
@@ -103,7 +102,7 @@ fn a_publish_of_the_command_line_names_what_can_not_be_drawn() {
 fn a_key_may_bring_the_end_of_its_line_and_one_with_a_control_character_is_told_as_such() {
     against_common(&["campaign", "list"], &format!("{PUBLISH_KEY}\r\n")).succeeds();
     let ran = against_common(&["campaign", "list"], "planted\u{1b}key");
-    assert!(ran.code == 1 && ran.stderr.contains(r"control character in it, '\u{1b}'"), "{}: {}", ran.code, ran.stderr);
+    assert!(ran.code == 1 && ran.stderr.contains(r"contains the control character '\u{1b}'"), "{}: {}", ran.code, ran.stderr);
     assert!(!ran.stderr.contains("planted") && !ran.stderr.contains("is a node running"), "{}", ran.stderr);
 }
 
@@ -170,8 +169,8 @@ fn people_who_could_not_be_listed_are_told_by_the_exit_code_also_where_nobody_re
     against_common(&["campaign", "put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY).succeeds();
     // No user has such an id.
     let ran = run_unread(&["campaign", "add", &id, &ann, ".", "--url", &url], &[("ENGAGE_API_KEY", PUBLISH_KEY)]);
-    assert!(ran.code == 1 && ran.stderr.contains("1 could not be listed"), "{}: {}", ran.code, ran.stderr);
-    assert!(ran.stderr.contains("not listed: \".\": "), "it says who: {}", ran.stderr);
+    assert!(ran.code == 1 && ran.stderr.contains("1 could not be added"), "{}: {}", ran.code, ran.stderr);
+    assert!(ran.stderr.contains("cannot add \".\": "), "it says who: {}", ran.stderr);
 }
 
 #[test]

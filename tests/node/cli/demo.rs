@@ -153,7 +153,7 @@ async fn a_demo_answers_to_its_own_page_alone() {
 fn the_help_of_a_demo_says_what_it_is_and_that_it_needs_nothing() {
     let ran = run(&["demo", "--help"], &[]);
     ran.succeeds();
-    for word in ["three real nodes", "no configuration", "--port", "--no-open", "127.0.0.1"] {
+    for word in ["three-node cluster", "ignores configuration", "--port", "--no-open", "127.0.0.1"] {
         assert!(ran.stdout.contains(word), "{word}: {}", ran.stdout);
     }
 }

@@ -60,7 +60,7 @@ fn a_history_that_keeps_the_promises_is_called_kept() {
     let files = [write(folder.path(), "publisher", &publisher()), write(folder.path(), "client", &client()[..9])];
     let ran = check(&files, &[]);
     assert_eq!(ran.code, 0, "{}{}", ran.stdout, ran.stderr);
-    assert!(ran.stdout.contains("offer 1, publish 1") && ran.stderr.contains("every promise was kept"), "{}{}", ran.stdout, ran.stderr);
+    assert!(ran.stdout.contains("offer 1, publish 1") && ran.stderr.contains("no violations found"), "{}{}", ran.stdout, ran.stderr);
     let ran = check(&files, &["--json"]);
     let verdict: Value = serde_json::from_str(&ran.stdout).expect("one line of JSON");
     assert_eq!((ran.code, &verdict["kept"], &verdict["counts"]["hello"]), (0, &json!(true), &json!(2)));
@@ -73,7 +73,7 @@ fn a_broken_promise_is_shown_with_all_that_is_known_of_it() {
     let ran = check(&files, &[]);
     assert_eq!(ran.code, 1, "{}{}", ran.stdout, ran.stderr);
     assert!(
-        ran.stdout.contains("G1 at 0.190 s: u1/nps@w1 was offered to session 1000000002, whose hello came after its confirm"),
+        ran.stdout.contains("G1 at 0.190 s: u1/nps@w1 was offered to session 1000000002, whose hello came after the confirm"),
         "{}",
         ran.stdout
     );

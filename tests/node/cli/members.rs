@@ -23,7 +23,7 @@ fn a_join_says_what_it_needs_before_it_calls_anybody() {
     let ran = run(&["join", "127.0.0.1:1"], &environment);
     assert!(ran.code == 1 && ran.stderr.contains("cluster.secret is missing") && ran.stderr.contains("--secrets"), "{}", ran.stderr);
     let ran = run(&["join", "127.0.0.1:1", "--secrets", "/nowhere/secrets.toml"], &environment);
-    assert!(ran.code == 1 && ran.stderr.contains("there is no secrets file"), "{}", ran.stderr);
+    assert!(ran.code == 1 && ran.stderr.contains("secrets.toml does not exist"), "{}", ran.stderr);
     assert!(!data.exists(), "nothing was made");
     assert_eq!(run(&["join", "nowhere"], &environment).code, 2);
 }

@@ -39,8 +39,8 @@ fn people_are_listed_also_while_a_node_starts_again() {
     let listed = r#"{"results":[{"user":"ann","status":"listed"}]}"#.to_owned();
     let answers = vec![("503 Service Unavailable", problem(503, "unavailable")), ("200 OK", listed)];
     let ran = against(answers, &["campaign", "add", "nps", "ann"]);
-    assert!(ran.code == 0 && ran.stdout.starts_with("1 person listed"), "{}{}", ran.stdout, ran.stderr);
-    assert!(ran.stderr.contains("trying again"), "{}", ran.stderr);
+    assert!(ran.code == 0 && ran.stdout.starts_with("1 user added"), "{}{}", ran.stdout, ran.stderr);
+    assert!(ran.stderr.contains("retrying for up to"), "{}", ran.stderr);
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_long_list_that_ends_halfway_says_how_far_it_came() {
     let answers = vec![("200 OK", format!(r#"{{"results":[{listed}]}}"#)), ("409 Conflict", problem(409, "campaign_ended"))];
     let ran = against(answers, &["campaign", "add", "nps", "--file", file.to_str().expect("a path of UTF-8")]);
     assert_eq!(ran.code, 1, "{}", ran.stdout);
-    assert!(ran.stderr.contains("10000 of 10001 are listed so far") && ran.stderr.contains("campaign_ended"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("10000 of 10001 users added so far") && ran.stderr.contains("campaign_ended"), "{}", ran.stderr);
 }
 
 #[test]
@@ -61,5 +61,5 @@ fn an_address_that_leads_elsewhere_is_told_as_such() {
     let moved = "308 Permanent Redirect\r\nLocation: https://engage.example/v1/campaigns";
     let ran = against(vec![(moved, "<html>".to_owned())], &["campaign", "list"]);
     assert_eq!(ran.code, 1, "{}", ran.stdout);
-    assert!(ran.stderr.contains("leads to https://engage.example/") && ran.stderr.contains("--url"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("redirects to https://engage.example/") && ran.stderr.contains("--url"), "{}", ran.stderr);
 }

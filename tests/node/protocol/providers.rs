@@ -206,7 +206,7 @@ async fn a_node_starts_while_its_identity_provider_fails_and_takes_tokens_once_i
     let key = Key::new("k");
     let provider = Provider::new(Mood::Fails).await;
     let node = Node::start(provider.settings());
-    until("the failure is told", || ready((node.log().contains("can't be asked for")).then_some(()))).await;
+    until("the failure is told", || ready((node.log().contains("cannot fetch JWKS")).then_some(()))).await;
     provider.turns(Mood::Keys(vec![key.public()]));
     welcomed(&node, &key.sign(&claims(&json!({})))).await;
 }
@@ -217,8 +217,7 @@ async fn keys_are_asked_for_without_tls_on_a_machine_that_has_no_certificates() 
     let provider = Provider::new(Mood::Keys(vec![Key::new("k").public()])).await;
     let mut member = Member::new("n1", provider.settings(), Seat::on_loopback().with("SSL_CERT_FILE", "/dev/null"));
     member.start(&["serve"]);
-    until("the provider has answered", || ready(member.log().contains("tokens are checked with the keys of this address").then_some(())))
-        .await;
+    until("the provider has answered", || ready(member.log().contains("loaded token keys from JWKS endpoint").then_some(()))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -226,7 +225,7 @@ async fn the_log_names_the_address_of_keys_without_the_secrets_in_it() {
     let provider = Provider::new(Mood::Keys(vec![Key::new("k").public()])).await;
     let url = format!("{}?key=planted", provider.url.replace("http://", "http://user:planted@"));
     let node = Node::start(provider.settings().with("auth.jwks_url", &url));
-    until("the keys are told", || ready(node.log().contains("tokens are checked with the keys of this address").then_some(()))).await;
+    until("the keys are told", || ready(node.log().contains("loaded token keys from JWKS endpoint").then_some(()))).await;
     let log = node.log();
     assert!(log.contains(&provider.url) && !log.contains("planted"), "{log}");
 }
@@ -263,7 +262,7 @@ async fn secrets_in_files_are_read_again_and_a_bad_file_changes_nothing() {
     write("tokens", &format!("\u{feff}{new}\r\n{old}\r\n"));
     write("keys", "shop:0123456789abcdef-new:publish");
     node.hang_up();
-    until("both were read", || ready((node.log().matches("read again, and in force").count() >= 2).then_some(()))).await;
+    until("both were read", || ready((node.log().matches("files reloaded").count() >= 2).then_some(()))).await;
     for secret in [old, new] {
         welcomed(&node, &token(secret)).await;
     }
@@ -271,7 +270,7 @@ async fn secrets_in_files_are_read_again_and_a_bad_file_changes_nothing() {
 
     // Noticed by itself, too; what can't be used is told, and nothing is lost.
     write("keys", "no key at all");
-    until("the bad file is told", || ready((node.log().contains("the one before stays in force")).then_some(()))).await;
+    until("the bad file is told", || ready((node.log().contains("the previous value stays in use")).then_some(()))).await;
     assert!(node.log().contains("auth.api_keys_file = "), "it is told which file that is");
     assert_eq!(status("0123456789abcdef-new").await, 200);
     let told: BTreeMap<&str, bool> = ["0123456789abcdef", "secret of tokens"].map(|secret| (secret, node.log().contains(secret))).into();

@@ -120,7 +120,8 @@ async fn retrying_copy_is_logged_once_on_each_side() {
     let mut unheard = copy.links.unheard();
     tokio::time::timeout(SOON, unheard.wait_for(Option::is_some)).await.unwrap().unwrap();
     assert!(one.links.refused_count(LinkRefusal::RunsElsewhere) > 1);
-    for line in ["a second process claims to be this member", "peer rejected this node: another process with the same identity is already running"]
+    for line in
+        ["a second process claims to be this member", "peer rejected this node: another process with the same identity is already running"]
     {
         assert_eq!(log.count(line), 1, "{line}");
     }

@@ -73,7 +73,8 @@ fn finish_schemas(schemas: &mut Map<String, Value>) {
     schemas.insert("Item".to_owned(), item);
     // A campaign's engagement is a publish without the fields that the campaign determines.
     let mut of_campaign = schemas["Publish"].clone();
-    of_campaign["description"] = "The engagement delivered to each user of a campaign. `null` is the same as omitting a field, except for `payload`.".into();
+    of_campaign["description"] =
+        "The engagement delivered to each user of a campaign. `null` is the same as omitting a field, except for `payload`.".into();
     if let Some(properties) = of_campaign["properties"].as_object_mut() {
         properties.retain(|name, _| !["id", "mode", "scope", "revision"].contains(&name.as_str()));
         properties["not_before"]["description"] = "Used as the campaign's `starts_at`, unless `starts_at` is later.".into();

@@ -143,7 +143,11 @@ impl Modify for Keys {
                 add_problem(operation, "403", "`forbidden`: the origin is not allowed, or the token is for another device.");
             }
             if needs_key || is_client {
-                add_problem(operation, "400", "`bad_request` or `unknown_field`, with the offending `field`. Client routes can also return `bad_message`.");
+                add_problem(
+                    operation,
+                    "400",
+                    "`bad_request` or `unknown_field`, with the offending `field`. Client routes can also return `bad_message`.",
+                );
                 add_problem(
                     operation,
                     "503",

@@ -43,7 +43,10 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
     vec![
         ("Reason", one_of("Why a delivery ended without a user action.", &Reason::ALL)),
-        ("Targets", one_of("Whether a delivery is offered to one device at a time or to all connected devices.", &[Targets::Active, Targets::All])),
+        (
+            "Targets",
+            one_of("Whether a delivery is offered to one device at a time or to all connected devices.", &[Targets::Active, Targets::All]),
+        ),
         ("Mode", one_of("How a publish is delivered.", &["standard", "fire_and_forget"])),
         (
             "PublishStatus",
@@ -57,7 +60,10 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
         ("WaitsFor", one_of("Why a delivery is held back.", &["not_before", "snooze", "spacing", "group"])),
         (
             "CampaignState",
-            one_of("The state of a campaign.", &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended]),
+            one_of(
+                "The state of a campaign.",
+                &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended],
+            ),
         ),
         ("AudienceWord", one_of("A campaign audience that does not use tags.", &["everyone", "listed"])),
         (
