@@ -111,7 +111,7 @@ test("the page with everything on it", async (t) => {
     const levels = await it.page.locator("h1, h2, h3").evaluateAll((list) => list.map((element) => Number(element.tagName[1])));
     assert.equal(levels.filter((level) => level === 1).length, 1);
     levels.reduce((before, level) => (assert.ok(level <= before + 1, String(levels)), level), 0);
-    for (const device of ["phone", "laptop"]) assert.ok(await it.page.getByTitle(`The shop’s app on the ${device}`).isVisible());
+    for (const device of ["phone", "laptop"]) assert.ok(await it.page.getByTitle(`Shop app on the ${device}`).isVisible());
   });
 
   await t.test("no screen is too narrow", async () => {
@@ -131,7 +131,7 @@ test("in a small window what is published comes before one's eyes, and so does w
   for (const [at, [width, height]] of [[390, 844], [360, 640], [768, 1024]].entries()) {
     await it.page.setViewportSize({ width, height });
     await it.publish("tour");
-    await until(`what tour-${at + 1} waits for is seen at ${width} × ${height}`, () => areSeen(it, it.page.getByText(`tour-${at + 1} waits behind survey-1`)));
+    await until(`what tour-${at + 1} waits for is seen at ${width} × ${height}`, () => areSeen(it, it.page.getByText(`tour-${at + 1} is queued behind survey-1`)));
   }
 });
 
@@ -197,7 +197,7 @@ function cutOff() {
 
 test("what became of it has no empty place, however it ended", async () => {
   const it = await open();
-  await it.fill({ Kind: "Survey", Id: "late", "Time to live": "1s" });
+  await it.fill({ Kind: "Survey", ID: "late", "Time to live": "1s" });
   await it.ends("late", "expired");
   await it.publish("banner");
   await it.ends("banner-1", "completed phone");
@@ -242,7 +242,7 @@ test("what happens is said to those who listen", async () => {
   const it = await open();
   const said = (text) => until(`“${text}” is said`, async () => (await it.page.locator("#announcer").textContent()).includes(text));
   await it.button("laptop", "look").click();
-  await said("Ann looks at the laptop");
+  await said("Ann switched to the laptop");
   await it.button("phone", "network").click();
   await said("The phone is offline");
   await it.button("phone", "network").click();

@@ -61,7 +61,7 @@ test("somebody new goes down the list, every point ticks itself, and nothing is 
 
   await it.button("laptop", "look").click();
   await it.question("laptop", 2).waitFor();
-  await it.page.locator("#device-laptop").getByText("survey-1 goes on at step 2").waitFor();
+  await it.page.locator("#device-laptop").getByText("survey-1 resumes at step 2").waitFor();
   await until("one device shows it at a time", async () => (await it.question("phone", 2).count()) === 0);
   await done("4 of 9");
 
@@ -72,14 +72,14 @@ test("somebody new goes down the list, every point ticks itself, and nothing is 
 
   await it.button("laptop", "tab").click();
   await it.page.getByText("This tab was killed").waitFor();
-  assert.equal(await it.page.locator("#device-laptop .pill").textContent(), "tab is dead");
+  assert.equal(await it.page.locator("#device-laptop .pill").textContent(), "tab killed");
   await it.button("laptop", "tab").click();
   await it.question("laptop", 3).waitFor();
   await done("6 of 9");
 
   await it.button("laptop", "network").click();
   await it.page.locator("#device-laptop[data-connection='offline']").waitFor();
-  await it.page.locator("#device-laptop .device-note", { hasText: "It keeps what it held" }).waitFor();
+  await it.page.locator("#device-laptop .device-note", { hasText: "Its lease expires in" }).waitFor();
   await done("7 of 9");
   await it.button("phone", "look").click();
   await Promise.all([it.screen("phone").getByText("Thank you!").waitFor(), it.reply("phone", 3)]);
@@ -88,9 +88,9 @@ test("somebody new goes down the list, every point ticks itself, and nothing is 
 
   await it.page.locator("#bring-back").click();
   await done("8 of 9");
-  await it.page.getByRole("button", { name: "Publish it again" }).first().click();
+  await it.page.getByRole("button", { name: "Publish again" }).first().click();
   await done("all done");
-  assert.match((await it.answer()).text, /duplicate: it is completed/);
+  assert.match((await it.answer()).text, /duplicate: already completed/);
   await it.ends("survey-1", "completed phone");
   assert.equal(await it.offeredAgain(), 0);
   await mendCluster(it);
@@ -137,8 +137,8 @@ test("each kind is published with one click, and shown where the person looks", 
 test("what is for all devices is on both, and progress of one is seen on the other", async () => {
   const it = await open();
   const [phone, laptop] = [it.screen("phone"), it.screen("laptop")];
-  await it.page.getByText("Special ones").click();
-  await it.page.locator("#special").getByRole("button", { name: /On both at once/ }).click();
+  await it.page.getByText("More examples").click();
+  await it.page.locator("#special").getByRole("button", { name: /Both devices/ }).click();
   await it.question("phone", 1).waitFor();
   // It is there, too, as soon as somebody looks.
   await it.button("laptop", "look").click();
@@ -149,7 +149,7 @@ test("what is for all devices is on both, and progress of one is seen on the oth
   await it.button("laptop", "look").click();
   await Promise.all([phone.getByText("Done on your other device").waitFor(), it.reply("laptop", 2, 3)]);
 
-  await it.page.locator("#special").getByRole("button", { name: /One for each device/ }).click();
+  await it.page.locator("#special").getByRole("button", { name: /Once per device/ }).click();
   await laptop.getByRole("region", { name: "Free shipping this weekend" }).waitFor();
   await it.button("phone", "look").click();
   await phone.getByRole("region", { name: "Free shipping this weekend" }).waitFor();
@@ -159,9 +159,9 @@ test("what is for all devices is on both, and progress of one is seen on the oth
 test("the form says everything a publish can say, and what is wrong with it is shown", async () => {
   const it = await open();
   const phone = it.screen("phone");
-  await it.fill({ Kind: "Survey", Id: "my own", "Time to live": "4s", Priority: "7" });
+  await it.fill({ Kind: "Survey", ID: "my own", "Time to live": "4s", Priority: "7" });
   assert.deepEqual(await it.answer().then(({ code }) => code), "201");
-  await phone.getByText("Its time was up").waitFor();
+  await phone.getByText("This has expired").waitFor();
   await it.ends("my own", "expired");
 
   await it.fill({ Kind: "Tour", Snooze: "1s" });
@@ -185,17 +185,17 @@ test("one thing wants an answer at a time: the page says what waits, the most im
   await it.publish("survey");
   await it.question("phone", 1).waitFor();
   await it.publish("tour");
-  await it.page.locator("#device-phone").getByText("tour-1 waits behind survey-1").waitFor();
+  await it.page.locator("#device-phone").getByText("tour-1 is queued behind survey-1").waitFor();
   await it.publish("banner");
   await phone.getByRole("region", { name: "Free shipping this weekend" }).waitFor();
-  await it.fill({ Kind: "Survey", Id: "urgent", Priority: "50" });
-  await it.page.getByText("urgent waits behind survey-1").waitFor();
-  await Promise.all([phone.getByText("Withdrawn by its publisher").waitFor(), it.page.getByRole("button", { name: "Withdraw survey-1" }).click()]);
-  await it.page.getByText("tour-1 waits behind urgent").waitFor();
+  await it.fill({ Kind: "Survey", ID: "urgent", Priority: "50" });
+  await it.page.getByText("urgent is queued behind survey-1").waitFor();
+  await Promise.all([phone.getByText("Withdrawn by the publisher").waitFor(), it.page.getByRole("button", { name: "Withdraw survey-1" }).click()]);
+  await it.page.getByText("tour-1 is queued behind urgent").waitFor();
   await it.see("phone");
   await it.question("phone", 1).getByRole("button", { name: "Close" }).click();
   await phone.getByRole("heading", { name: "Find your roast" }).waitFor();
-  await until("nothing waits any more", async () => (await it.page.getByText("waits behind").count()) === 0);
+  await until("nothing waits any more", async () => (await it.page.getByText("is queued behind").count()) === 0);
 });
 
 test("a device that is offline keeps its answer, loses what it held after the lease, and is told how it ended", async () => {
@@ -206,8 +206,8 @@ test("a device that is offline keeps its answer, loses what it held after the le
   await it.page.locator("#device-phone[data-connection='offline']").waitFor();
   await it.reply("phone", 1);
   await it.question("phone", 2).waitFor();
-  await it.page.locator("#device-phone .device-note", { hasText: "1 without a confirm" }).waitFor();
-  await it.page.locator("#device-phone .pill", { hasText: /tries again in \d/ }).waitFor();
+  await it.page.locator("#device-phone .device-note", { hasText: "Unconfirmed acks: 1." }).waitFor();
+  await it.page.locator("#device-phone .pill", { hasText: /retrying in \d/ }).waitFor();
   await it.button("laptop", "look").click();
   await it.question("laptop", 1).waitFor();
   await Promise.all([it.screen("laptop").getByText("Thank you!").waitFor(), it.reply("laptop", 1, 2, 3)]);
@@ -239,12 +239,12 @@ test("without a majority nothing new is accepted, and the page says why", async 
     await it.page.getByRole("button", { name: `Kill ${node}` }).click();
     await it.page.locator(`#node-${node}[data-state="down"]`).waitFor();
   }
-  await it.page.locator("#cluster-note", { hasText: "No majority" }).waitFor();
+  await it.page.locator("#cluster-note", { hasText: "No quorum" }).waitFor();
   await it.publish("banner");
   assert.equal((await it.answer()).code, "503");
   await mendCluster(it);
   await it.connected("phone", "laptop");
-  await it.page.getByRole("button", { name: "Publish it again" }).first().click();
+  await it.page.getByRole("button", { name: "Publish again" }).first().click();
   await it.screen("phone").getByRole("region", { name: "Free shipping this weekend" }).waitFor();
 });
 
@@ -255,7 +255,7 @@ test("a new start forgets everything: what was published, what was cut, what was
   await it.button("laptop", "network").click();
   await it.page.locator("#device-laptop[data-connection='offline']").waitFor();
   await it.startOver();
-  await it.page.getByText("Nothing is published yet").waitFor();
+  await it.page.getByText("Nothing has been published yet").waitFor();
   assert.equal(await it.page.locator("#tries-count").textContent(), "0 of 9");
   await it.publish("survey");
   await it.question("phone", 1).waitFor();
@@ -267,15 +267,15 @@ test("a second page takes the devices over, and the first can take them back", a
   const second = new DemoPage(await context.newPage());
   await second.page.goto(demo.url);
   await second.connected("phone", "laptop");
-  await first.page.locator("#device-phone .pill", { hasText: "taken over by another page" }).waitFor();
+  await first.page.locator("#device-phone .pill", { hasText: "replaced by another page" }).waitFor();
   await first.button("phone", "tab").click();
   await first.connected("phone");
-  await second.page.locator("#device-phone .pill", { hasText: "taken over by another page" }).waitFor();
+  await second.page.locator("#device-phone .pill", { hasText: "replaced by another page" }).waitFor();
 });
 
 test("the messages of both wires can be read, word for word, and no token is among them", async () => {
   const it = await open();
-  await it.page.getByText("On the wire").click();
+  await it.page.getByText("Protocol log").click();
   await it.publish("banner");
   await it.page.locator('#log [data-type="confirm"]').first().waitFor();
   const text = await it.page.locator("#log").textContent();
@@ -287,9 +287,9 @@ test("the page is light or dark as the system is, and as the switch says after t
   const it = await open({ colorScheme: "dark" });
   const ground = () => it.page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const dark = await ground();
-  await it.page.getByRole("button", { name: "Light colours" }).click();
+  await it.page.getByRole("button", { name: "Use light theme" }).click();
   assert.notEqual(await ground(), dark);
-  await it.page.getByRole("button", { name: "Dark colours" }).waitFor();
+  await it.page.getByRole("button", { name: "Use dark theme" }).waitFor();
   await it.page.reload();
   assert.notEqual(await ground(), dark, "it is kept");
 });

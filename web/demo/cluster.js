@@ -5,7 +5,7 @@ import { api } from "./api.js";
 import { on, tell } from "./bus.js";
 import { by, h, icon, mark, say } from "./dom.js";
 
-const STATES = { up: "serves", starting: "is coming up", down: "is dead" };
+const STATES = { up: "up", starting: "starting", down: "down" };
 
 /** See above. */
 export class Cluster {
@@ -15,7 +15,7 @@ export class Cluster {
   #lost = null;
   #news = null;
   #killOwner = h("button", { type: "button", class: "button danger", id: "kill-owner", onclick: () => this.#kill(this.#state.owner) }, icon("bolt"), h("span", {}, "Kill the owner"));
-  #bringBack = h("button", { type: "button", class: "button", id: "bring-back", onclick: () => this.#start(this.#dead()[0]) }, icon("back"), h("span", {}, "Bring it back"));
+  #bringBack = h("button", { type: "button", class: "button", id: "bring-back", onclick: () => this.#start(this.#dead()[0]) }, icon("back"), h("span", {}, "Restart node"));
 
   constructor() {
     by("cluster-note").before(h("div", { class: "cluster-buttons" }, this.#killOwner, this.#bringBack));
@@ -30,8 +30,8 @@ export class Cluster {
     this.#killOwner.disabled = !state.owner;
     const [dead] = this.#dead();
     this.#bringBack.disabled = !dead;
-    say(this.#bringBack.lastChild, dead ? `Bring ${dead} back` : "Bring it back");
-    say(this.#killOwner.lastChild, state.owner ? `Kill the owner, ${state.owner}` : "Kill the owner");
+    say(this.#bringBack.lastChild, dead ? `Restart ${dead}` : "Restart node");
+    say(this.#killOwner.lastChild, state.owner ? `Kill the owner (${state.owner})` : "Kill the owner");
     this.#notice(before, state);
     say(by("cluster-note"), this.#note(state));
   }
@@ -49,8 +49,8 @@ export class Cluster {
     say(card.detail, node.state === "up" ? `pid ${node.pid}${node.leads === null ? "" : `, leads ${node.leads} of 6`}` : node.url.replace("http://", ""));
     card.owns.hidden = !owns;
     const isDead = node.state === "down";
-    say(card.button, isDead ? "Bring back" : "kill -9");
-    mark(card.button, "aria-label", isDead ? `Bring ${node.name} back` : `Kill ${node.name}`);
+    say(card.button, isDead ? "Restart" : "kill -9");
+    mark(card.button, "aria-label", isDead ? `Restart ${node.name}` : `Kill ${node.name}`);
   }
 
   #make(node) {
@@ -88,7 +88,7 @@ export class Cluster {
     if (name === this.#lost?.name) this.#lost = null;
     await api.node(name, "start");
     tell("started", { node: name });
-    announce(`${name} is coming back`);
+    announce(`${name} is restarting`);
   }
 
   /** Takes note of a new owner. */
@@ -96,20 +96,20 @@ export class Cluster {
     // What was asked before it died may still name it.
     if (this.#lost && state.owner && state.owner !== this.#lost.name) {
       const seconds = ((performance.now() - this.#lost.at) / 1000).toFixed(1);
-      this.#news = `${state.owner} took over, ${seconds} s after the crash. No answer was lost.`;
+      this.#news = `${state.owner} took over ${seconds} s after the crash. No confirmed answer was lost.`;
       this.#lost = null;
       tell("takenOver", { node: state.owner });
       announce(this.#news);
     } else if (before?.owner && state.owner && before.owner !== state.owner) {
-      this.#news = `${state.owner} owns Ann again: leadership went back to where it belongs.`;
+      this.#news = `${state.owner} now owns Ann: shard leadership was rebalanced.`;
     }
   }
 
   #note(state) {
     const dead = this.#dead();
-    if (dead.length >= 2) return "No majority: nothing new is accepted or offered until a node is back. That is the promise kept.";
-    if (!state.owner) return "The nodes elect a new owner…";
+    if (dead.length >= 2) return "No quorum: to prevent duplicates, nothing is accepted or offered until a node restarts.";
+    if (!state.owner) return "Electing a new owner…";
     if (this.#news) return this.#news;
-    return `${state.owner} owns Ann: it decides for her. The other two hold all it knows.`;
+    return `${state.owner} owns Ann’s deliveries. The other two nodes hold replicas.`;
   }
 }

@@ -23,7 +23,7 @@ const MISSES_MAX = 4;
 function drawTheme() {
   const isDark = theme() === "dark";
   by("theme").replaceChildren(icon(isDark ? "sun" : "moon"));
-  by("theme").setAttribute("aria-label", isDark ? "Light colours" : "Dark colours");
+  by("theme").setAttribute("aria-label", isDark ? "Use light theme" : "Use dark theme");
 }
 
 function watchPromise() {
@@ -32,7 +32,7 @@ function watchPromise() {
     judge.hear({ device, ...traffic });
     say(by("kept-count"), String(judge.broken.length));
     mark(by("kept"), "data-kept", judge.broken.length === 0 ? "yes" : "no");
-    by("kept").title = `${judge.offers} offers and ${judge.confirms} confirms seen on both wires`;
+    by("kept").title = `${judge.offers} offers and ${judge.confirms} confirms across both devices`;
     const last = judge.broken.at(-1);
     if (last) announce(`${last.id} was offered again on the ${last.device} ${last.why}`);
   });

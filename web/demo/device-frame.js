@@ -41,15 +41,15 @@ export class Device {
       "button",
       { type: "button", class: "asleep", onclick: look, hidden: true },
       icon("eye"),
-      h("b", {}, "Not looked at"),
-      h("span", {}, "Nothing is offered to a hidden device. Press to look at this one."),
+      h("b", {}, "Inactive"),
+      h("span", {}, "Hidden devices receive no offers. Click to switch to this device."),
     );
     this.element = h(
       "figure",
       { class: `device device-${name}`, id: `device-${name}`, "aria-label": NAMES[name] },
       h("figcaption", { class: "caption", id: `caption-${name}` }, h("span", { class: "device-name" }, icon(name), NAMES[name]), this.status),
       h("div", { class: "body" }, h("div", { class: "screen" }, bar(), h("div", { class: "view" }, this.tab, this.asleep)), this.tag),
-      h("div", { class: "device-buttons", role: "group", "aria-label": `What happens to the ${name}` }, Object.values(this.buttons)),
+      h("div", { class: "device-buttons", role: "group", "aria-label": `Controls for the ${name}` }, Object.values(this.buttons)),
       this.note,
     );
     setInterval(() => this.#draw(), DRAW_EVERY_MS);
@@ -66,7 +66,7 @@ export class Device {
     this.#client = { name: "connecting" };
     this.#holds.clear();
     const wishes = new URLSearchParams({ device: this.#name, visible: String(isLookedAt) });
-    this.#frame = h("iframe", { src: `/device.html?${wishes}`, title: `The shop’s app on the ${this.#name}` });
+    this.#frame = h("iframe", { src: `/device.html?${wishes}`, title: `Shop app on the ${this.#name}` });
     this.tab.replaceChildren(this.#frame);
     this.#draw();
   }
@@ -78,7 +78,7 @@ export class Device {
     this.#willLose = false;
     this.#pending = 0;
     this.#goes();
-    this.tab.replaceChildren(h("div", { class: "dead-tab" }, icon("kill"), h("b", {}, "This tab was killed"), h("span", {}, "Without a goodbye. What it had not heard confirmed is in its storage.")));
+    this.tab.replaceChildren(h("div", { class: "dead-tab" }, icon("kill"), h("b", {}, "This tab was killed"), h("span", {}, "It had no time to disconnect. Unconfirmed acks are saved in local storage.")));
     this.#draw();
   }
 
@@ -165,14 +165,14 @@ export class Device {
     this.asleep.hidden = !this.#frame || this.#isLookedAt;
     if (this.#frame) this.#frame.inert = !this.#isLookedAt;
     const { look, network, lose, tab } = this.buttons;
-    this.#label(look, this.#isLookedAt ? "Looked at" : "Look at it", "eye");
+    this.#label(look, this.#isLookedAt ? "Active" : "Activate", "eye");
     mark(look, "aria-pressed", String(this.#isLookedAt));
     this.#label(network, this.isCut ? "Go online" : "Go offline", this.isCut ? "online" : "offline");
     mark(network, "aria-pressed", String(this.isCut));
-    this.#label(lose, this.#willLose ? "Will be lost" : "Lose the ack", "lose");
+    this.#label(lose, this.#willLose ? "Will drop" : "Drop confirm", "lose");
     mark(lose, "aria-pressed", String(this.#willLose));
     lose.disabled = !isAlive || this.#willLose;
-    this.#label(tab, isAlive ? "Kill this tab" : "Open it again", isAlive ? "kill" : "back");
+    this.#label(tab, isAlive ? "Kill this tab" : "Reopen tab", isAlive ? "kill" : "back");
   }
 
   #label(button, text, symbol) {
@@ -191,18 +191,18 @@ export class Device {
 
   #statusText() {
     const { name, node, retryAt, reason, code } = this.#client;
-    const again = retryAt ? `, tries again in ${(Math.max(0, retryAt - Date.now()) / 1000).toFixed(1)} s` : "";
+    const again = retryAt ? `, retrying in ${(Math.max(0, retryAt - Date.now()) / 1000).toFixed(1)} s` : "";
     switch (this.#connection()) {
       case "dead":
-        return "tab is dead";
+        return "tab killed";
       case "offline":
         return `offline${name === "waiting" ? again : ""}`;
       case "open":
-        return `open, on ${node}`;
+        return `online via ${node}`;
       case "waiting":
         return `waiting${again}`;
       case "closed":
-        return code === "replaced" ? "taken over by another page" : `closed: ${reason}`;
+        return code === "replaced" ? "replaced by another page" : `closed: ${reason}`;
       default:
         return "connecting";
     }
@@ -215,15 +215,15 @@ export class Device {
     const resumed = held.find(({ isShown, resumedAt }) => isShown && resumedAt);
     const waiting = held.findLast(({ isShown, offeredAt }) => !isShown && performance.now() - offeredAt > WAITS_AFTER_MS);
     const before = waiting?.isAlone ? held.find(({ isShown, isAlone }) => isShown && isAlone)?.id : "the banner";
-    if (waiting && before) return `${waiting.id} waits behind ${before}`;
-    return resumed ? `${resumed.id} goes on at step ${resumed.resumedAt}` : "";
+    if (waiting && before) return `${waiting.id} is queued behind ${before}`;
+    return resumed ? `${resumed.id} resumes at step ${resumed.resumedAt}` : "";
   }
 
   #noteText() {
-    if (this.#willLose) return "The next confirm will be lost, and the line with it. Answer something.";
+    if (this.#willLose) return "Answer a question. Its confirm will be dropped and the connection cut.";
     const leftMs = this.#lostAt === null ? 0 : this.#leaseMs - (performance.now() - this.#lostAt);
-    if (this.#holds.size > 0 && leftMs > 0) return `It keeps what it held for ${(leftMs / 1000).toFixed(1)} s more: it may only be a tunnel.`;
-    if (this.#pending > 0 && this.#client.name !== "open") return `${this.#pending} without a confirm: goes out with the next hello.`;
+    if (this.#holds.size > 0 && leftMs > 0) return `Its lease expires in ${(leftMs / 1000).toFixed(1)} s unless it reconnects.`;
+    if (this.#pending > 0 && this.#client.name !== "open") return `Unconfirmed acks: ${this.#pending}. They are resent on reconnect.`;
     return "";
   }
 }

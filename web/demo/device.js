@@ -12,10 +12,10 @@ import { recallTheme, setTheme } from "./theme.js";
 
 /** Why something has left the screen. */
 const GONE = {
-  moved: "Goes on, on your other device",
+  moved: "Moved to your other device",
   done_elsewhere: "Done on your other device",
-  withdrawn: "Withdrawn by its publisher",
-  expired: "Its time was up",
+  withdrawn: "Withdrawn by the publisher",
+  expired: "This has expired",
 };
 
 const wishes = new URLSearchParams(location.search);
@@ -50,7 +50,7 @@ async function urls() {
 
 async function getToken() {
   const { status, body } = await api.token(device);
-  if (status !== 200) throw new Error("the demo gives no token");
+  if (status !== 200) throw new Error("the demo server did not return a token");
   return body.token;
 }
 

@@ -48,7 +48,7 @@ export class Devices {
     } else if (kind === "lost") {
       device.lost();
       tell("lost", { device: name });
-      announce(`A confirm for the ${name} was lost, and its line with it`);
+      announce(`A confirm for the ${name} was dropped and its connection was cut`);
     }
   }
 
@@ -60,7 +60,7 @@ export class Devices {
   #look(looked) {
     for (const [name, device] of this.#devices) device.look(name === looked);
     tell("looked", { device: looked });
-    announce(`Ann looks at the ${looked}`);
+    announce(`Ann switched to the ${looked}`);
   }
 
   async #toggleNetwork(name) {
@@ -81,7 +81,7 @@ export class Devices {
     device.kill();
     if (!wasCut) await api.wire(name, "mend");
     tell("tabKilled", { device: name });
-    announce(`The tab of the ${name} was killed`);
+    announce(`The tab on the ${name} was killed`);
   }
 
   #open(name) {

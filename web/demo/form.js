@@ -3,26 +3,26 @@
 import { h } from "./dom.js";
 import { KINDS } from "./kinds.js";
 
-const SCOPES = [["", "one for the person"], ["device", "one for each device"]];
-const TARGETS = [["", "the device looked at"], ["all", "all devices at once"]];
-const SETTLE = [["", "by the number of steps"], ["shown", "shown"], ["completed", "completed"]];
+const SCOPES = [["", "once per user"], ["device", "once per device"]];
+const TARGETS = [["", "active device"], ["all", "all devices"]];
+const SETTLE = [["", "based on step count"], ["shown", "shown"], ["completed", "completed"]];
 
 /** Fills a form. `publish` is called with kind, id and options. */
 export function optionsForm(form, { freeId, publish }) {
   const kind = select("Kind", "kind", Object.entries(KINDS).map(([value, { name }]) => [value, name]));
-  const id = text("Id", "id", { placeholder: "survey-1" });
+  const id = text("ID", "id", { placeholder: "survey-1" });
   const number = (label, name, attributes) => field(label, h("input", { name, type: "number", placeholder: "0", ...attributes }));
   form.append(
     kind,
     id,
     select("Scope", "scope", SCOPES),
     select("Targets", "targets", TARGETS),
-    text("Window", "window", { placeholder: "the session’s" }),
-    text("Time to live", "ttl", { placeholder: "as its window" }),
+    text("Window", "window", { placeholder: "session window" }),
+    text("Time to live", "ttl", { placeholder: "same as window" }),
     select("Settles when", "settle_on", SETTLE),
     text("Snooze", "snooze", { placeholder: "none" }),
     number("Priority", "priority", { min: -100, max: 100 }),
-    number("Most offers", "max_offers", { min: 0, placeholder: "no limit" }),
+    number("Max offers", "max_offers", { min: 0, placeholder: "no limit" }),
     h("button", { type: "submit", class: "button primary" }, "Publish"),
   );
   form.addEventListener("submit", (event) => {

@@ -46,8 +46,8 @@ export class Judge {
     const settled = this.#settled.get(this.#key(device, message));
     if (!settled) return;
     const helloAt = this.#hellos.get(device) ?? 0;
-    if (helloAt > settled.at) this.broken.push({ device, id: message.id, why: "on a connection that said hello after the confirm" });
-    else if (message.at > settled.ledgerAt) this.broken.push({ device, id: message.id, why: "at a later time than the confirm's" });
+    if (helloAt > settled.at) this.broken.push({ device, id: message.id, why: "on a connection opened after the confirm" });
+    else if (message.at > settled.ledgerAt) this.broken.push({ device, id: message.id, why: "with a timestamp later than the confirm" });
   }
 
   #key(device, { id, window }) {

@@ -14,7 +14,7 @@ export const KINDS = {
   },
   banner: {
     name: "Banner",
-    about: "once is enough",
+    about: "shown once",
     make: () => ({ settle_on: "shown", payload: BANNER }),
   },
   modal: {
@@ -29,7 +29,7 @@ export const KINDS = {
   },
   notice: {
     name: "Notice",
-    about: "now or never",
+    about: "online only",
     make: () => ({ mode: "fire_and_forget", payload: { text: "Your order is out for delivery" } }),
   },
 };
@@ -58,17 +58,17 @@ const TOUR = {
   stops: [
     { target: "#search", title: "Find your roast", text: "Search by taste: try “chocolate” or “bright”." },
     { target: "#star", title: "Keep favourites", text: "A star keeps a coffee at the top of your list." },
-    { target: "#first", title: "Freshly roasted", text: "Never older than a week when it leaves us." },
-    { target: "#bag", title: "Your bag", text: "It waits for you on every device." },
+    { target: "#first", title: "Freshly roasted", text: "Shipped within a week of roasting." },
+    { target: "#bag", title: "Your bag", text: "Your bag is saved across all your devices." },
   ],
 };
 
-const BANNER = { kind: "banner", title: "Free shipping this weekend", text: "On every bag, to every door." };
+const BANNER = { kind: "banner", title: "Free shipping this weekend", text: "On all orders, with no minimum." };
 
 const MODAL = {
   kind: "modal",
   title: "A new bag every month?",
-  text: "We roast it on Tuesday, and you have it on Friday. Pause whenever you like.",
+  text: "Roasted on Tuesday, delivered by Friday. Pause whenever you like.",
   buttons: [{ text: "Yes, please" }, { text: "Not now", does: "dismiss" }],
 };
 
@@ -76,12 +76,12 @@ const TOAST = { kind: "toast", title: "Huila is back", text: "Forty bags, roaste
 
 /** One click each: what the options are for, seen at work. `with` is laid over what the kind gives. */
 export const SPECIAL = [
-  { name: "On both at once", about: "Look at both: the first to finish wins, and the other sees how far it is.", kind: "survey", with: { targets: "all" } },
-  { name: "One for each device", about: "A delivery for the phone and one for the laptop.", kind: "banner", with: { scope: "device" } },
-  { name: "Gone in 20 s", about: "It expires, also while a device shows it.", kind: "survey", with: { ttl: "20s" } },
-  { name: "Once in a minute", about: "It has a window of its own. When that has closed, the same id is new again.", kind: "banner", with: { window: "1m" } },
-  { name: "Snooze 10 s", about: "Dismissed, it comes back after ten seconds.", kind: "tour", with: { snooze: "10s" } },
-  { name: "Jumps the queue", about: "With priority 50 it is the next to be shown.", kind: "survey", with: { priority: 50 } },
+  { name: "Both devices", about: "Offered to both devices, with progress kept in sync. The first to finish wins.", kind: "survey", with: { targets: "all" } },
+  { name: "Once per device", about: "The phone and the laptop each get their own delivery.", kind: "banner", with: { scope: "device" } },
+  { name: "Expires in 20 s", about: "Expires even while it is on screen.", kind: "survey", with: { ttl: "20s" } },
+  { name: "Once per minute", about: "Uses a one-minute window. After the window closes, the same ID can be delivered again.", kind: "banner", with: { window: "1m" } },
+  { name: "Snooze 10 s", about: "Reappears ten seconds after it is dismissed.", kind: "tour", with: { snooze: "10s" } },
+  { name: "High priority", about: "Has priority 50, so it is shown next.", kind: "survey", with: { priority: 50 } },
 ];
 
 /** Whether something wants a person's attention to itself: of that there is one at a time on a screen. A banner stands beside it. */

@@ -9,15 +9,15 @@ import { KINDS, SPECIAL, engagement } from "./kinds.js";
 const ANSWERS_MAX = 4;
 
 const STATES = {
-  queued: "it waits for a device",
-  offered: "a device was offered it",
-  shown: "it was shown",
-  in_progress: "somebody is at it",
-  completed: "it is completed",
-  dismissed: "it was dismissed",
-  expired: "it has expired",
-  withdrawn: "it was withdrawn",
-  dropped: "it was dropped",
+  queued: "already queued",
+  offered: "already offered",
+  shown: "already shown",
+  in_progress: "already in progress",
+  completed: "already completed",
+  dismissed: "already dismissed",
+  expired: "already expired",
+  withdrawn: "already withdrawn",
+  dropped: "already dropped",
 };
 
 /** See above. */
@@ -47,7 +47,7 @@ export class Publisher {
 
   async #publish(what) {
     this.#taken.add(what.id);
-    const again = h("button", { type: "button", class: "link", onclick: () => this.#publish(what) }, "Publish it again");
+    const again = h("button", { type: "button", class: "link", onclick: () => this.#publish(what) }, "Publish again");
     const text = h("span", {}, "…");
     const code = h("span", { class: "code" }, "201");
     const row = h("li", { class: "answer", "data-status": "asked" }, code, h("div", {}, h("b", {}, what.id), " ", text), again);
@@ -62,14 +62,14 @@ export class Publisher {
 }
 
 function sentence(status, body, node) {
-  if (status === 0) return "no answer: the demo has ended";
-  if (status >= 400) return `${body?.code ?? "refused"}: ${body?.detail ?? ""}`;
+  if (status === 0) return "no response: the demo has ended";
+  if (status >= 400) return `${body?.code ?? "rejected"}: ${body?.detail ?? ""}`;
   switch (body.status) {
     case "queued":
-      return `queued: committed by a majority, answered by ${node}`;
+      return `queued: committed by a quorum (via ${node})`;
     case "duplicate":
-      return `duplicate: ${STATES[body.state] ?? body.state}; nothing changes (${node})`;
+      return `duplicate: ${STATES[body.state] ?? body.state}, nothing changed (via ${node})`;
     default:
-      return body.devices === 1 ? `sent to 1 device, by ${node}` : `sent to ${body.devices} devices, by ${node}`;
+      return body.devices === 1 ? `sent to 1 device (via ${node})` : `sent to ${body.devices} devices (via ${node})`;
   }
 }

@@ -82,7 +82,7 @@ export class Timelines {
       h("b", {}, id),
       h("span", { class: "pill", "data-is": state }, reason && reason !== "publisher" ? `${word}: ${reason.replace("_", " ")}` : word),
       steps > 1 ? h("span", { class: "hint" }, `${step} of ${steps} steps`) : null,
-      scope === "device" ? h("span", { class: "hint" }, "for each device") : null,
+      scope === "device" ? h("span", { class: "hint" }, "per device") : null,
       card.withdraw,
     ];
     card.head.replaceChildren(...parts.filter((part) => part !== null));

@@ -17,7 +17,7 @@ export class TrafficLog {
     const time = new Date(at).toISOString().slice(11, 23);
     const { type, ...rest } = message;
     const arrow = direction === "out" ? "→" : "←";
-    const told = direction === "out" ? "sends" : "gets";
+    const told = direction === "out" ? "sends" : "receives";
     by("log").append(
       h(
         "li",

@@ -8,31 +8,31 @@ import { by, h, icon, mark, say } from "./dom.js";
 const TRIES = [
   {
     text: "Publish a survey",
-    why: "The phone is offered it at once: that is where Ann looks.",
+    why: "It appears immediately on the phone, Ann’s active device.",
     press: '.kind[data-kind="survey"]',
     watch: (tick) => on("published", ({ engagement, body }) => engagement.payload.kind === "survey" && body?.status === "queued" && tick()),
   },
   {
-    text: "Answer its first question",
-    why: "On the phone. It counts as soon as it is confirmed, a moment later.",
+    text: "Answer the first question",
+    why: "Use the phone. The cluster stores the answer and confirms it.",
     press: "#device-phone .body",
     watch: (tick) => on("traffic", ({ traffic: { message } }) => message.type === "confirm" && message.step >= 1 && message.steps > 1 && tick()),
   },
   {
     text: "Kill the owner",
-    why: "kill -9 of the node that decides for Ann. The phone keeps its connection, and its question.",
+    why: "Runs kill -9 on the node that owns Ann. The phone stays connected and keeps its question.",
     press: "#kill-owner",
     watch: (tick) => on("takenOver", tick),
   },
   {
-    text: "Go on on the laptop",
-    why: "Look at it: the survey moves, and begins at question two.",
+    text: "Continue on the laptop",
+    why: "Activate the laptop. The survey moves there and resumes at question two.",
     press: '#device-laptop [data-do="look"]',
     watch: (tick) => on("traffic", ({ device, traffic: { message } }) => device === "laptop" && message.type === "offer" && message.step > 1 && tick()),
   },
   {
-    text: "Lose an ack",
-    why: "Press it, then answer. The confirm is lost, the ack goes out again with the next hello, and nothing is shown twice.",
+    text: "Drop a confirm",
+    why: "Click “Drop confirm”, then answer. The client reconnects and resends its ack. Nothing is shown twice.",
     press: '#device-laptop [data-do="lose"]',
     watch: (tick) => {
       const lost = new Set();
@@ -41,8 +41,8 @@ const TRIES = [
     },
   },
   {
-    text: "Kill a tab, and open it again",
-    why: "It finds what it had, if it is back before its lease has run out.",
+    text: "Kill a tab and reopen it",
+    why: "The tab keeps the survey if it reconnects before its lease expires.",
     press: '#device-laptop [data-do="tab"]',
     watch: (tick) => {
       const killed = new Set();
@@ -52,13 +52,13 @@ const TRIES = [
   },
   {
     text: "Take the device offline",
-    why: "In the middle of something. Look at the other one: after the lease of 4 s it goes on there.",
+    why: "Go offline mid-survey and activate the other device. The survey moves when the 4 s lease expires.",
     press: '#device-laptop [data-do="network"]',
     watch: (tick) => on("cut", tick),
   },
   {
-    text: "Bring the node back",
-    why: "It has its disk: it catches up, and is one of three again.",
+    text: "Restart the node",
+    why: "The node recovers from disk, catches up and rejoins the cluster.",
     press: "#bring-back",
     watch: (tick) => {
       let back = null;
@@ -67,8 +67,8 @@ const TRIES = [
     },
   },
   {
-    text: "Publish the same again",
-    why: "Same id, same window: a duplicate, and nobody is asked twice.",
+    text: "Publish the survey again",
+    why: "The same ID in the same window is a duplicate, so Ann is not asked twice.",
     press: ".answer .link",
     watch: (tick) => on("published", ({ body }) => body?.status === "duplicate" && tick()),
   },

@@ -108,7 +108,7 @@ export class DemoPage {
 
   /** Which node a device is on. */
   async nodeOf(device) {
-    return (await this.page.locator(`#device-${device} .pill`).textContent()).match(/on (n\d)/)?.[1];
+    return (await this.page.locator(`#device-${device} .pill`).textContent()).match(/via (n\d)/)?.[1];
   }
 
   /** The node that owns the user. */
