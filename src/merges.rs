@@ -1,4 +1,7 @@
-//! Makes two ids one person, from any node: the two ledgers take one step after the other, and whoever owns the person finishes what a node that died left half done. It decides nothing.
+//! Merges two user IDs into one user, from any node.
+//!
+//! [`Merges`] passes each step between the two users' ledgers, which make the decisions. If a node fails partway, the
+//! owner of the target user finishes the merge. Start with [`Merges::merge`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,21 +16,21 @@ use crate::ledger::model::view::MergeView;
 use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 
-/// How often what was left half done is looked for.
+/// Interval between checks for unfinished merges.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Most ids that a person has gone by one after the other.
+/// Maximum length of a chain of merged IDs to follow.
 const IDS_MAX: usize = 16;
 
-/// Why two ids do not become one person.
+/// An error from merging or erasing users.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MergeError {
-    #[error("these are the same person already")]
+    #[error("both IDs already belong to the same user")]
     Same,
-    /// The old id was merged into this one before.
-    #[error("that id was merged into {0:?}")]
+    /// The old ID was already merged into the given user.
+    #[error("the ID was already merged into {0:?}")]
     Elsewhere(UserId),
     #[error(
-        "the person has had {MERGES_MAX} ids, as many as one may, or the ledger of a shard is full; hint: its bound is limits.ledger_bytes_per_shard"
+        "the user has reached the limit of {MERGES_MAX} IDs, or a shard's ledger is full; hint: check limits.ledger_bytes_per_shard"
     )]
     Full,
     #[error(transparent)]
@@ -36,23 +39,23 @@ pub enum MergeError {
     Read(#[from] ReadError),
 }
 
-/// The merges of the cluster.
+/// Coordinates user merges across shards.
 pub struct Merges {
     users: Arc<dyn Users>,
     read: Arc<dyn Read>,
 }
 
 impl Merges {
-    /// [`Merges::tend`] must run for what was left half done.
+    /// Creates the service. [`Merges::tend`] must run to finish interrupted merges.
     #[must_use]
     pub fn new(users: Arc<dyn Users>, read: Arc<dyn Read>) -> Arc<Merges> {
         Arc::new(Merges { users, read })
     }
 
-    /// Has a person take in another id; the id that the person goes by. Safe to repeat.
+    /// Merges `from` into `into` and returns the user's current ID. Idempotent.
     ///
     /// # Errors
-    /// [`MergeError`]. After [`MergeError::Call`] it may go on by itself.
+    /// [`MergeError`]. After [`MergeError::Call`], the merge may still complete in the background.
     pub async fn merge(&self, into: UserId, from: UserId) -> Result<UserId, MergeError> {
         let mut into = into;
         for _ in 0..IDS_MAX {
@@ -72,10 +75,10 @@ impl Merges {
         Err(MergeError::Same)
     }
 
-    /// Forgets a person, with all other ids that the person had.
+    /// Erases a user and all IDs merged into that user.
     ///
     /// # Errors
-    /// [`MergeError::Call`], [`MergeError::Read`]; it goes on by itself.
+    /// [`MergeError::Call`] or [`MergeError::Read`]. Once committed, the erasure continues in the background.
     pub async fn forget(&self, user: &UserId) -> Result<(), MergeError> {
         let shard = self.read.shard_of(user);
         let before = self.read.merges(shard).await?;
@@ -84,7 +87,7 @@ impl Merges {
         for merge in merges.iter().filter(|merge| merge.into == *user) {
             self.carry_on(merge).await.map_err(half_done)?;
         }
-        // Whoever carried one on may have ended it right behind that word, and with it all that was known of the old id.
+        // A concurrent task may have ended a merge just after the erasure, removing the last record of the old ID.
         for merge in before.iter().filter(|merge| merge.into == *user) {
             self.forget_astray(&merge.from, user).await.map_err(half_done)?;
         }
@@ -109,22 +112,22 @@ impl Merges {
                     },
                 },
                 MergeReply::Into(other) => {
-                    // By way of another id it may be the same person still.
+                    // The old ID may still resolve to the same user through another ID.
                     let is_one = self.is_one(&other, into).await?;
                     self.step(into, from, if is_one { MergeStep::End } else { MergeStep::GiveUp }).await?;
                     return if is_one { Ok(()) } else { Err(MergeError::Elsewhere(other)) };
                 }
-                // It takes in others itself. Of two that wait for each other, one must give up.
+                // The old ID is itself a merge target. If two merges wait for each other, one must abort.
                 MergeReply::Busy if from < into => {
                     self.step(into, from, MergeStep::GiveUp).await?;
                     return Err(CallError::Unavailable.into());
                 }
-                // Whoever asked is told so, and it must not go on by itself once there is room.
+                // Abort: the caller gets an error, so the merge must not resume when capacity frees up.
                 MergeReply::Full => {
                     self.step(into, from, MergeStep::GiveUp).await?;
                     return Err(MergeError::Full);
                 }
-                // It had given all, and was forgotten since.
+                // The old ID handed over everything and was then erased.
                 MergeReply::Unknown => return self.end(into, from).await,
                 _ => return Err(CallError::Unavailable.into()),
             }
@@ -133,20 +136,22 @@ impl Merges {
         self.end(into, from).await
     }
 
-    /// The person takes no more: somebody else has ended the merge, or the person was forgotten, and the old id too. Where that one leads here all the same, it may still have
-    /// what nobody else comes for: the merge begins once more, at this place, and finds nothing if all was taken.
+    /// Restarts a merge whose target rejected a part, because another task ended the merge or both IDs were erased.
+    ///
+    /// If the old ID still points to the target, it may hold data that nothing else will collect. Returns the position
+    /// to resume from, where nothing is left if everything was transferred.
     async fn begin_again(&self, into: &UserId, from: &UserId) -> Result<Option<u32>, MergeError> {
         if self.read.merged_into(from).await?.as_ref() != Some(into) {
             return Ok(None);
         }
         match self.step(into, from, MergeStep::Begin).await? {
             MergeReply::Taken(taken) => Ok(Some(taken)),
-            // The person is being forgotten, or goes by another id: who does that comes to the old id as well.
+            // The target is being erased or was merged into another ID. That operation also handles the old ID.
             _ => Ok(None),
         }
     }
 
-    /// Ends a merge. Where the person knows nothing of it, both ids were forgotten meanwhile.
+    /// Ends a merge. If the target has no record of it, both IDs were erased in the meantime.
     async fn end(&self, into: &UserId, from: &UserId) -> Result<(), MergeError> {
         match self.step(into, from, MergeStep::End).await? {
             MergeReply::Unknown => self.forget_astray(from, into).await,
@@ -154,9 +159,9 @@ impl Merges {
         }
     }
 
-    /// Forgets an id that was merged into somebody who was forgotten since, and knows nothing of it: it would lead to nobody for months.
+    /// Erases an ID whose target was erased and has no record of it. The ID would otherwise dangle for months.
     async fn forget_astray(&self, id: &UserId, into: &UserId) -> Result<(), MergeError> {
-        // What a person knows of other ids goes along to the next one.
+        // A target that was itself merged has passed its merged IDs to the next user.
         if self.read.merged_into(id).await?.as_ref() != Some(into) || self.read.merged_into(into).await?.is_some() {
             return Ok(());
         }
@@ -167,7 +172,7 @@ impl Merges {
         Ok(())
     }
 
-    /// Whether an id was merged into a person, by way of others or not.
+    /// Returns whether `id` was merged into `into`, directly or through other IDs.
     async fn is_one(&self, id: &UserId, into: &UserId) -> Result<bool, ReadError> {
         let mut id = id.clone();
         for _ in 0..IDS_MAX {
@@ -187,30 +192,30 @@ impl Merges {
         }
     }
 
-    /// Finishes what was left half done of the people whom this node owns, for as long as it is polled.
+    /// Finishes interrupted merges for the users that this node owns. Never returns.
     pub async fn tend(self: Arc<Self>) {
         let mut before = Vec::new();
-        // In a row; told of ever more seldom.
+        // Consecutive failures, logged at powers of two.
         let mut failures: u64 = 0;
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             let owned = self.read.status().into_iter().filter(|shard| shard.is_owner && shard.merging > 0);
             let mut open = Vec::new();
             for shard in owned.map(|shard| shard.shard).collect::<Vec<ShardId>>() {
-                // What can't be read or done now is at the next look.
+                // Failures are retried at the next check.
                 open.extend(self.read.merges(shard).await.unwrap_or_default());
             }
-            // Whoever began it has had its time.
+            // Resume only merges unchanged since the last check, to give the initiator time to finish.
             for merge in open.iter().filter(|merge| before.contains(*merge)) {
                 match self.carry_on(merge).await {
                     Ok(()) => {
                         failures = 0;
-                        info!("a merge of two ids is finished that somebody left half done");
+                        info!("interrupted merge completed");
                     }
                     Err(error) => {
                         failures += 1;
                         if failures.is_power_of_two() {
-                            warn!(%error, failures, "a merge of two ids can't be finished now; it is tried again each second");
+                            warn!(%error, failures, "failed to complete merge; retrying every second");
                         }
                     }
                 }
@@ -220,7 +225,8 @@ impl Merges {
     }
 }
 
-/// What a caller is told of an error behind the first step: the rest is done later, so nothing may say that nothing was done.
+/// Maps an error after the first step to `Unknown`. The merge completes later, so the error must not imply that nothing
+/// changed.
 fn half_done(error: MergeError) -> MergeError {
     match error {
         MergeError::Call(CallError::Unavailable | CallError::Overloaded) | MergeError::Read(_) => CallError::Unknown.into(),

@@ -1,5 +1,7 @@
-//! What people have answered to a campaign: one line a person, with the newest data. Each shard's outcomes are read twice, since a person's last word is not known before
-//! the end: first to find it, then to tell it. So little is kept in memory, however many people there are.
+//! Lists each user's latest answer to a campaign.
+//!
+//! Each shard's outcomes are read twice: first to find the latest answers, then to return them. This keeps only a small
+//! index of one shard in memory.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,38 +15,38 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind, Reason};
 use crate::ports::{Read, ReadError};
 
-/// Outcomes that are read at a time: as many as are packed together.
+/// Outcomes per read. Equals the segment size.
 const CHUNK: usize = 1_024;
-/// Answers that are told at a time.
+/// A page ends once it has at least this many answers.
 const PAGE: usize = 1_000;
 
-/// What one person has answered.
+/// A user's latest answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub user: UserId,
     pub step: u32,
-    /// How it went on, or ended.
+    /// The kind of the outcome that holds the answer.
     pub what: OutcomeKind,
     pub data: Option<Payload>,
     pub at: LedgerTime,
 }
 
-/// All answers, some at a time, shard by shard.
+/// Pages through a campaign's answers, shard by shard.
 pub struct Answers {
     read: Arc<dyn Read>,
     campaign: Arc<Campaign>,
     shard: u16,
-    /// In this shard, behind which outcome it goes on; and which outcomes hold somebody's last word, by who it is.
+    /// The sequence number to resume after in the current shard, and that shard's latest answers.
     place: Option<(u64, LatestAnswers)>,
 }
 
-/// Of each person who has answered, by a hash.
+/// Latest answers, keyed by a hash of the user ID.
 type LatestAnswers = HashMap<u128, LatestAnswer>;
 
-/// The outcome that holds somebody's last word.
+/// Identifies the outcome that holds a user's latest answer.
 struct LatestAnswer {
     sequence: u64,
-    /// Who is asked again has another one then.
+    /// Changes when the user is asked again.
     window: Option<WindowId>,
     has_data: bool,
 }
@@ -54,10 +56,10 @@ impl Answers {
         Answers { read, campaign, shard: 0, place: None }
     }
 
-    /// The next ones; none when that were all.
+    /// Returns the next page, or `None` at the end.
     ///
     /// # Errors
-    /// [`ReadError`]; it can be asked for again.
+    /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Answer>>, ReadError> {
         while self.shard < self.read.shard_count() {
             let (mut after, last) = match self.place.take() {
@@ -82,7 +84,7 @@ impl Answers {
         Ok(None)
     }
 
-    /// Where each person's last word stands in this shard, and behind which outcome to begin.
+    /// Scans the current shard. Returns its start position and each user's latest answer.
     async fn find_last(&self) -> Result<(u64, LatestAnswers), ReadError> {
         let start = self.read.outcomes_before_oldest(ShardId(self.shard)).await?;
         let (mut after, mut last) = (start, LatestAnswers::new());
@@ -94,7 +96,7 @@ impl Answers {
                 let word = LatestAnswer { sequence: *sequence, window: outcome.window, has_data: outcome.data.is_some() };
                 match last.get_mut(&key(outcome)) {
                     Some(known) if known.window == word.window && (has_answered || is_end) => *known = word,
-                    // Somebody who is asked again, and gives no data, has still given some before.
+                    // An answer without data does not replace data from an earlier window.
                     Some(known) if known.window != word.window && has_answered && (word.has_data || !known.has_data) => *known = word,
                     None if has_answered => drop(last.insert(key(outcome), word)),
                     _ => {}
@@ -105,13 +107,13 @@ impl Answers {
     }
 
     fn is_of_it(&self, outcome: &Outcome) -> bool {
-        // An earlier campaign, or a publish, may have had the id.
+        // An earlier campaign or a direct publish may have used the same ID.
         let is_of_it = outcome.id == *self.campaign.id() && !outcome.is_anonymous && outcome.at >= self.campaign.created_at;
-        // Of two copies one gave way when two ids became one person: what was said to the other one counts.
+        // When a merge discards one of two copies, only the answer to the surviving copy counts.
         is_of_it && outcome.reason != Some(Reason::Merged)
     }
 
-    /// The next outcomes, behind `after`; none when there are no more.
+    /// Reads the outcomes after `after` and advances it. Returns `None` at the end.
     async fn chunk(&self, after: &mut u64) -> Result<Option<Vec<(u64, Outcome)>>, ReadError> {
         loop {
             match self.read.outcomes(ShardId(self.shard), *after, CHUNK - (*after % CHUNK as u64) as usize).await? {
@@ -120,7 +122,7 @@ impl Answers {
                     *after = *last;
                     return Ok(Some(outcomes));
                 }
-                // The oldest have just gone: it goes on behind them.
+                // The oldest outcomes were just dropped, so skip them.
                 Err(CursorExpired { oldest }) => *after = oldest,
             }
         }

@@ -1,5 +1,8 @@
-//! Campaigns, from any node. The first shard decides on a change and has it committed; then the others are brought what came of it, and only then it is answered. Whoever owns the
-//! first shard looks after them: what a node that died left half done, it finishes; a campaign that has reached what it was to reach, it ends.
+//! Manages campaigns from any node.
+//!
+//! Shard 0 validates and commits each change. [`Campaigns::change`] then copies the result to the other shards before
+//! it returns. The owner of shard 0 runs [`Campaigns::tend`], which finishes interrupted changes and ends campaigns
+//! that have reached `stop_after`. [`Answers`] lists users' answers.
 
 mod answers;
 
@@ -24,32 +27,32 @@ use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
 use crate::ports::{Read, ReadError};
 
-/// The shard that decides.
+/// The authoritative shard for campaigns.
 const HOME: ShardId = ShardId(0);
-/// How often what goes on by itself is looked at.
+/// Interval between background checks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often the shards are compared though nothing changed.
+/// Interval for comparing shards when nothing has changed.
 const COMPARE_EVERY: Duration = Duration::from_secs(30);
 
-/// A call on a campaign failed.
+/// An error from a campaign operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CampaignError {
-    #[error("there is no campaign of that id")]
+    #[error("campaign not found")]
     NotFound,
     #[error(
-        "the campaign has ended; hint: a PUT with another `ends_at` or `stop_after` goes on with it, one after a DELETE makes a new one"
+        "the campaign has ended; hint: PUT it with a different `ends_at` or `stop_after` to resume it, or DELETE and then PUT it to create a new one"
     )]
     Ended,
-    /// People have it on their screens.
-    #[error("`{}` can't change while the campaign lives; hint: save its answers, take it back, and PUT it anew", field_of(*.0))]
+    /// The field cannot change because users may be viewing the engagement.
+    #[error("`{}` cannot change in an existing campaign; hint: export its answers, DELETE it, and PUT it again", field_of(*.0))]
     Fixed(Fixed),
     #[error(
-        "there are {} campaigns that have not ended, as many as may be; hint: take back one that nobody needs",
+        "the limit of {} active campaigns is reached; hint: delete an unused one",
         crate::ledger::campaign::registry::RUNNING_MAX
     )]
     Full,
-    /// A new one would end before it begins.
-    #[error("`ends_at` lies in the past")]
+    /// A new campaign would end before it starts.
+    #[error("`ends_at` is in the past")]
     Late,
     #[error(transparent)]
     Call(#[from] CallError),
@@ -57,7 +60,7 @@ pub enum CampaignError {
     Read(#[from] ReadError),
 }
 
-/// The name of what stays as it was.
+/// Returns the API name of an immutable field.
 #[must_use]
 pub fn field_of(fixed: Fixed) -> &'static str {
     match fixed {
@@ -67,38 +70,38 @@ pub fn field_of(fixed: Fixed) -> &'static str {
     }
 }
 
-/// Whether a change has made a campaign.
+/// Whether a change created the campaign or found an existing one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutOutcome {
     Made,
     There,
 }
 
-/// What the campaigns are made of.
+/// Dependencies of [`Campaigns`].
 pub struct CampaignsParts {
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
-    /// How long a campaign that was taken back can still be seen.
+    /// How long a withdrawn campaign remains visible.
     pub keep: Millis,
 }
 
-/// The campaigns of the cluster.
+/// Manages the cluster's campaigns.
 pub struct Campaigns {
     parts: CampaignsParts,
 }
 
 impl Campaigns {
-    /// Puts the parts together. [`Campaigns::tend`] must run for what goes on by itself.
+    /// Creates the service. [`Campaigns::tend`] must run for background work.
     #[must_use]
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
         Arc::new(Campaigns { parts })
     }
 
-    /// Changes a campaign, on all shards. Safe to repeat: what an earlier call left half done is finished by it.
+    /// Changes a campaign on all shards. Idempotent: a retry finishes an interrupted change.
     ///
     /// # Errors
-    /// [`CampaignError`]. After [`CampaignError::Call`] it may go on by itself.
+    /// [`CampaignError`]. After [`CampaignError::Call`], the change may still complete in the background.
     pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
         let applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change }).await?;
         let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
@@ -124,7 +127,7 @@ impl Campaigns {
         (1..self.parts.read.shard_count()).map(ShardId)
     }
 
-    /// Over all shards.
+    /// Sums a campaign's totals across all shards.
     async fn totals(&self, campaign: &Campaign) -> Result<Totals, ReadError> {
         let which = CampaignFilter::Brief(campaign.id().clone());
         let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &which));
@@ -132,7 +135,7 @@ impl Campaigns {
         Ok(views.fold(Totals::default(), |totals, view| totals.plus(&view.totals)))
     }
 
-    /// One campaign, with its payload.
+    /// Returns a campaign with its payload.
     ///
     /// # Errors
     /// [`CampaignError`].
@@ -142,7 +145,7 @@ impl Campaigns {
         Ok(CampaignView { totals: self.totals(&campaign).await?, campaign })
     }
 
-    /// All of them without their payloads, the newest first.
+    /// Returns all campaigns without payloads, newest first.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -151,7 +154,7 @@ impl Campaigns {
         Ok(together(try_join_all(shards).await?))
     }
 
-    /// Names a person for a campaign.
+    /// Adds a user to a campaign's list.
     ///
     /// # Errors
     /// [`CallError`].
@@ -162,13 +165,13 @@ impl Campaigns {
         }
     }
 
-    /// What people have answered, read from the outcomes.
+    /// Returns users' answers, read from the outcome logs.
     #[must_use]
     pub fn answers(&self, campaign: Arc<Campaign>) -> Answers {
         Answers::new(Arc::clone(&self.parts.read), campaign)
     }
 
-    /// Does what goes on by itself while this node owns the shard that decides, for as long as it is polled.
+    /// Runs background work while this node owns shard 0. Never returns.
     pub async fn tend(self: Arc<Self>) {
         let mut agreed = None;
         loop {
@@ -182,9 +185,9 @@ impl Campaigns {
         }
     }
 
-    /// Compares the shards where something may be to do. `agreed`: what all of them had when that was done last, and when.
+    /// Reconciles the shards if needed. `agreed` holds the last state that all shards shared, and when it was seen.
     async fn look(&self, agreed: &mut Option<(Ranks, Instant)>) {
-        // What can't be read or done now is at the next look.
+        // Failures are retried at the next check.
         let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
         let (ranks, now) = (ranks(&home), clock::monotonic());
         let is_agreed = agreed.as_ref().is_some_and(|(known, at)| *known == ranks && now.saturating_duration_since(*at) < COMPARE_EVERY);
@@ -194,7 +197,8 @@ impl Campaigns {
         }
         let shards: Vec<ShardId> = self.others().collect();
         let others = join_all(shards.iter().map(|shard| self.parts.read.campaigns(*shard, &CampaignFilter::All))).await;
-        // Read again, after the others: what they have and the first shard has not, it has forgotten. By the earlier read, a campaign made meanwhile would look forgotten, and be dropped.
+        // Read shard 0 again after the others. Campaigns missing from it are dropped, so using the earlier read would
+        // drop a campaign that was created in between.
         let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
         let (mut is_whole, mut all) = (true, vec![home.clone()]);
         for (shard, views) in shards.into_iter().zip(others) {
@@ -213,7 +217,7 @@ impl Campaigns {
         }
     }
 
-    /// Brings a shard what it lacks, and takes from it what the first one has forgotten. Whether nothing was to be done.
+    /// Makes a shard's campaigns match those of shard 0. Returns whether they already matched.
     async fn align(&self, shard: ShardId, home: &[CampaignView], views: &[CampaignView]) -> bool {
         let (wanted, known) = (ranks(home), ranks(views));
         let mut is_same = true;
@@ -221,8 +225,8 @@ impl Campaigns {
             is_same = false;
             let Ok(whole) = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await else { continue };
             for CampaignView { campaign, .. } in whole {
-                info!(campaign = id.as_str(), shard = shard.0, "a change of a campaign is finished that somebody left half done");
-                // What is not taken now is brought at the next look.
+                info!(campaign = id.as_str(), shard = shard.0, "completing interrupted campaign change");
+                // Failures are retried at the next check.
                 self.parts.users.call_shard(shard, Command::BringCampaign(campaign)).await.ok();
             }
         }
@@ -240,7 +244,7 @@ impl Campaigns {
             if is_reached {
                 let change = Change::Reached { number: campaign.number, revision: campaign.revision };
                 if let Err(error) = self.change(campaign.id(), change).await {
-                    warn!(campaign = campaign.id().as_str(), %error, "a campaign has reached what it was to reach, and can't be ended now; it is tried again");
+                    warn!(campaign = campaign.id().as_str(), %error, "failed to end campaign that reached stop_after; retrying");
                 }
             }
         }
@@ -253,30 +257,31 @@ impl Campaigns {
                 && ended_at.plus(self.parts.keep) <= at
             {
                 let command = Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };
-                // What is not taken now is dropped at the next look; the other shards follow.
+                // Failures are retried at the next check. The other shards follow through `align`.
                 self.parts.users.call_shard(HOME, command).await.ok();
             }
         }
     }
 }
 
-/// What a caller is told once the first shard has committed a change that another one could not be brought: that one gets it later, so nothing may say that nothing was done.
+/// Maps an error after shard 0 has committed to `Unknown`. The other shards get the change later, so the error must not
+/// imply that nothing changed.
 fn half_done(error: CallError) -> CallError {
     match error {
         CallError::Unavailable | CallError::Unknown | CallError::Overloaded => CallError::Unknown,
-        // That says what to do, and nothing of what was done.
+        // This error names the remedy and does not imply that nothing changed.
         CallError::TooNew => CallError::TooNew,
     }
 }
 
-/// Of each campaign its number and edition: which is the same where these are.
+/// Each campaign's number and edition. Two copies of a campaign are equal if both match.
 type Ranks = BTreeMap<EngagementId, (u64, u64)>;
 
 fn ranks(views: &[CampaignView]) -> Ranks {
     views.iter().map(|view| (view.campaign.id().clone(), (view.campaign.number, view.campaign.edition))).collect()
 }
 
-/// What the first shard has, with the totals of all; the newest first.
+/// Returns shard 0's campaigns with totals summed across all shards, newest first.
 fn together(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
     let mut shards = shards.into_iter();
     let mut all: BTreeMap<u64, CampaignView> = shards.next().into_iter().flatten().map(|view| (view.campaign.number, view)).collect();

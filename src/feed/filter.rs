@@ -1,26 +1,26 @@
-//! Which outcomes somebody wants.
+//! Outcome filters.
 
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind};
 
-/// What an outcome must be; an empty list asks for nothing.
+/// Conditions that an outcome must meet. An empty list matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Filter {
     pub ids: Vec<EngagementId>,
-    /// Their deliveries bear their ids.
+    /// Matched against the engagement ID, because a campaign's deliveries use the campaign's ID.
     pub campaigns: Vec<EngagementId>,
     pub users: Vec<UserId>,
     pub outcomes: Vec<OutcomeKind>,
 }
 
 impl Filter {
-    /// Whether every outcome will do.
+    /// Returns whether the filter matches every outcome.
     #[must_use]
     pub fn takes_all(&self) -> bool {
         self.ids.is_empty() && self.campaigns.is_empty() && self.users.is_empty() && self.outcomes.is_empty()
     }
 
-    /// Whether this one will.
+    /// Returns whether `outcome` matches.
     #[must_use]
     pub fn takes(&self, outcome: &Outcome) -> bool {
         let is_wanted = self.outcomes.is_empty() || self.outcomes.contains(&outcome.what);

@@ -1,5 +1,7 @@
-//! What became of deliveries, for those who read it: the logs of all shards as one feed, from a cursor on, and readers whose places the cluster keeps. The API and
-//! the webhooks read from here.
+//! The outcome feed, used by the HTTP API and by webhooks.
+//!
+//! Start with [`pages::Feed`], which merges the outcome logs of all shards from a cursor. [`filter::Filter`] selects
+//! outcomes, and [`readers`] stores the positions of named readers in the cluster.
 
 pub mod filter;
 pub mod pages;

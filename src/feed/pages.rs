@@ -1,5 +1,6 @@
-//! The feed, a page at a time: reads the logs of all shards on from a cursor and merges them by time. One user is on one shard, so the order per user is kept;
-//! across shards it is as good as their leaders' clocks.
+//! Reads the outcome logs of all shards from a cursor and merges them by time, one page at a time.
+//!
+//! Each user is on one shard, so order is preserved per user. Order across shards depends on the leaders' clocks.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,57 +15,57 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
 
-/// The pause after news, before a feed is read on: outcomes come in bursts, and each read asks every shard.
+/// Delay between a notification and the next read. Outcomes arrive in bursts, and each read queries every shard.
 pub const GATHER: Duration = Duration::from_millis(20);
-/// Outcomes that are read from a shard at once: as many as it packs together.
+/// Outcomes per shard read. Equals the segment size.
 const CHUNK: usize = 1_024;
-/// Outcomes that one page looks through for those that are wanted.
+/// Maximum outcomes scanned for one page.
 const LOOKED_AT_MAX: usize = 100_000;
-/// How often a feed without a cursor starts anew when the oldest outcomes go while it reads.
+/// Maximum attempts for a feed without a cursor when the oldest outcomes are dropped during a read.
 const STARTS_MAX: u32 = 5;
 
-/// Where one reader is.
+/// A read position in the outcome feed.
 pub struct Feed {
     read: Arc<dyn Read>,
-    /// For each shard, the sequence number after which it is read on.
+    /// The sequence number after which reading resumes, per shard.
     positions: Vec<u64>,
-    /// The shard of the outcome read last; the cursor bears its name.
+    /// The shard of the last outcome read, which is included in the cursor.
     last: ShardId,
-    /// Nothing was promised yet: it was opened without a cursor, and nothing was read. Then it may still move to what is the oldest now.
+    /// Whether the feed was opened without a cursor and has read nothing, so it may skip dropped outcomes.
     is_fresh: bool,
-    /// What comes behind it is not read; none: there is no end.
+    /// The position at which reading stops, if any.
     end: Option<Cursor>,
 }
 
-/// Some outcomes in their order, each with the cursor behind it.
+/// Outcomes in order, each with the cursor that follows it.
 #[derive(Debug, Default)]
 pub struct Page {
     pub outcomes: Vec<(Cursor, Outcome)>,
-    /// There may be more to read at once.
+    /// Whether more outcomes may be available immediately.
     pub has_more: bool,
 }
 
-/// A page can't be read.
+/// An error from reading the feed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FeedError {
-    /// No leader or no majority: safe to try again.
+    /// No leader or no quorum. Safe to retry.
     #[error(transparent)]
     Read(#[from] ReadError),
     #[error(transparent)]
     Expired(Box<Expired>),
 }
 
-/// Outcomes after a cursor are gone.
+/// Outcomes after a cursor are no longer retained.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("outcomes after this cursor are no longer kept; hint: read on after `oldest`, or without `after`")]
+#[error("outcomes after this cursor are no longer retained; hint: resume from `oldest`, or omit `after`")]
 pub struct Expired {
-    /// The cursor to go on from.
+    /// The cursor to resume from.
     pub oldest: Cursor,
-    /// How many outcomes are lost between the two; none when the cursor is of a log that is gone itself, as after a restore, or of another cluster.
+    /// Number of outcomes lost. `None` if the cursor is from another cluster or a replaced log, as after a restore.
     pub gone: Option<u64>,
 }
 
-/// The state of every shard's log, in their order.
+/// Returns the state of each shard's outcome log, in shard order.
 ///
 /// # Errors
 /// [`ReadError`].
@@ -73,18 +74,19 @@ pub async fn states(read: &dyn Read) -> Result<Vec<FeedState>, ReadError> {
 }
 
 impl Feed {
-    /// Opens the feed behind a cursor.
+    /// Opens the feed after a cursor.
     ///
     /// # Errors
-    /// [`FeedError`]; it has expired where it is none of this cluster.
+    /// [`FeedError`]. A cursor from another cluster is reported as expired.
     pub async fn after(read: Arc<dyn Read>, cursor: &Cursor) -> Result<Feed, FeedError> {
         if cursor.positions().len() != usize::from(read.shard_count()) {
             return Err(expired(read.as_ref(), cursor.positions()).await?);
         }
         let mut positions = cursor.positions().to_vec();
         let mut known = are_known(read.as_ref(), &positions).await?;
-        // Position 0 is the start of a shard that 1f145af created, and f9d87e2 renumbers such a shard while it is empty.
-        // Any cluster could have issued a 0, so another position must show that the cursor belongs to this cluster.
+        // Position 0 is the start of a shard created under rule version 1, and rule version 6 renumbers such a shard
+        // while it is empty. Any cluster could have issued a 0, so another position must show that the cursor belongs
+        // to this cluster.
         let has_unknown_start = positions.iter().zip(&known).any(|(position, is_known)| *position == 0 && !is_known);
         let is_of_this_cluster = positions.iter().zip(&known).any(|(position, is_known)| *position > 0 && *is_known);
         if has_unknown_start && is_of_this_cluster {
@@ -99,7 +101,7 @@ impl Feed {
         Ok(Feed { positions, last: cursor.shard(), is_fresh: false, end: None, read })
     }
 
-    /// Opens it at the oldest outcomes kept.
+    /// Opens the feed at the oldest retained outcomes.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -108,7 +110,7 @@ impl Feed {
         Ok(Feed { read, positions, last: ShardId(0), is_fresh: true, end: None })
     }
 
-    /// Opens it behind the newest outcomes.
+    /// Opens the feed after the newest outcomes.
     ///
     /// # Errors
     /// [`ReadError`].
@@ -117,7 +119,7 @@ impl Feed {
         Ok(Feed { read, positions, last: ShardId(0), is_fresh: false, end: None })
     }
 
-    /// Opens it where a reader said last that it was; where nothing is known of it, at the oldest kept.
+    /// Opens the feed at a reader's stored position, or at the oldest retained outcomes if it has none.
     ///
     /// # Errors
     /// [`FeedError`].
@@ -132,32 +134,33 @@ impl Feed {
         Ok(Feed { read, positions, last: ShardId(0), is_fresh, end: None })
     }
 
-    /// Where to go on from.
+    /// Returns the cursor to resume from.
     #[must_use]
     pub fn cursor(&self) -> Cursor {
         Cursor::new(self.last, self.positions.clone())
     }
 
-    /// Goes back to a cursor of a page that it gave.
+    /// Rewinds to a cursor from a page that this feed returned.
     pub fn go_back_to(&mut self, cursor: &Cursor) {
         (self.last, self.positions) = (cursor.shard(), cursor.positions().to_vec());
     }
 
-    /// Ends it at a cursor of this cluster: what comes behind that is not read.
+    /// Stops reading at `end`, which must be a cursor from this cluster.
     pub fn end_at(&mut self, end: Cursor) {
         self.end = Some(end);
     }
 
-    /// Whether it has an end, and everything up to there was read.
+    /// Returns whether the feed has reached the cursor set by [`Feed::end_at`].
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.end.as_ref().is_some_and(|end| self.positions.iter().zip(end.positions()).all(|(position, end)| position >= end))
     }
 
-    /// The next outcomes that are wanted, at most `limit`. It may be none although there is more: then so many were passed over.
+    /// Returns up to `limit` matching outcomes. If the scan limit is reached, the page may be empty although more
+    /// outcomes follow.
     ///
     /// # Errors
-    /// [`FeedError`]; the feed stays where it was.
+    /// [`FeedError`]. The position does not change.
     pub async fn page(&mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
         for _ in 1..STARTS_MAX {
             match self.merge(limit, filter).await {
@@ -182,8 +185,8 @@ impl Feed {
         for _ in 0..LOOKED_AT_MAX {
             let ready = lanes.iter().enumerate().filter_map(|(index, lane)| lane.waiting.front().map(|(_, outcome)| (outcome.at, index)));
             let Some((_, index)) = ready.min().filter(|_| outcomes.len() < limit) else { break };
-            let shard = ShardId(u16::try_from(index).expect("shards are counted in 16 bits"));
-            let (sequence, outcome) = lanes[index].waiting.pop_front().expect("the lane has one ready");
+            let shard = ShardId(u16::try_from(index).expect("shard IDs fit in 16 bits"));
+            let (sequence, outcome) = lanes[index].waiting.pop_front().expect("the selected lane is not empty");
             positions[index] = sequence;
             last = Some(shard);
             if filter.takes(&outcome) {
@@ -198,7 +201,7 @@ impl Feed {
         Ok(Page { outcomes, has_more: lanes.iter().any(|lane| !lane.waiting.is_empty()) })
     }
 
-    /// Says of what is gone how much it is.
+    /// Converts a lane error to a [`FeedError`], counting the lost outcomes if the cursor expired.
     async fn whole<T>(&self, read: Result<T, LaneError>) -> Result<T, FeedError> {
         match read {
             Ok(read) => Ok(read),
@@ -216,7 +219,7 @@ async fn expired(read: &dyn Read, positions: &[u64]) -> Result<FeedError, ReadEr
     });
     // A cluster with another number of shards has other logs.
     let gone: Option<u64> = if positions.len() == states.len() { gone.sum() } else { None };
-    // Where it has lost nothing, it stays: sent back there, it might never get ahead of what is dropped elsewhere.
+    // Keep the position in shards that lost nothing. A rewound reader might never outpace drops in other shards.
     let kept = if gone.is_some() { positions } else { &[] };
     let kept = kept.iter().copied().chain(std::iter::repeat(0));
     let oldest = states.iter().zip(kept).map(|(state, position)| state.before_oldest.max(position)).collect();
@@ -234,14 +237,14 @@ impl From<ReadError> for LaneError {
     }
 }
 
-/// What one shard has ready.
+/// Outcomes buffered from one shard.
 struct Lane {
-    /// The sequence number of the last that was fetched.
+    /// The sequence number of the last outcome fetched.
     fetched: u64,
-    /// The sequence number of the last that is to be.
+    /// The last sequence number to fetch.
     end: u64,
     waiting: VecDeque<(u64, Outcome)>,
-    /// The shard had no more when it was asked last.
+    /// Whether the last fetch reached the end.
     is_drained: bool,
 }
 
@@ -252,12 +255,12 @@ impl Lane {
         Ok(lane)
     }
 
-    /// Fetches more when nothing waits: the merge must see the next outcome of every shard that has one.
+    /// Refills an empty buffer. The merge must see the next outcome of every shard that has one.
     async fn refill(&mut self, read: &dyn Read, shard: ShardId, chunk: usize) -> Result<(), LaneError> {
         if self.is_drained || !self.waiting.is_empty() {
             return Ok(());
         }
-        // Whole packs, so that none is unpacked twice.
+        // Align reads with segments, so that none is decoded twice.
         let count = if chunk == CHUNK { CHUNK - (self.fetched % CHUNK as u64) as usize } else { chunk };
         let count = usize::try_from(self.end.saturating_sub(self.fetched)).map_or(count, |left| left.min(count));
         if count == 0 {
@@ -278,11 +281,13 @@ async fn are_known(read: &dyn Read, positions: &[u64]) -> Result<Vec<bool>, Read
     join_all(shards.map(|(shard, position)| is_known(read, shard, *position))).await.into_iter().collect()
 }
 
-/// Whether a position lies where the shard's log has been: the outcome at it is kept, or was the last one dropped. Any other comes from a log that is gone (a node that keeps its
-/// ledger in memory, restarted; or a cluster before it was restored from a backup): reading on from it would leave out what came since.
+/// Returns whether a position belongs to the shard's log: its outcome is retained or was the last one dropped.
+///
+/// Other positions may come from a log that was lost when an in-memory node restarted or a backup was restored.
+/// Resuming from them would skip newer outcomes.
 async fn is_known(read: &dyn Read, shard: ShardId, position: u64) -> Result<bool, ReadError> {
     Ok(match read.outcomes(shard, position.saturating_sub(1), 1).await? {
-        // 0 is the start of a log of which all is kept.
+        // Position 0 is the start of a log that has dropped nothing.
         Ok(outcomes) => position == 0 || !outcomes.is_empty(),
         Err(CursorExpired { oldest }) => oldest == position,
     })

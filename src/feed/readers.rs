@@ -1,4 +1,4 @@
-//! Named readers: each shard's ledger keeps how far one has read there, and keeps for it what it has not read.
+//! Named readers. Each shard's ledger stores a reader's position and retains its unread outcomes.
 
 use std::collections::BTreeMap;
 
@@ -14,30 +14,30 @@ use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
 
-/// Of what the outcomes may take, the part that one reader holds when it is about to lose something.
+/// A reader is at risk when its unread outcomes use this percentage of a shard's outcome size limit.
 const AT_RISK_PERCENT: u64 = 80;
 
-/// A place could not be kept.
+/// An error from storing a reader's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoteError {
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(
-        "there are {} readers and webhooks, as many as may be; hint: end one that nobody needs",
+        "the limit of {} readers and webhooks is reached; hint: delete an unused one",
         crate::ledger::outcomes::readers::READERS_MAX
     )]
     Full,
 }
 
-/// Has all shards note how far a reader has read.
+/// Stores a reader's position on all shards.
 ///
 /// # Errors
-/// [`NoteError`]. Some shards may have noted it: said again, it changes nothing.
+/// [`NoteError`]. Some shards may have stored the position. The call is idempotent.
 pub async fn note(users: &dyn Users, name: &ReaderName, cursor: &Cursor) -> Result<(), NoteError> {
     change(users, name, (0..).map(ShardId).zip(cursor.positions().iter().map(|after| Some(*after)))).await
 }
 
-/// Ends a reader: nothing is kept for it any more.
+/// Deletes a reader, so that outcomes are no longer retained for it.
 ///
 /// # Errors
 /// [`NoteError::Call`]; as in [`note`].
@@ -51,27 +51,27 @@ async fn change(users: &dyn Users, name: &ReaderName, places: impl Iterator<Item
     if replies.iter().any(|applied| applied.reply == Reply::Full) { Err(NoteError::Full) } else { Ok(()) }
 }
 
-/// How a reader is, over all shards.
+/// A reader's status across all shards.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReaderStatus {
     pub cursor: Cursor,
-    /// Outcomes that it has not read.
+    /// Number of unread outcomes.
     pub behind: u64,
-    /// When it spoke last, in ms since the epoch.
+    /// When the reader last stored its position, in ms since the epoch.
     pub said_at: u64,
-    /// What is kept from its place on takes so much of what the outcomes may take, on the fullest shard.
+    /// Estimated size of the unread outcomes as a percentage of the size limit, on the fullest shard.
     pub held_percent: u64,
 }
 
 impl ReaderStatus {
-    /// Whether it will lose something before long if it does not read on.
+    /// Returns whether the reader will soon lose outcomes unless it catches up.
     #[must_use]
     pub fn is_at_risk(&self) -> bool {
         self.held_percent >= AT_RISK_PERCENT
     }
 }
 
-/// All readers, by name.
+/// Returns all readers by name.
 ///
 /// # Errors
 /// [`ReadError`].
@@ -96,7 +96,7 @@ fn standing(states: &[FeedState], name: &ReaderName) -> ReaderStatus {
         let kept = state.last.saturating_sub(state.before_oldest).max(1);
         let held_bytes = u128::from(state.bytes) * u128::from(unread.min(kept)) / u128::from(kept);
         let percent = held_bytes * 100 / u128::from(state.bytes_max.max(1));
-        held_percent = held_percent.max(u64::try_from(percent.min(100)).expect("it is at most 100"));
+        held_percent = held_percent.max(u64::try_from(percent.min(100)).expect("the value is capped at 100"));
         positions.push(after);
     }
     ReaderStatus { cursor: Cursor::new(ShardId(0), positions), behind, said_at, held_percent }

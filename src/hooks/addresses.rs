@@ -1,5 +1,6 @@
-//! Where hooks may lead: not into the operator's own network, whatever a URL or a name server says. Addresses are judged as a connection is made, so that a name can't be one
-//! thing when it is checked and another when it is used.
+//! Keeps webhooks from reaching the operator's private network.
+//!
+//! Addresses are checked at connection time, so a host name cannot resolve differently between check and use.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, LazyLock};
@@ -10,22 +11,22 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
 use crate::config::Network;
 
-/// Networks that are nobody's on the open internet, after the registries of IANA for special purposes; and the address at which Azure's machines ask for their metadata.
+/// Non-public networks from the IANA special-purpose registries, plus Azure's metadata address.
 static SPECIAL: LazyLock<Vec<Network>> = LazyLock::new(|| {
     let networks = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 \
         198.51.100.0/24 203.0.113.0/24 224.0.0.0/4 240.0.0.0/4 168.63.129.16 \
         ::/96 64:ff9b:1::/48 100::/64 2001::/23 2001:db8::/32 3fff::/20 5f00::/16 fc00::/7 fe80::/10 fec0::/10 ff00::/8";
-    networks.split_whitespace().map(|network| network.parse().expect("they are written as networks")).collect()
+    networks.split_whitespace().map(|network| network.parse().expect("the listed networks are valid")).collect()
 });
 
-/// Asks for the addresses of a name.
+/// Resolves host names.
 #[async_trait]
 pub trait Lookup: Send + Sync {
-    /// All of them.
+    /// Returns all addresses of `name`.
     async fn addresses(&self, name: &str) -> std::io::Result<Vec<IpAddr>>;
 }
 
-/// By way of the operating system.
+/// The operating system's resolver.
 pub struct SystemLookup;
 
 #[async_trait]
@@ -35,38 +36,38 @@ impl Lookup for SystemLookup {
     }
 }
 
-/// Judges URLs and addresses.
+/// Validates webhook URLs and the addresses that they resolve to.
 #[derive(Clone)]
 pub struct Addresses {
     /// `webhooks.allowed_networks`.
     pub allowed: Vec<Network>,
-    /// The node itself listens on loopback alone: somebody tries it out.
+    /// Whether the node listens only on loopback, as in a local trial.
     pub is_local: bool,
     pub lookup: Arc<dyn Lookup>,
 }
 
 impl Addresses {
-    /// Whether a hook may lead there. A name is judged when it is connected to.
+    /// Validates a webhook URL. The addresses of a host name are checked later, at connection time.
     ///
     /// # Errors
-    /// What the URL must be.
+    /// Returns the reason that the URL is rejected.
     pub fn check(&self, text: &str) -> Result<Url, String> {
         const MAX_BYTES: usize = 2_048;
         if text.len() > MAX_BYTES {
-            return Err(format!("may have up to {MAX_BYTES} bytes"));
+            return Err(format!("must be at most {MAX_BYTES} bytes"));
         }
-        let url = Url::parse(text).map_err(|error| format!("is no URL: {error}; hint: https://app.example/hooks/engage"))?;
-        let Some(host) = url.host_str().map(|host| host.trim_matches(['[', ']'])) else { return Err("names no host".to_owned()) };
+        let url = Url::parse(text).map_err(|error| format!("is not a valid URL: {error}; hint: https://app.example/hooks/engage"))?;
+        let Some(host) = url.host_str().map(|host| host.trim_matches(['[', ']'])) else { return Err("has no host".to_owned()) };
         let address: Option<IpAddr> = host.parse().ok();
         let is_loopback = host == "localhost" || address.is_some_and(|address| address.to_canonical().is_loopback());
         match url.scheme() {
             "https" => {}
             "http" if is_loopback && self.is_local => {}
-            "http" => return Err("must begin with https; http is for a loopback address, while the node itself listens there".to_owned()),
+            "http" => return Err("must begin with https; http is allowed only for a loopback address when the node also listens on loopback".to_owned()),
             _ => return Err("must begin with https".to_owned()),
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err("may hold no user and password: it is shown to admins; hint: the signature proves who sends".to_owned());
+            return Err("must not contain a username or password, because admins can see it; hint: verify the signature to authenticate the sender".to_owned());
         }
         address.map_or(Ok(()), |address| self.judge(address))?;
         Ok(url)
@@ -78,11 +79,11 @@ impl Addresses {
         if is_allowed || !SPECIAL.iter().any(|network| network.contains(address)) {
             return Ok(());
         }
-        Err(format!("leads to {address}, which is private, link-local or reserved; hint: webhooks.allowed_networks"))
+        Err(format!("resolves to {address}, which is private, link-local or reserved; hint: add it to webhooks.allowed_networks"))
     }
 }
 
-/// The IPv4 address that an IPv6 address stands for, where a translator or a tunnel would lead to it.
+/// Extracts the IPv4 address that a translator or tunnel would route an IPv6 address to, if any.
 fn embedded(address: IpAddr) -> IpAddr {
     let IpAddr::V6(v6) = address.to_canonical() else { return address.to_canonical() };
     let segments = v6.segments();
@@ -121,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hook_leads_only_to_the_open_internet() {
+    fn check_rejects_non_public_urls() {
         let addresses = addresses(false);
         for good in ["https://app.example/x", "https://8.8.8.8", "https://10.1.2.3/x", "https://[2606:4700::1111]:8443/"] {
             assert!(addresses.check(good).is_ok(), "{good}");
@@ -153,35 +154,35 @@ mod tests {
         }
     }
 
-    /// Says something else each time, as a name server may that belongs to somebody else.
+    /// Returns different addresses on each lookup, as in DNS rebinding.
     struct Changing(Mutex<Vec<&'static str>>);
 
     #[async_trait]
     impl Lookup for Changing {
         async fn addresses(&self, _: &str) -> std::io::Result<Vec<IpAddr>> {
-            let next = self.0.lock().unwrap().pop().expect("it is asked as often as there are answers");
+            let next = self.0.lock().unwrap().pop().expect("each lookup has a prepared result");
             Ok(next.split(' ').map(|address| address.parse().unwrap()).collect())
         }
     }
 
     #[tokio::test]
-    async fn a_name_is_judged_by_the_addresses_that_are_connected_to() {
+    async fn resolver_checks_addresses_on_every_lookup() {
         let answers = vec!["10.2.0.1", "169.254.169.254 8.8.4.4", "8.8.8.8"];
         let addresses = Addresses { lookup: Arc::new(Changing(Mutex::new(answers))), ..addresses(false) };
         let mut resolved = Vec::new();
         for _ in 0..3 {
-            assert!(addresses.check("https://app.example/hook").is_ok(), "nothing is wrong with the URL");
+            assert!(addresses.check("https://app.example/hook").is_ok(), "the URL is valid");
             let found = addresses.resolve("app.example".parse().unwrap()).await;
             resolved.push(
                 found.map(|found| found.map(|address| address.ip().to_string()).collect::<Vec<_>>()).map_err(|error| error.to_string()),
             );
         }
-        assert_eq!(resolved[..2], [Ok(vec!["8.8.8.8".to_owned()]), Ok(vec!["8.8.4.4".to_owned()])], "what is private is left out");
-        assert!(resolved[2].as_ref().unwrap_err().contains("leads to 10.2.0.1, which is private"), "{resolved:?}");
+        assert_eq!(resolved[..2], [Ok(vec!["8.8.8.8".to_owned()]), Ok(vec!["8.8.4.4".to_owned()])], "private addresses are filtered out");
+        assert!(resolved[2].as_ref().unwrap_err().contains("resolves to 10.2.0.1, which is private"), "{resolved:?}");
     }
 
     #[test]
-    fn loopback_and_http_are_for_a_node_that_listens_there_itself() {
+    fn local_node_allows_loopback_and_http() {
         for url in ["http://127.0.0.1:9000/hook", "http://localhost:9000/", "http://[::1]:9000/", "https://127.0.0.1/"] {
             assert!(addresses(true).check(url).is_ok(), "{url}");
         }

@@ -1,4 +1,4 @@
-//! What a hook is, as its note keeps it: JSON, so that later versions can add to it.
+//! The stored form of a webhook. It is JSON so that later versions can add fields.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,73 +11,74 @@ use crate::ledger::outcomes::outcome::OutcomeKind;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hook {
     pub url: String,
-    /// The words of those that are sent; empty: all.
+    /// Outcome kinds to send. Empty means all.
     #[serde(default)]
     pub outcomes: Vec<String>,
-    /// Only of these; empty: of all.
+    /// Campaigns whose outcomes are sent. Empty means no restriction.
     #[serde(default)]
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
     /// Newest first. Never shown.
     pub secrets: Vec<SealedKey>,
-    /// One higher with every change that somebody asked for. Begins at the time when the hook was made: one that is made again is never taken for the one before.
+    /// Incremented by every requested change. Starts at the creation time, so that a recreated webhook is not mistaken
+    /// for its predecessor.
     pub edition: u64,
-    /// Behind what has arrived.
+    /// The position after the last delivered outcome.
     pub cursor: String,
-    /// Outcomes that have arrived.
+    /// Number of outcomes delivered.
     #[serde(default)]
     pub sent: u64,
     #[serde(default)]
     pub last_sent_at: Option<u64>,
-    /// While what it sends is not taken.
+    /// Set while delivery is failing.
     #[serde(default)]
     pub failure: Option<Failure>,
-    /// Its receiver answered 410.
+    /// Whether the receiver responded with 410.
     #[serde(default)]
     pub is_ended: bool,
 }
 
-/// A secret, encrypted.
+/// An encrypted signing secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
     pub sealed: String,
-    /// The same under the cluster's other secrets, while one gives way to another.
+    /// Copies encrypted with the other cluster secrets during a rotation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub also: Vec<String>,
-    /// It signs until then, in ms since the epoch; none: for good.
+    /// When the key stops signing, in ms since the epoch. `None` means never.
     pub until: Option<u64>,
 }
 
 impl SealedKey {
-    /// The same, under one secret of the cluster each.
+    /// Returns the ciphertexts, one per cluster secret.
     pub(super) fn copies(&self) -> impl Iterator<Item = &str> {
         std::iter::once(&self.sealed).chain(&self.also).map(String::as_str)
     }
 }
 
-/// Tries that failed since the last that went well.
+/// Failed attempts since the last successful delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
     pub since: u64,
     pub tries: u32,
-    /// Of the last.
+    /// The most recent error.
     pub error: String,
     pub next_try_at: u64,
 }
 
-/// What somebody wants of a hook.
+/// Webhook settings supplied by the caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WebhookSpec {
     pub url: String,
     pub outcomes: Vec<OutcomeKind>,
     pub campaigns: Vec<EngagementId>,
     pub batch: u16,
-    /// `whsec_…`; none: the one that it has, or a new one.
+    /// A `whsec_…` secret. `None` keeps the existing secret or generates one.
     pub secret: Option<Secret>,
 }
 
 impl Hook {
-    /// One that is made now, and begins behind a cursor.
+    /// Creates a webhook that starts after `cursor`.
     pub(super) fn new(cursor: String, now: u64) -> Hook {
         Hook {
             url: String::new(),
@@ -106,11 +107,11 @@ impl Hook {
         self.secrets.retain(|key| key.until.is_none_or(|end| end > now));
         self.secrets.iter_mut().for_each(|key| key.until = Some(key.until.unwrap_or(until)));
         self.secrets.insert(0, newest);
-        // Whoever rotates more often than anybody can follow has the newest.
+        // Rapid rotations keep only the newest secrets.
         self.secrets.truncate(4);
     }
 
-    /// The secrets that sign now.
+    /// Returns the secrets that have not expired.
     pub(super) fn keys(&self, now: u64) -> impl Iterator<Item = &SealedKey> {
         self.secrets.iter().filter(move |key| key.until.is_none_or(|end| end > now))
     }
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hook_that_is_made_again_is_not_the_edition_that_it_was() {
+    fn recreated_hook_has_a_new_edition() {
         let [before, again] = [1_000, 1_001].map(|now| Hook::new(String::new(), now));
         assert_ne!(before.edition, again.edition);
     }

@@ -1,5 +1,9 @@
-//! Webhooks: what became of deliveries, sent to URLs. What a hook is, and how far it has sent, is a note of shard 0; whoever owns that shard sends. So a hook goes on through
-//! restarts and failovers from where its last confirmed batch ended, and sends again what it can't know to have arrived.
+//! Webhooks: sends outcomes to publishers' URLs.
+//!
+//! Each [`Hook`] and its cursor are stored as a note in shard 0, and the owner of that shard sends. After a restart or
+//! failover, sending resumes after the last committed batch, so a batch may be sent twice.
+//!
+//! Start with [`Hooks`], which manages webhooks from any node, then read the delivery loop in `send`.
 
 mod addresses;
 mod hook;
@@ -38,35 +42,36 @@ use crate::protocol::api::cursor::Cursor;
 use crate::protocol::api::fields::new_id;
 use crate::telemetry::names;
 
-/// Where the notes on hooks are.
+/// The shard that stores webhooks.
 const HOME: ShardId = ShardId(0);
-/// What the names of their notes and readers begin with.
+/// Prefix of a webhook's note name and reader name.
 const PREFIX: &str = "webhook/";
-/// Longest name of a hook, in bytes.
+/// Maximum length of a webhook name.
 pub const NAME_MAX_BYTES: usize = 64 - PREFIX.len();
-/// How soon a change of a hook that another node took is noticed.
+/// Polling interval for changes made through other nodes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often readers are looked at that may lose something. It takes a read of each shard.
+/// Interval between checks for readers at risk of losing outcomes. Each check reads every shard.
 const READERS_EVERY: Duration = Duration::from_secs(10);
-/// How often the log says so of one of them.
+/// Minimum interval between warnings about the same reader.
 const WARN_EVERY: Duration = Duration::from_secs(60);
-/// How often a change is made anew that met another one.
+/// Maximum attempts at a write that conflicts with concurrent writes.
 const ATTEMPTS_MAX: usize = 8;
-/// How often a PUT goes on after it was not told whether it is committed.
+/// Maximum retries of a PUT whose commit status is unknown.
 const UNKNOWN_MAX: usize = 2;
-/// Both secrets of a rotation sign for so long.
+/// How long the previous secret keeps signing after a rotation.
 const BOTH_SIGN_MS: u64 = 24 * 3_600_000;
 
-/// Why a hook sends nothing while its secret can't be read.
-const UNSIGNED: &str = "its secret lies encrypted under a cluster.secret that this node doesn't have; hint: give all nodes the same ones, \
-    an earlier one below the new one; if that is lost, PUT the hook with the secret that its receiver has";
+/// The error reported while a webhook's secret cannot be decrypted.
+const UNSIGNED: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
+    hint: give all nodes the same secrets, with the old one below the new one; \
+    if the old one is lost, PUT the webhook with the secret that its receiver uses";
 
-/// A call on a hook failed.
+/// An error from a webhook operation.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum HookError {
-    #[error("there is no webhook of that name")]
+    #[error("webhook not found")]
     NotFound,
-    /// A field of the hook is not as it must be.
+    /// A field is invalid.
     #[error("`{field}` {must}")]
     Bad { field: &'static str, must: String },
     #[error(transparent)]
@@ -87,58 +92,58 @@ impl From<ReadError> for HookError {
     }
 }
 
-/// What the hooks are made of.
+/// Dependencies of [`Hooks`].
 pub struct HooksParts {
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
     pub post: Arc<dyn Post>,
     pub sealer: Sealer,
-    /// An outcome as JSON, as the feed words it.
+    /// Encodes an outcome as JSON in the format of the outcome feed.
     pub line: fn(&Cursor, &Outcome) -> String,
 }
 
-/// The webhooks of the cluster, from any node.
+/// Manages the cluster's webhooks from any node.
 pub struct Hooks {
     parts: HooksParts,
-    /// Something changed here: no need to wait for the next look.
+    /// Wakes [`Hooks::tend`] after a local change.
     changed: Notify,
 }
 
-/// A hook, and how far it is.
+/// A webhook and its progress.
 #[derive(Clone, Debug)]
 pub struct HookStatus {
     pub name: String,
     pub hook: Hook,
-    /// Outcomes that it has not sent, or passed over, yet.
+    /// Number of outcomes not yet sent or skipped.
     pub behind: u64,
 }
 
-/// What came of a test.
+/// The result of sending a test message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tried {
-    /// Of the answer, if there was one.
+    /// The HTTP status, if there was a response.
     pub status: Option<u16>,
-    /// Why it does not count as delivered.
+    /// The reason that delivery failed.
     pub error: Option<String>,
     pub took: Duration,
 }
 
-/// The note of a hook by its name in a path.
+/// Converts a webhook name from a URL path to its note name.
 ///
 /// # Errors
-/// What is wrong with the name.
+/// Returns the reason that the name is invalid.
 pub fn note_name(name: &str) -> Result<NoteName, String> {
     if name.len() > NAME_MAX_BYTES {
-        return Err(format!("may have up to {NAME_MAX_BYTES} bytes"));
+        return Err(format!("must be at most {NAME_MAX_BYTES} bytes"));
     }
-    // First by itself: what can't stand in a path must not hide behind the prefix.
+    // Validate the bare name first: the prefix could mask a name that is invalid in a path.
     new_id(name, NoteName::parse)?;
-    NoteName::parse(&format!("{PREFIX}{name}")).map_err(|error| format!("is not an id: {error}"))
+    NoteName::parse(&format!("{PREFIX}{name}")).map_err(|error| format!("is not a valid ID: {error}"))
 }
 
-/// What becomes of a hook's note in a cluster that is restored from a backup, where the outcomes of each shard are numbered higher by so much: it goes on behind what had arrived.
-/// `None`: the note stays as it is.
+/// Shifts a webhook's cursor by `moved_by`, the amount by which a restore raised each shard's sequence numbers, so that
+/// sending resumes after the last delivered outcome. Returns `None` if the note needs no change.
 #[must_use]
 pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Option<Payload> {
     let mut hook: Hook = name.as_str().starts_with(PREFIX).then(|| serde_json::from_slice(&text.0).ok())??;
@@ -149,21 +154,21 @@ pub fn restored_note(name: &NoteName, text: &Payload, moved_by: &[u64]) -> Optio
 }
 
 fn text_of(hook: &Hook) -> Payload {
-    Payload(serde_json::to_vec(hook).expect("a hook is made of texts and numbers").into())
+    Payload(serde_json::to_vec(hook).expect("a webhook contains only strings and numbers").into())
 }
 
 fn reader_of(name: &NoteName) -> ReaderName {
-    ReaderName::parse(name.as_str()).expect("both names have the same bounds")
+    ReaderName::parse(name.as_str()).expect("note and reader names have the same limits")
 }
 
 impl Hooks {
-    /// Puts the parts together. [`Hooks::tend`] must run for anything to be sent.
+    /// Creates the service. Nothing is sent unless [`Hooks::tend`] runs.
     #[must_use]
     pub fn new(parts: HooksParts) -> Arc<Hooks> {
         Arc::new(Hooks { parts, changed: Notify::new() })
     }
 
-    /// All hooks, by name.
+    /// Returns all webhooks, sorted by name.
     ///
     /// # Errors
     /// [`HookError`].
@@ -173,7 +178,7 @@ impl Hooks {
         Ok(hooks_of(home).map(|(name, _, hook)| standing(name, hook, &states)).collect())
     }
 
-    /// One of them.
+    /// Returns a webhook and its progress.
     ///
     /// # Errors
     /// [`HookError`].
@@ -182,7 +187,7 @@ impl Hooks {
         Ok(standing(name, hook, &states(self.parts.read.as_ref()).await?))
     }
 
-    /// Makes a hook, or changes one. Tells its secret if it has a new one.
+    /// Creates or updates a webhook. Also returns the secret if this call set it.
     ///
     /// # Errors
     /// [`HookError`].
@@ -191,7 +196,7 @@ impl Hooks {
         let read = |text: &Secret| secret::read(text.expose()).map_err(|must| HookError::Bad { field: "secret", must });
         let key = wanted.secret.as_ref().map_or_else(|| Ok(secret::draw()), read)?;
         let sealed = self.parts.sealer.seal(name, &key);
-        // First: once the hook is committed, no failed read may keep its secret from whoever made it.
+        // Read before writing, so that a failed read cannot keep a committed secret from the caller.
         let states = states(self.parts.read.as_ref()).await?;
         let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
         let written = loop {
@@ -207,51 +212,51 @@ impl Hooks {
             };
             let written = self.change(name, change).await;
             match written {
-                // There is none yet, or none any more.
+                // The webhook does not exist yet, or was deleted.
                 Err(HookError::NotFound) if start.is_none() => start = Some(self.start(name).await?),
-                // If it is committed, the next round finds it, with the secret that nobody was told.
+                // If the write was committed, the retry finds it and still returns its secret.
                 Err(HookError::Note(NoteError::Call(CallError::Unknown))) if unknown_count < UNKNOWN_MAX => unknown_count += 1,
-                written => break written?.expect("a PUT leaves a hook"),
+                written => break written?.expect("a PUT always stores a webhook"),
             }
         };
-        // Of two that make it at once, the second one has changed what the first one made.
+        // When two calls create the webhook concurrently, the second updates it and may keep the first one's secret.
         let is_told = written.secrets.contains(&sealed);
         Ok((standing(name, written, &states), is_told.then(|| secret::worded(&key))))
     }
 
-    /// The place where a new hook begins: behind all that there is.
+    /// Registers a new webhook's reader at the end of the feed and returns that cursor.
     async fn start(&self, name: &NoteName) -> Result<String, HookError> {
         let newest = Feed::newest(Arc::clone(&self.parts.read)).await?.cursor();
-        // First, so that what it is to send is kept for it, and so that it is refused where there are too many.
+        // Register before storing the webhook, to retain its outcomes and to enforce the reader limit.
         readers::note(self.parts.users.as_ref(), &reader_of(name), &newest).await?;
         Ok(newest.to_string())
     }
 
-    /// Ends a hook.
+    /// Deletes a webhook.
     ///
     /// # Errors
     /// [`HookError`].
     pub async fn end(&self, name: &NoteName) -> Result<(), HookError> {
         let ended = self.change(name, |hook| hook.map(|_| None).ok_or(HookError::NotFound)).await.map(drop);
-        // Also where there is none any more: a call that was cut short may have left the reader, for which outcomes are kept.
+        // Even if the webhook is gone, an interrupted call may have left its reader, which retains outcomes.
         if matches!(ended, Ok(()) | Err(HookError::NotFound)) {
             readers::end(self.parts.users.as_ref(), &reader_of(name), self.parts.read.shard_count()).await?;
         }
         ended
     }
 
-    /// Sends again what came after a cursor.
+    /// Resends the outcomes after a cursor.
     ///
     /// # Errors
     /// [`HookError`].
     pub async fn replay(&self, name: &NoteName, after: &Cursor) -> Result<HookStatus, HookError> {
         let after = &Feed::after(Arc::clone(&self.parts.read), after).await?.cursor();
         self.find(name).await?.ok_or(HookError::NotFound)?;
-        // First, so that what it is to send again is kept for it.
+        // Move the reader first, so that the outcomes to resend are retained.
         readers::note(self.parts.users.as_ref(), &reader_of(name), after).await?;
         self.change(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
-            // One that its receiver has ended stays so until it is PUT again, and begins there then.
+            // A webhook that its receiver ended stays ended. It resumes from this cursor on the next PUT.
             (hook.cursor, hook.failure) = (after.to_string(), hook.failure.filter(|_| hook.is_ended));
             Ok(Some(hook))
         })
@@ -259,7 +264,7 @@ impl Hooks {
         self.get(name).await
     }
 
-    /// Gives a hook a new secret; the one before signs too, for a while. Tells the secret, and until when both do.
+    /// Generates a new secret. Returns it with the time until which the previous secret also signs.
     ///
     /// # Errors
     /// [`HookError`].
@@ -276,7 +281,7 @@ impl Hooks {
         Ok((secret::worded(&key), now + BOTH_SIGN_MS))
     }
 
-    /// Sends a message of type `test`, at once and once.
+    /// Sends a `test` message immediately, without retries.
     ///
     /// # Errors
     /// [`HookError`].
@@ -292,14 +297,14 @@ impl Hooks {
         Ok(Tried { status: received.as_ref().ok().map(|received| received.status), error: send::refusal(&received), took })
     }
 
-    /// A signed message. `None`: the secret can't be read.
+    /// Builds a signed message. Returns `None` if no secret can be decrypted.
     fn outgoing(&self, name: &NoteName, hook: &Hook, id: &str, body: String) -> Option<Outgoing> {
         let (keys, seconds) = (self.keys(name, hook), clock::cluster_ms() / 1_000);
         let signature = secret::signature(&keys, id, seconds, &body);
         (!keys.is_empty()).then(|| Outgoing { url: hook.url.clone(), id: id.to_owned(), seconds, signature, body: body.into() })
     }
 
-    /// What signs now, as far as it can be read here.
+    /// Returns the active signing keys that this node can decrypt.
     fn keys(&self, name: &NoteName, hook: &Hook) -> Vec<secret::Key> {
         hook.keys(clock::cluster_ms()).filter_map(|key| self.parts.sealer.open(name, key)).collect()
     }
@@ -310,7 +315,7 @@ impl Hooks {
         Ok(found)
     }
 
-    /// Changes a hook as somebody has asked for, by what it is now, and tells what it has become; whoever sends for it begins anew.
+    /// Applies a requested change and returns the result. Increments the edition, which restarts the sender.
     async fn change(
         &self,
         name: &NoteName,
@@ -320,7 +325,7 @@ impl Hooks {
         self.rewrite(name, |hook| Ok(change(hook)?.map(next))).await
     }
 
-    /// The same for what nobody has asked for: its messages keep their ids.
+    /// Updates a webhook by compare-and-swap without incrementing the edition, so message IDs stay the same.
     async fn rewrite(
         &self,
         name: &NoteName,
@@ -349,13 +354,13 @@ impl Hooks {
         }
     }
 
-    /// The cluster's secrets are others now: those of the hooks are encrypted anew.
+    /// Replaces the cluster secrets and triggers re-encryption of the webhook secrets.
     pub fn take_cluster_secrets(&self, secrets: &[Secret]) {
         self.parts.sealer.replace(secrets);
         self.changed.notify_one();
     }
 
-    /// Encrypts the secrets of a hook anew that don't lie under those which the cluster has now.
+    /// Re-encrypts any of a webhook's secrets that are not encrypted with the current cluster secrets.
     async fn seal_anew(&self, name: &NoteName, hook: &Hook) {
         let sealer = &self.parts.sealer;
         if hook.secrets.iter().all(|key| sealer.seal_anew(name, key).is_none()) {
@@ -371,17 +376,17 @@ impl Hooks {
             Ok(Some(hook))
         });
         match sealed.await {
-            Ok(_) => info!(hook = name.as_str(), "its secrets are encrypted under those that the cluster has now"),
-            Err(error) => warn!(hook = name.as_str(), %error, "its secrets still lie under those that the cluster had before"),
+            Ok(_) => info!(hook = name.as_str(), "webhook secrets re-encrypted with the current cluster secrets"),
+            Err(error) => warn!(hook = name.as_str(), %error, "failed to re-encrypt webhook secrets with the current cluster secrets"),
         }
     }
 
-    /// Sends for all hooks while this node owns their shard, for as long as it is polled.
+    /// Runs a sender for each webhook while this node owns shard 0. Never returns.
     pub async fn tend(self: Arc<Self>) {
         let mut running: BTreeMap<NoteName, Running> = BTreeMap::new();
         let mut readers = ReadersWatch::default();
         loop {
-            // The timeout is the usual way on.
+            // A timeout is the normal case.
             let _ = tokio::time::timeout(LOOK_EVERY, self.changed.notified()).await;
             let owners = &self.parts.owners;
             if owners.owner_of(HOME).is_none_or(|owner| owner.node != owners.me()) {
@@ -392,7 +397,7 @@ impl Hooks {
             let Ok(home) = self.parts.read.feed_state(HOME).await else { continue };
             readers.look(self.parts.read.as_ref()).await;
             let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
-            // Of those that have ended, too: PUT again, they sign with the secret that they had.
+            // Include ended webhooks: a later PUT resumes them with their existing secret.
             for (name, _, hook) in &all {
                 self.seal_anew(name, hook).await;
             }
@@ -410,7 +415,7 @@ impl Hooks {
     }
 }
 
-/// A hook that this node sends for. Dropped, it ends.
+/// A sender task, aborted on drop.
 struct Running {
     edition: u64,
     secrets: Vec<hook::SealedKey>,
@@ -418,7 +423,7 @@ struct Running {
 }
 
 impl Running {
-    /// Whether nobody but the sender has changed the hook since.
+    /// Returns whether the edition and secrets are unchanged since the sender started.
     fn knows(&self, hook: &Hook) -> bool {
         hook.edition == self.edition && hook.secrets == self.secrets
     }
@@ -436,7 +441,7 @@ fn hooks_of(home: &FeedState) -> impl Iterator<Item = (&NoteName, u64, Hook)> {
         match serde_json::from_slice(text) {
             Ok(hook) => Some((name, *revision, hook)),
             Err(error) => {
-                warn!(hook = name.as_str(), %error, "a webhook can't be read; hint: was it made by a later version?");
+                warn!(hook = name.as_str(), %error, "failed to decode webhook; hint: a newer version may have created it");
                 None
             }
         }
@@ -451,15 +456,15 @@ fn standing(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
     HookStatus { name: name.as_str()[PREFIX.len()..].to_owned(), hook, behind }
 }
 
-/// Notices readers that are about to lose something.
+/// Reports readers that are about to lose outcomes.
 #[derive(Default)]
 struct ReadersWatch {
     looked_at: Option<Instant>,
-    /// Those whose figures are shown, and when the log last warned of them.
+    /// Readers with exported metrics, and the time of the last warning about each.
     shown: BTreeMap<ReaderName, Option<Instant>>,
 }
 
-/// Whether it is time again for what was done last at this time, if ever.
+/// Returns whether `every` has elapsed since `last`, or `last` is `None`.
 fn is_due(last: Option<Instant>, now: Instant, every: Duration) -> bool {
     last.is_none_or(|last| now.saturating_duration_since(last) >= every)
 }
@@ -471,7 +476,7 @@ impl ReadersWatch {
             return;
         }
         self.looked_at = Some(now);
-        // Where they can't be read now, they are at the next look.
+        // A failed read is retried at the next check.
         let Ok(all) = readers::all(read).await else { return };
         let mut shown = BTreeMap::new();
         for (name, standing) in all {
@@ -482,16 +487,16 @@ impl ReadersWatch {
                 let (behind, held_percent) = (standing.behind, standing.held_percent);
                 warn!(
                     reader = name.as_str(),
-                    behind, held_percent, "a reader is about to lose outcomes; hint: read on, raise outcomes.max_bytes, or end it"
+                    behind, held_percent, "reader is about to lose outcomes; hint: catch up, raise outcomes.max_bytes, or delete the reader"
                 );
             }
             shown.insert(name, warned_at);
         }
-        // Those that are left have been ended.
+        // The remaining entries are deleted readers.
         std::mem::replace(&mut self.shown, shown).keys().for_each(zero);
     }
 
-    /// Another node looks now.
+    /// Resets the metrics when another node takes over the checks.
     fn forget(&mut self) {
         std::mem::take(&mut self.shown).keys().for_each(zero);
         self.looked_at = None;

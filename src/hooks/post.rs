@@ -1,4 +1,4 @@
-//! Sends one message of a hook over HTTP, and tells what came of it.
+//! The HTTP transport for webhook messages.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use reqwest::{Client, Url};
 use super::addresses::Addresses;
 use crate::clock;
 
-/// A receiver has so long to take a message.
+/// Time limit for a whole request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -21,35 +21,35 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Outgoing {
     pub url: String,
     pub id: String,
-    /// Since the epoch.
+    /// Seconds since the epoch.
     pub seconds: u64,
     pub signature: String,
     pub body: Bytes,
 }
 
-/// What a receiver answered.
+/// A receiver's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Received {
     pub status: u16,
     pub retry_after: Option<Duration>,
 }
 
-/// The way to the receivers.
+/// Sends messages to webhook receivers.
 #[async_trait]
 pub trait Post: Send + Sync {
-    /// Whether a hook may have this URL.
+    /// Validates a webhook URL.
     ///
     /// # Errors
-    /// What it must be.
+    /// Returns the reason that the URL is rejected.
     fn check(&self, url: &str) -> Result<(), String>;
     /// Sends a message once.
     ///
     /// # Errors
-    /// Why there was no answer, in words for whoever looks after the hook.
+    /// Returns the reason that no response arrived, worded for the operator.
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String>;
 }
 
-/// Over HTTP.
+/// Implements [`Post`] over HTTP.
 pub struct HttpPost {
     addresses: Addresses,
     secure: OnceLock<Client>,
@@ -58,20 +58,20 @@ pub struct HttpPost {
 }
 
 impl HttpPost {
-    /// To where these let it.
+    /// Creates a transport that connects only where `addresses` allows.
     #[must_use]
     pub fn new(addresses: Addresses) -> HttpPost {
         HttpPost { addresses, secure: OnceLock::new(), plain: OnceLock::new() }
     }
 
-    /// Made when it is needed, and tried anew until it is: a machine without certificates of authorities has none for TLS before some are installed.
+    /// Builds the client on first use. A failure is not cached, because CA certificates may be installed later.
     fn client(&self, url: &Url) -> Result<&Client, String> {
         let is_plain = url.scheme() == "http";
         let kept = if is_plain { &self.plain } else { &self.secure };
         if let Some(client) = kept.get() {
             return Ok(client);
         }
-        // Another part of the process may have set it already, to the same.
+        // The same provider may already be installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let builder = Client::builder().redirect(Policy::none()).no_proxy().timeout(ANSWER_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
         let builder = builder.dns_resolver(Arc::new(self.addresses.clone())).user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
@@ -98,7 +98,7 @@ impl Post for HttpPost {
     }
 }
 
-/// Seconds, or a date.
+/// Parses a `Retry-After` value: seconds or an HTTP date.
 fn wait_of(text: &str) -> Option<Duration> {
     if let Ok(seconds) = text.trim().parse() {
         return Some(Duration::from_secs(seconds));
@@ -108,7 +108,7 @@ fn wait_of(text: &str) -> Option<Duration> {
     Some(at.saturating_sub(Duration::from_millis(clock::cluster_ms())))
 }
 
-/// An error with what caused it: the outermost says only that sending failed.
+/// Formats an error with its causes. The outermost error only reports that sending failed.
 fn words_of(error: &dyn std::error::Error) -> String {
     let causes = std::iter::successors(Some(error), |error| error.source());
     causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")

@@ -1,5 +1,7 @@
-//! Sends for one hook: a batch at a time, the next when the last has arrived and that is committed. So what arrives for the first time is in order per user, also when two
-//! nodes send for a moment, and nothing is left out.
+//! The delivery loop of one webhook.
+//!
+//! A batch is sent only after the previous one was delivered and its cursor committed. No outcome is skipped, and first
+//! deliveries are in order per user, even if two nodes briefly send concurrently.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -25,18 +27,18 @@ use crate::telemetry::names;
 
 const FIRST_WAIT: Duration = Duration::from_secs(5);
 const LONGEST_WAIT: Duration = Duration::from_secs(3_600);
-/// A receiver that asks for more is asked again all the same.
+/// Upper limit on a receiver's `Retry-After`.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// The pause after the ledger could not be read or written.
+/// Delay after a failed ledger read or write.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// What was passed over is committed that often; after a crash it is looked through again.
+/// Interval for committing progress past filtered-out outcomes. After a crash, the rest is scanned again.
 const SAVE_EVERY: Duration = Duration::from_secs(30);
-/// A message ends with the outcome that passes this: receivers and proxies have bounds.
+/// A batch ends with the outcome that reaches this size, because receivers and proxies limit request bodies.
 const BODY_BYTES: usize = 64 * 1024;
-/// No receiver's error is kept longer.
+/// Stored errors are truncated to this length.
 const ERROR_CHARACTERS_MAX: usize = 300;
 
-/// Sends until the hook is ended, or changed by somebody else: then whoever started this starts it anew.
+/// Sends until the webhook ends or is changed elsewhere. [`Hooks::tend`] restarts the sender if needed.
 pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: Hook) {
     let feed = loop {
         match open(&hooks, &name, &hook).await {
@@ -49,14 +51,16 @@ pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: 
     while sender.go_on().await {}
 }
 
-/// Where its last batch ended, or with the oldest kept where some behind that are gone. Where that place means nothing any more, since a shard has lost its log or was restored by an
-/// earlier version, its reader's does, which is a little behind.
+/// Opens the feed after the last batch, or at the oldest retained outcome if later ones were dropped.
+///
+/// The cursor is invalid if a shard lost its log or was restored by an earlier version. In that case this uses the
+/// position of the webhook's reader, which lags slightly.
 async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedError> {
     let read = &hooks.parts.read;
-    let lost = |gone: Option<u64>| warn!(hook = name.as_str(), gone, "a webhook has lost outcomes that are no longer kept");
+    let lost = |gone: Option<u64>| warn!(hook = name.as_str(), gone, "webhook missed outcomes that are no longer retained");
     if let Ok(cursor) = Cursor::parse(&hook.cursor, read.shard_count()) {
         match Feed::after(Arc::clone(read), &cursor).await {
-            // Its reader may be far ahead, while outcomes are sent again.
+            // Do not fall back to the reader: it may be far ahead during a replay.
             Err(FeedError::Expired(expired)) if expired.gone.is_some() => {
                 lost(expired.gone);
                 return Feed::after(Arc::clone(read), &expired.oldest).await;
@@ -77,7 +81,7 @@ async fn open(hooks: &Hooks, name: &NoteName, hook: &Hook) -> Result<Feed, FeedE
 struct Sender {
     hooks: Arc<Hooks>,
     name: NoteName,
-    /// Of the hook's note, as it was read or written here last.
+    /// The revision of the webhook's note when this sender last read or wrote it.
     revision: u64,
     hook: Hook,
     feed: Feed,
@@ -85,22 +89,22 @@ struct Sender {
     saved_at: Instant,
 }
 
-/// What one message takes.
+/// The outcomes of one message.
 struct Batch {
-    /// The same each time and whoever sends it; one that somebody asked for again has another.
+    /// Stable across retries and nodes. A requested replay gets a different ID.
     id: String,
-    /// The outcomes, worded.
+    /// The outcomes, encoded as JSON.
     lines: Vec<String>,
-    /// Right before the first of them.
+    /// The position just before the first outcome.
     start: Cursor,
-    /// Behind the last of them.
+    /// The position after the last outcome.
     end: Cursor,
-    /// When the last one came to be, ms since the epoch: a message is the same each time it is sent.
+    /// Time of the last outcome, in ms since the epoch. Using it keeps the body identical across retries.
     at: u64,
 }
 
 impl Sender {
-    /// Sends the next batch, or waits for one. False: this is not the one to send any more.
+    /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
     async fn go_on(&mut self) -> bool {
         let mut news = self.hooks.parts.read.outcomes_changed();
         let page = match self.feed.page(usize::from(self.hook.batch), &self.filter).await {
@@ -109,7 +113,7 @@ impl Sender {
                 tokio::time::sleep(RETRY_PAUSE).await;
                 return true;
             }
-            // Begun anew, it looks where there is something.
+            // The restarted sender finds a valid position.
             Err(FeedError::Expired(_)) => return false,
         };
         if page.outcomes.is_empty() {
@@ -119,7 +123,7 @@ impl Sender {
                 return self.save().await;
             }
             if !page.has_more {
-                // The time is up, or there is news: both mean to look.
+                // Read again after either a timeout or a notification.
                 let _ = tokio::time::timeout(SAVE_EVERY, news.changed()).await;
                 tokio::time::sleep(GATHER).await;
             }
@@ -129,17 +133,17 @@ impl Sender {
         self.deliver(batch).await
     }
 
-    /// As many of them as one message takes.
+    /// Builds a batch from as many outcomes as fit in one message.
     fn batch(&self, page: &[(Cursor, Outcome)]) -> Batch {
         let mut bytes = 0;
         let mut lines = Vec::with_capacity(page.len());
-        // Only what names the outcomes: how far the shards were looked through is known to this sender alone.
+        // Hash only what identifies the outcomes. Scan positions in other shards differ between senders.
         let mut names = format!("{}\n{}", self.name, self.hook.edition);
         for (cursor, outcome) in page {
             let line = (self.hooks.parts.line)(cursor, outcome);
             bytes += line.len();
             lines.push(line);
-            write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)]).expect("a string takes everything");
+            write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)]).expect("writing to a string cannot fail");
             if bytes >= BODY_BYTES {
                 break;
             }
@@ -152,14 +156,14 @@ impl Sender {
         Batch { id: format!("msg_{:032x}", xxh3_128(names.as_bytes())), lines, start, end: end.clone(), at: last.at.0 }
     }
 
-    /// What is kept of a batch by now: some of it may be gone, and somebody forgotten.
+    /// Reads a batch again before a retry, because outcomes may have been dropped or users erased.
     async fn read_again(&self, batch: &Batch) -> Result<Vec<(Cursor, Outcome)>, FeedError> {
         let mut feed = Feed::after(Arc::clone(&self.hooks.parts.read), &batch.start).await?;
         feed.end_at(batch.end.clone());
         Ok(feed.page(batch.lines.len(), &self.filter).await?.outcomes)
     }
 
-    /// Sends a batch until it has arrived, or is no longer kept.
+    /// Retries a batch until it is delivered or no longer retained. Returns `false` if this sender must stop.
     async fn deliver(&mut self, mut batch: Batch) -> bool {
         loop {
             if let Some(failure) = &self.hook.failure {
@@ -170,7 +174,7 @@ impl Sender {
                         tokio::time::sleep(RETRY_PAUSE).await;
                         continue;
                     }
-                    // Begun anew, it goes on with the oldest kept.
+                    // The restarted sender resumes at the oldest retained outcome.
                     Ok(_) | Err(FeedError::Expired(_)) => return false,
                 }
             }
@@ -193,7 +197,7 @@ impl Sender {
             };
             counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
             if matches!(received, Ok(Received { status: 410, .. })) {
-                info!(hook = self.name.as_str(), "a webhook's receiver is gone for good; the hook has ended");
+                info!(hook = self.name.as_str(), "webhook ended because its receiver responded with 410");
                 (self.hook.is_ended, self.hook.failure) = (true, Some(self.failure(error, now, Duration::ZERO)));
                 let _ = self.save().await;
                 return false;
@@ -206,13 +210,13 @@ impl Sender {
         }
     }
 
-    /// Says that nothing can be signed here, and waits until it can. False: as for [`Sender::save`].
+    /// Records that no secret can be decrypted and waits for one. Returns `false` if [`Sender::save`] does.
     async fn wait_for_secret(&mut self) -> bool {
         counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
-        warn!(hook = self.name.as_str(), error = UNSIGNED, "a webhook sends nothing");
+        warn!(hook = self.name.as_str(), error = UNSIGNED, "webhook paused because its secret cannot be decrypted");
         let now = clock::cluster_ms();
         let since = self.hook.failure.as_ref().map_or(now, |failure| failure.since);
-        // No try of the receiver, and due at once: the next owner may be able to read it.
+        // Count no attempt and set no delay: the next owner may be able to decrypt the secret.
         self.hook.failure = Some(Failure { since, tries: 0, error: UNSIGNED.to_owned(), next_try_at: now });
         if !self.save().await {
             return false;
@@ -222,7 +226,7 @@ impl Sender {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
         };
-        // The time being up means to say it again, for those who look at what is new.
+        // After the timeout, the caller repeats the warning so that it appears in recent logs.
         let _ = tokio::time::timeout(LONGEST_WAIT, can_sign).await;
         true
     }
@@ -232,13 +236,13 @@ impl Sender {
         let doubled = FIRST_WAIT.saturating_mul(1 << tries.min(16)).min(LONGEST_WAIT);
         let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
         if tries.is_power_of_two() || tries == 0 {
-            warn!(hook = self.name.as_str(), tries = tries + 1, error, "a webhook's receiver takes nothing");
+            warn!(hook = self.name.as_str(), tries = tries + 1, error, "webhook delivery failed");
         }
         let next_try_at = now.saturating_add(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
         Failure { since, tries: tries + 1, error: error.chars().take(ERROR_CHARACTERS_MAX).collect(), next_try_at }
     }
 
-    /// Commits how far it is. False: the hook was changed or ended by somebody else.
+    /// Commits progress. Returns `false` if the webhook was changed or deleted elsewhere.
     async fn save(&mut self) -> bool {
         self.revision = loop {
             match self.hooks.write(&self.name, self.revision, Some(&self.hook)).await {
@@ -247,10 +251,10 @@ impl Sender {
                 Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
             }
         };
-        // Last, since the reader of a hook that somebody has changed may be elsewhere now.
+        // Move the reader last, because a concurrent change to the webhook may have repositioned it.
         if let Ok(cursor) = Cursor::parse(&self.hook.cursor, self.hooks.parts.read.shard_count())
             && clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_EVERY
-            // What can't be noted now is at the next time: until then more is kept than must be.
+            // A failure only retains extra outcomes until the next save.
             && readers::note(self.hooks.parts.users.as_ref(), &reader_of(&self.name), &cursor).await.is_ok()
         {
             self.saved_at = clock::monotonic();
@@ -265,14 +269,14 @@ pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
     format!("{{\"type\":\"{kind}\",\"timestamp\":\"{timestamp}\",\"data\":[{}]}}", lines.join(","))
 }
 
-/// Why what was received does not count as delivered; none if it does.
+/// Returns the reason that delivery failed, or `None` on success.
 pub(super) fn refusal(received: &Result<Received, String>) -> Option<String> {
     match received {
         Ok(Received { status: 200..=299, .. }) => None,
         Ok(Received { status: status @ 300..=399, .. }) => {
-            Some(format!("it answered {status}; hint: redirects are not followed, name the last URL"))
+            Some(format!("receiver responded with {status}; hint: redirects are not followed, so use the final URL"))
         }
-        Ok(Received { status, .. }) => Some(format!("it answered {status}")),
+        Ok(Received { status, .. }) => Some(format!("receiver responded with {status}")),
         Err(error) => Some(error.clone()),
     }
 }

@@ -1,4 +1,4 @@
-//! Merges that others come in the way of, between any two steps.
+//! Tests of merges that are interrupted between steps.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -15,10 +15,10 @@ use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ports::testing::LoneLedger;
 
-/// Something that happens in the midst of a merge.
+/// An operation that runs in the middle of a merge.
 type Meanwhile = fn(Arc<Merges>) -> BoxFuture<'static, ()>;
 
-/// The way to the ledger, on which something else happens right before or after the first such command.
+/// Wraps a ledger and runs `meanwhile` just before or after the first matching command.
 struct Interrupted {
     ledger: Arc<LoneLedger>,
     when: (Side, fn(&Command) -> bool),
@@ -62,7 +62,7 @@ impl Users for Interrupted {
     }
 }
 
-/// Each step of a merge, but for the first.
+/// Every merge step except the first.
 const STEPS: [fn(&Command) -> bool; 4] = [
     |command| matches!(command, Command::Merge { step: MergeStep::Give { .. }, .. }),
     |command| matches!(command, Command::Merge { step: MergeStep::Take(_), .. }),
@@ -83,7 +83,7 @@ fn publish(ledger: &LoneLedger, name: &str) {
     ledger.apply(Command::Publish { user: user(name), engagement: Arc::new(engagement) }, LedgerTime(1));
 }
 
-/// By the rules of today; something waits for `anon`.
+/// Returns a ledger at the newest rule version with a pending delivery for `anon`.
 fn visited() -> Arc<LoneLedger> {
     let ledger = Arc::<LoneLedger>::default();
     ledger.apply(Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() }), LedgerTime(1));
@@ -91,19 +91,19 @@ fn visited() -> Arc<LoneLedger> {
     ledger
 }
 
-/// What is left once `ann` has taken in `anon`, for whom something waits, while something else happened.
+/// Merges `anon` into `ann`, running `meanwhile` before `step`, and returns the ledger.
 async fn merge_while(step: fn(&Command) -> bool, meanwhile: Meanwhile) -> Arc<LoneLedger> {
     let ledger = visited();
     let users = Interrupted::new(&ledger, (Side::Before, step), meanwhile);
     let merged = Merges::new(users, ledger.clone()).merge(user("ann"), user("anon")).await;
     assert_eq!(merged, Ok(user("ann")));
-    assert_eq!(ledger.ledger().merges(), [], "nothing is left half done");
+    assert_eq!(ledger.ledger().merges(), [], "no merge is left unfinished");
     ledger
 }
 
-/// Whoever came with the old id was sent away for three months.
+/// A dangling ID would cause connections that use it to be rejected for three months.
 #[tokio::test]
-async fn who_is_forgotten_in_the_midst_of_a_merge_leaves_no_id_that_leads_nowhere() {
+async fn erase_during_merge_leaves_no_dangling_id() {
     for step in STEPS {
         let ledger = merge_while(step, |merges| Box::pin(async move { merges.forget(&user("ann")).await.unwrap() })).await;
         let ledger = ledger.ledger();
@@ -113,7 +113,7 @@ async fn who_is_forgotten_in_the_midst_of_a_merge_leaves_no_id_that_leads_nowher
 }
 
 #[tokio::test]
-async fn a_merge_that_ends_while_its_person_is_forgotten_is_forgotten_with_both_ids() {
+async fn merge_ending_during_erase_erases_both_ids() {
     let (ledger, ann, anon) = (visited(), user("ann"), user("anon"));
     let merging = merges(&ledger);
     merging.step(&ann, &anon, MergeStep::Begin).await.unwrap();
@@ -129,7 +129,7 @@ async fn a_merge_that_ends_while_its_person_is_forgotten_is_forgotten_with_both_
 }
 
 #[tokio::test]
-async fn a_merge_that_somebody_else_has_finished_stays_and_nothing_comes_twice() {
+async fn merge_finished_concurrently_creates_no_duplicates() {
     for step in STEPS {
         let finish: Meanwhile = |merges| Box::pin(async move { drop(merges.merge(user("ann"), user("anon")).await.unwrap()) });
         let ledger = merge_while(step, finish).await;
@@ -140,7 +140,7 @@ async fn a_merge_that_somebody_else_has_finished_stays_and_nothing_comes_twice()
 }
 
 #[tokio::test]
-async fn a_person_who_has_got_another_id_since_is_not_forgotten() {
+async fn target_merged_again_is_not_erased() {
     for step in STEPS {
         let go_on: Meanwhile = |merges| {
             Box::pin(async move {
@@ -155,9 +155,9 @@ async fn a_person_who_has_got_another_id_since_is_not_forgotten() {
     }
 }
 
-/// It went on by itself once there was room, though its caller had been told that there was none.
+/// The merge must not resume when capacity frees up, because the caller already got an error.
 #[tokio::test]
-async fn a_merge_for_which_there_is_no_room_is_given_up() {
+async fn merge_aborts_when_ledger_is_full() {
     let ledger = Arc::<LoneLedger>::default();
     publish(&ledger, "ann");
     ledger.apply(Command::take_over(Settings { ledger_bytes_max: 1, ..Settings::default() }), LedgerTime(1));
@@ -166,7 +166,7 @@ async fn a_merge_for_which_there_is_no_room_is_given_up() {
 }
 
 #[tokio::test]
-async fn an_old_id_that_was_forgotten_when_it_had_given_all_holds_nobody_up() {
+async fn merge_completes_when_old_id_is_erased_after_handover() {
     let ledger = visited();
     let step = |of: &str, other: &str, step| {
         let applied = ledger.apply(Command::Merge { user: user(of), other: user(other), step }, LedgerTime(1));
@@ -174,7 +174,7 @@ async fn an_old_id_that_was_forgotten_when_it_had_given_all_holds_nobody_up() {
         reply
     };
     step("ann", "anon", MergeStep::Begin);
-    let MergeReply::Part(part) = step("anon", "ann", MergeStep::Give { taken: 0 }) else { panic!("nothing is given") };
+    let MergeReply::Part(part) = step("anon", "ann", MergeStep::Give { taken: 0 }) else { panic!("expected a merge part") };
     step("ann", "anon", MergeStep::Take(part));
     step("anon", "ann", MergeStep::Given);
     ledger.apply(Command::Forget { user: user("anon") }, LedgerTime(1));
