@@ -171,7 +171,7 @@ test("the policy of the manual is all that the tag needs", async () => {
 });
 
 test("what is wrong with the tag is said in the console, and breaks nothing", async () => {
-  const wrong = { "data-token-url is empty": 'data-token-url=""', "answered 200, without a token": 'data-token-url="/favicon.ico"', "refused: unauthorized": 'data-token="a.b.c"', "http.allowed_origins": `data-token="${token("ann")}" data-url="${site.origin}/nowhere"` };
+  const wrong = { "data-token-url is empty": 'data-token-url=""', "returned 200 without a token": 'data-token-url="/favicon.ico"', "rejected the connection: unauthorized": 'data-token="a.b.c"', "http.allowed_origins": `data-token="${token("ann")}" data-url="${site.origin}/nowhere"` };
   const page = await open({ attributes: "" });
   assert.equal(await page.evaluate(async () => typeof (await import("/engage-ui.js")).show), "function");
   assert.equal(await page.locator("engage-view").count(), 0, "without a token it starts nothing");

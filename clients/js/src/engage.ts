@@ -95,7 +95,7 @@ export const connect: Connect = (options) => {
   const abandon = (code: string): void => {
     queue.clear();
     for (const key of screen.keys()) withdraw(key, "closed");
-    for (const [, , failed] of sayings.values()) failed(failure(code, "kept for the next time", true));
+    for (const [, , failed] of sayings.values()) failed(failure(code, "saved for retry", true));
     sayings.clear();
   };
 

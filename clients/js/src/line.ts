@@ -115,7 +115,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       // Closed, paused or given up meanwhile: nobody waits for it, and it must not take the lead from another tab.
       if (!/^[to]/.test(machine.phase())) return;
       // An error page, perhaps: the next answer may be a token again.
-      if (!token && !isToken(answer)) throw "getToken gave no token";
+      if (!token && !isToken(answer)) throw "getToken: invalid token";
       machine.hold();
       if (await events.identify(answer)) machine.connect(true);
       else machine.token(answer);

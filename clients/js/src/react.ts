@@ -100,7 +100,7 @@ export function EngageProvider({ engage, children }: { readonly engage: Client; 
 /** The client of the nearest {@link EngageProvider}. */
 export function useEngage(): Client {
   const engage = useContext(Context);
-  if (!engage) throw new Error("there is no EngageProvider around this component");
+  if (!engage) throw new Error("this component must be rendered inside an EngageProvider");
   return engage;
 }
 

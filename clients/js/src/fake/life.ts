@@ -6,13 +6,13 @@ const LONGEST = "366d";
 
 function msOf(duration: string): number {
   const [, count, unit = ""] = /^(\d+)(ms|s|m|h|d)$/.exec(duration) ?? [];
-  if (!count) throw new Error(`${JSON.stringify(duration)} is no duration; hint: "90s", "24h"`);
+  if (!count) throw new Error(`${JSON.stringify(duration)} is not a valid duration; hint: use a value such as "90s" or "24h"`);
   return Number(count) * (UNITS[unit] as number);
 }
 
 /** How long an engagement may be delivered, in ms. Throws where a node would refuse it. */
 export function lifeOf({ window = "24h", ttl }: { readonly window?: string; readonly ttl?: string }): number {
   const ms = msOf(window === "forever" ? LONGEST : window);
-  if (ms < 1_000 || ms > msOf(LONGEST)) throw new Error(`a window has 1s to ${LONGEST}, or is "forever", and not ${window}`);
+  if (ms < 1_000 || ms > msOf(LONGEST)) throw new Error(`window must be between 1s and ${LONGEST}, or "forever"; got ${window}`);
   return Math.min(ms, ttl === undefined ? ms : msOf(ttl));
 }

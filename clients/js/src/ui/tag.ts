@@ -40,7 +40,7 @@ async function tokenFrom(address: string): Promise<string> {
   if (answer.ok && (token === null || token === "")) return "";
   // Some servers answer every address with a page.
   if (answer.ok && typeof token === "string" && isToken(token)) return token;
-  throw new Error(`${address} answered ${answer.status}, without a token`);
+  throw new Error(`${address} returned ${answer.status} without a token`);
 }
 
 function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLElement, pauseMs = PAUSE_MS): void {
@@ -69,7 +69,7 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
     if (state.name === "open") openedAt ||= Date.now();
     // A page of an origin that the node doesn't know hears no more than this.
     if (state.name === "waiting" && state.code === "lost" && !openedAt) {
-      complain(`no connection to ${url} yet; hint: data-url says where the node is, and that needs ${location.origin} in http.allowed_origins, and this page's policy must allow it`);
+      complain(`cannot connect to ${url}; hint: check data-url, that the node's http.allowed_origins includes ${location.origin}, and this page's Content Security Policy`);
     }
     if (state.name !== "closed") return;
     stop();
@@ -86,7 +86,7 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
     } else if (tokenUrl && /^(merged|other_user)$/.test(state.code)) {
       const waitMs = openedAt && Date.now() - openedAt > STOOD_MS ? PAUSE_MS : pauseMs;
       setTimeout(() => again(waitMs * 2), waitMs);
-    } else complain(`${url} refused: ${state.code}, ${state.reason}`);
+    } else complain(`${url} rejected the connection: ${state.code}, ${state.reason}`);
   });
   tag.dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
 }
@@ -101,7 +101,7 @@ export function startTag(address: string | undefined): void {
   const { tokenUrl, token } = tag?.dataset ?? {};
   if (!tag || (tokenUrl === undefined && token === undefined)) return;
   try {
-    if (!tokenUrl && !token) throw new Error("data-token-url is empty: it says where your server gives a token for who is signed in");
+    if (!tokenUrl && !token) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
     tag.isStarted = true;
     // An app changes its address without a new page: what is relative means the one where it began.
     start({ url: new URL(address).origin, ...tag.dataset, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag);
