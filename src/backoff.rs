@@ -1,5 +1,4 @@
-//! How long to wait before the next attempt: anything up to a bound that doubles with each failure, so that those who failed together don't come back together. Does not wait
-//! itself.
+//! Exponential backoff with full jitter, so that callers that fail together do not retry together.
 
 use std::time::Duration;
 
@@ -7,7 +6,7 @@ use rand::RngExt;
 
 use crate::rng::rng;
 
-/// Counts failed attempts.
+/// Computes retry delays from the number of failed attempts. The caller does the waiting.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
     first: Duration,
@@ -16,36 +15,36 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// None has failed yet.
+    /// Creates a backoff whose delay limit starts at `first` and doubles up to `longest`.
     #[must_use]
     pub const fn new(first: Duration, longest: Duration) -> Backoff {
         Backoff { first, longest, failed_count: 0 }
     }
 
-    /// The bound of the next wait.
+    /// Records a failure and returns the upper limit of the next delay.
     pub fn next_bound(&mut self) -> Duration {
         let bound = self.first.saturating_mul(1 << self.failed_count.min(16)).min(self.longest);
         self.failed_count = self.failed_count.saturating_add(1);
         bound
     }
 
-    /// The next wait.
+    /// Records a failure and returns a random delay up to the current limit.
     pub fn next_wait(&mut self) -> Duration {
         self.next_bound().mul_f64(rng().random_range(0.0..=1.0))
     }
 
-    /// An attempt went well: start over.
+    /// Resets the backoff after a successful attempt.
     pub const fn reset(&mut self) {
         self.failed_count = 0;
     }
 
-    /// How many have failed since.
+    /// Returns the number of failures since the last reset.
     #[must_use]
     pub const fn failed_count(&self) -> u32 {
         self.failed_count
     }
 
-    /// Whether this failure is worth a log line: the first, the second, the fourth and so on.
+    /// Returns whether to log this failure. True when the failure count is zero or a power of two.
     #[must_use]
     pub const fn is_notable(&self) -> bool {
         self.failed_count.is_power_of_two() || self.failed_count == 0
@@ -57,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_grow_to_their_bound_and_no_further() {
+    fn delays_stay_within_limit() {
         let (first, longest) = (Duration::from_millis(50), Duration::from_secs(1));
         let mut backoff = Backoff::new(first, longest);
         for attempt in 0..100_u32 {

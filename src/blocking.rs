@@ -1,14 +1,13 @@
-//! Where work goes that blocks: a thread of its own, away from those that serve. In the simulation, where there is one thread and time stands still meanwhile, it
-//! is done on the spot.
+//! Runs blocking work on Tokio's blocking pool. The single-threaded simulation runs it inline, in zero simulated time.
 
 use tokio::task::JoinError;
 
 use crate::clock;
 
-/// Does work that blocks, and waits for it.
+/// Runs `work` and waits for its result.
 ///
 /// # Errors
-/// Of work that panicked, or that was still waiting when the runtime ended.
+/// Returns [`JoinError`] if `work` panics or the runtime shuts down before it starts.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
     if clock::is_simulated() {
         return Ok(work());

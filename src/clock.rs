@@ -1,8 +1,9 @@
-//! The only file that reads time (clippy forbids it elsewhere). Wall time stamps commands; monotonic time measures waits.
+//! The only module that reads the time, as enforced by Clippy.
 //!
-//! In the simulation, many nodes live on one thread, each in a runtime whose time is paused; then a node reads the clocks that were set up for it ([`Clocks`]).
+//! Wall time is used for command timestamps, and monotonic time for durations. Wall clocks can differ between nodes, so
+//! [`Stamper`] derives ledger time from cluster time ([`cluster_ms`]), the median of those clocks.
 //!
-//! Where the wall clocks of a cluster differ, ledger time goes by what they agree on ([`cluster_ms`]).
+//! The simulation runs many nodes on one thread, each in a runtime with paused time and with its own [`Clocks`].
 
 mod agreement;
 #[cfg(test)]
@@ -30,19 +31,18 @@ thread_local! {
 /// The clocks of a simulated node.
 #[derive(Clone, Copy, Debug)]
 pub struct Clocks {
-    /// When its runtime began, by the runtime's own time.
+    /// Start of the node's runtime, in that runtime's time.
     pub start: Instant,
-    /// What its wall clock showed then, ms since the epoch.
+    /// Wall time at `start`, in milliseconds since the Unix epoch.
     pub wall_at_start_ms: i64,
-    /// What it knows of the other nodes' clocks.
     pub agreement: &'static Agreement,
 }
 
-/// What a node knows of the other nodes' wall clocks.
+/// A node's view of its peers' wall clocks.
 #[derive(Debug)]
 pub struct Agreement {
     band: Mutex<Band>,
-    /// Nodes that are being asked for the first time.
+    /// Number of peers whose first clock query is in flight.
     asked: AtomicUsize,
 }
 
@@ -58,25 +58,26 @@ impl Default for Agreement {
     }
 }
 
-/// That of this process.
+/// Used outside the simulation.
 static AGREEMENT: Agreement = Agreement::new();
 
 fn agreement() -> &'static Agreement {
     SIMULATED.get().map_or(&AGREEMENT, |clocks| clocks.agreement)
 }
 
-/// From now on this thread runs that simulated node, or none.
+/// Sets the simulated clocks of this thread. `None` restores the real clocks.
 pub fn simulate(clocks: Option<Clocks>) {
     SIMULATED.set(clocks);
 }
 
-/// Whether this thread runs a simulated node.
+/// Returns whether this thread runs a simulated node.
 #[must_use]
 pub fn is_simulated() -> bool {
     SIMULATED.get().is_some()
 }
 
-/// The node's wall clock, ms since the epoch. May jump, and may be wrong: what others must agree with goes by [`cluster_ms`].
+/// Returns local wall time in milliseconds since the Unix epoch. It may jump or be wrong, so use [`cluster_ms`] when
+/// nodes must agree.
 #[must_use]
 pub fn wall_ms() -> u64 {
     if let Some(Clocks { start, wall_at_start_ms, .. }) = SIMULATED.get() {
@@ -85,27 +86,28 @@ pub fn wall_ms() -> u64 {
     u64::try_from(wall().as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What the system's clock shows, since the epoch.
+/// Returns the system time since the Unix epoch.
 #[expect(clippy::disallowed_methods, reason = "this is the file that reads time")]
 fn wall() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// A point of monotonic time.
+/// Returns the current monotonic time.
 #[must_use]
 #[expect(clippy::disallowed_methods, reason = "this is the file that reads time")]
 pub fn monotonic() -> Instant {
-    // The runtime's, so that it stands still where the runtime's does; elsewhere it is the system's.
+    // Tokio's clock respects paused time, and otherwise equals the system's monotonic clock.
     tokio::time::Instant::now().into_std()
 }
 
-/// Ms of monotonic time since the first call in this process.
+/// Returns the monotonic milliseconds since the first call in this process.
 #[must_use]
 pub fn monotonic_ms() -> u64 {
     ms_since(start())
 }
 
-/// The next moment at which [`monotonic_ms`] becomes a multiple of `period_ms`, which is not 0: all who ask meanwhile are told the same one.
+/// Returns the next instant at which [`monotonic_ms`] is a multiple of `period_ms`, which must not be 0. All callers
+/// within a period get the same instant.
 #[must_use]
 pub fn next_multiple(period_ms: u64) -> Instant {
     start() + Duration::from_millis((monotonic_ms() + 1).next_multiple_of(period_ms))
@@ -120,19 +122,19 @@ fn ms_since(start: Instant) -> u64 {
     u64::try_from(monotonic().saturating_duration_since(start).as_millis()).unwrap_or(u64::MAX)
 }
 
-/// By how many ms this node's wall clock is ahead of its monotonic time.
+/// Returns the offset of the local wall clock from monotonic time.
 #[must_use]
 pub fn reading() -> Reading {
     reading_of(wall_ms(), monotonic_ms())
 }
 
-/// The same of another clock, which showed `wall_ms` at a moment of this node's monotonic time.
+/// Returns the offset of a clock that showed `wall_ms` at the local monotonic time `at_monotonic_ms`.
 #[must_use]
 pub fn reading_of(wall_ms: u64, at_monotonic_ms: u64) -> Reading {
     wall_ms.cast_signed().saturating_sub(at_monotonic_ms.cast_signed())
 }
 
-/// The wall clock that the nodes of the cluster agree on, ms since the epoch: this node's own, where it is within those of the others.
+/// Returns cluster time, the lower median of the nodes' wall clocks, in milliseconds since the Unix epoch.
 #[must_use]
 pub fn cluster_ms() -> u64 {
     let band = *agreement().band.lock().unwrap_or_else(PoisonError::into_inner);
@@ -141,7 +143,7 @@ pub fn cluster_ms() -> u64 {
     u64::try_from(agreed.saturating_add(monotonic_ms.cast_signed())).unwrap_or(0)
 }
 
-/// What that clock showed at a moment that has passed, more precisely than in ms: for who is to see what came first.
+/// Converts a past instant to cluster time, with sub-millisecond precision so that events can be ordered.
 #[must_use]
 pub fn cluster_time(at: Instant) -> SystemTime {
     let band = *agreement().band.lock().unwrap_or_else(PoisonError::into_inner);
@@ -153,16 +155,16 @@ pub fn cluster_time(at: Instant) -> SystemTime {
     UNIX_EPOCH + now.saturating_sub(monotonic().saturating_duration_since(at))
 }
 
-/// From now on, the others' clocks are known to lie so.
+/// Updates the band derived from the peers' clocks.
 pub fn agree_on(band: Band) {
     *agreement().band.lock().unwrap_or_else(PoisonError::into_inner) = band;
 }
 
-/// A node is asked for its time, for the first time, until this is dropped.
+/// Guard that marks the first clock query to a peer as in flight until it is dropped.
 #[derive(Debug)]
 pub struct Asking(&'static Agreement);
 
-/// See [`Asking`].
+/// Creates an [`Asking`] guard.
 #[must_use]
 pub fn asking() -> Asking {
     let agreement = agreement();
@@ -176,49 +178,53 @@ impl Drop for Asking {
     }
 }
 
-/// Whether all nodes that can be reached were asked for their time: before that, this node's own may be wrong, and nobody would know.
+/// Returns whether every reachable peer's clock has been queried. Until then, a wrong local clock goes undetected.
 #[must_use]
 pub fn is_agreed() -> bool {
     agreement().asked.load(Ordering::Acquire) == 0
 }
 
-/// A wall clock that gets so much further ahead of monotonic time at once has jumped.
+/// A wall clock that gains more than this on monotonic time between two stamps has jumped.
 const JUMP_MS: u64 = 500;
 
-/// Makes ledger time: the wall clock that the cluster agrees on while it leads; where it is behind the last stamp, time goes on from there by the monotonic clock, so that it neither
-/// runs back nor stands still.
+/// Generates ledger timestamps.
+///
+/// Timestamps follow cluster time. If cluster time falls behind, they advance from the last timestamp at the rate of
+/// the monotonic clock, so ledger time never stops or runs backwards.
 #[derive(Debug)]
 pub struct Stamper {
     last: LedgerTime,
     last_at: Instant,
-    /// What both clocks showed at the last stamp.
+    /// Cluster time and monotonic time at the last stamp.
     read: (u64, Instant),
-    /// The wall clock has jumped ahead, and nobody has been told.
+    /// Whether a forward jump has occurred since the last `take_jump`.
     has_jumped: bool,
 }
 
 impl Stamper {
-    /// Goes on from the ledger's last time.
+    /// Creates a stamper that continues from the ledger's last timestamp.
     #[must_use]
     pub fn new(last: LedgerTime) -> Self {
         let now = monotonic();
         Stamper { last, last_at: now, read: (cluster_ms(), now), has_jumped: false }
     }
 
-    /// Goes on from the ledger's last time, which others have stamped and this node has known since a moment of its monotonic time: so time passes too while nobody leads. A jump
-    /// since its own last stamp is seen all the same.
+    /// Continues from `last`, a timestamp of another leader that this node learned at the monotonic time `known_ms`.
+    ///
+    /// Time without a leader therefore counts as elapsed. A clock jump since this node's own last stamp is still
+    /// detected.
     pub fn go_on_from(&mut self, (last, known_ms): (LedgerTime, u64)) {
         let now = monotonic();
         let passed = Duration::from_millis(monotonic_ms().saturating_sub(known_ms));
         (self.last, self.last_at) = (last, now.checked_sub(passed).unwrap_or(now));
     }
 
-    /// Whether the wall clock has jumped ahead since this was asked before. Spans that began at earlier stamps look longer, by later ones, than they were.
+    /// Returns whether the wall clock jumped forward since the last call. Intervals across a jump appear too long.
     pub fn take_jump(&mut self) -> bool {
         std::mem::take(&mut self.has_jumped)
     }
 
-    /// The next stamp.
+    /// Returns the next timestamp.
     pub fn stamp(&mut self) -> LedgerTime {
         self.stamp_with(cluster_ms(), monotonic())
     }
@@ -235,7 +241,7 @@ impl Stamper {
             self.last = LedgerTime(wall_ms);
             self.last_at = now;
         } else {
-            // Keep the part of a ms that has not been stamped yet.
+            // Carry the sub-millisecond remainder over to the next stamp.
             self.last = LedgerTime(went_on);
             self.last_at += Duration::from_millis(whole_ms);
         }
@@ -248,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn time_neither_runs_back_nor_stands_still_when_the_wall_clock_is_behind() {
+    fn ledger_time_advances_when_wall_clock_is_behind() {
         let start = monotonic();
         let mut stamper = Stamper { last: LedgerTime(10_000), last_at: start, read: (1, start), has_jumped: false };
         assert_eq!(stamper.stamp_with(1, start), LedgerTime(10_000));
@@ -258,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn time_passes_while_nobody_leads_also_where_it_is_ahead_of_the_wall_clock() {
+    fn ledger_time_advances_without_leader() {
         let start = monotonic();
         let mut stamper = Stamper { last: LedgerTime(1), last_at: start, read: (1, start), has_jumped: false };
         let known_ms = monotonic_ms();
@@ -268,17 +274,17 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_ahead_is_told_once_and_neither_a_long_wait_nor_a_jump_back_is_one() {
+    fn forward_jump_is_reported_once() {
         let start = monotonic();
         let mut stamper = Stamper { last: LedgerTime(10_000), last_at: start, read: (10_000, start), has_jumped: false };
-        let told = |stamper: &mut Stamper, wall_ms, passed_ms| {
+        let jumped = |stamper: &mut Stamper, wall_ms, passed_ms| {
             stamper.stamp_with(wall_ms, start + Duration::from_millis(passed_ms));
             stamper.take_jump()
         };
-        assert!(!told(&mut stamper, 3_610_000, 3_600_000), "an hour passed");
-        assert!(!told(&mut stamper, 10_000, 3_600_001), "back");
+        assert!(!jumped(&mut stamper, 3_610_000, 3_600_000), "an hour passed");
+        assert!(!jumped(&mut stamper, 10_000, 3_600_001), "a backward jump is not reported");
         stamper.go_on_from((LedgerTime(3_700_000), monotonic_ms()));
-        assert!(told(&mut stamper, 20_000, 3_600_002), "ahead, though ledger time is further");
-        assert!(!told(&mut stamper, 20_001, 3_600_003));
+        assert!(jumped(&mut stamper, 20_000, 3_600_002), "a forward jump is reported even if ledger time is ahead");
+        assert!(!jumped(&mut stamper, 20_001, 3_600_003));
     }
 }

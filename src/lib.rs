@@ -1,4 +1,4 @@
-//! `engage`: an in-memory delivery node for live engagements. The first confirmed showing wins, on every device, through every failover.
+//! Engage is a clustered server that delivers surveys, tours and banners once per user, across devices and failovers.
 //!
 //! # Public API
 //!

@@ -1,14 +1,17 @@
-//! Deliberate bugs, to try the tests with: each breaks a promise, and a test must notice (docs/testing.md says which). They exist only in a build with the feature
-//! `mutants`, and of such a build at most one is at work, chosen by the environment when it is first asked for. Must not be asked for by anything but [`mutant!`].
+//! Deliberate bugs for mutation testing.
+//!
+//! Each mutant breaks a guarantee, and `tests/mutants/table.md` lists the tests that must detect it. Mutants require
+//! the `mutants` feature. At most one is active, selected by `ENGAGE_MUTANT` on first use. Check for a mutant only
+//! through [`mutant!`].
 
-/// Whether this deliberate bug is at work: `false` at compile time, but in a build for the mutants.
+/// Returns whether the mutant is active. Always `false` at compile time without the `mutants` feature.
 macro_rules! mutant {
     ($name:ident) => {
         cfg!(feature = "mutants") && $crate::mutant::is_at_work($crate::mutant::Mutant::$name)
     };
 }
 
-/// Makes the list of mutants, so that names and values can't differ.
+/// Defines `Mutant` and `Mutant::ALL` from one list, so that they cannot diverge.
 macro_rules! mutants {
     ($($(#[$doc:meta])* $name:ident,)*) => {
         /// A deliberate bug.
@@ -18,164 +21,163 @@ macro_rules! mutants {
         }
 
         impl Mutant {
-            /// All of them.
             pub const ALL: &[Mutant] = &[$(Mutant::$name,)*];
         }
     };
 }
 
 mutants! {
-    /// A full replay buffer takes one more.
+    /// A full replay buffer accepts one more delivery.
     BufferOneTooMany,
-    /// An ack of a lower step takes a delivery back.
+    /// An ack of an earlier step moves a delivery backwards.
     StepFalls,
-    /// What was settled may come again a moment before its carry is over.
+    /// A settled engagement can be delivered again just before its carry period ends.
     CarryEndsEarly,
-    /// A delivery moves, and its old holder is not told.
+    /// A delivery moves without a withdraw to its previous holder.
     MovedWithoutWithdraw,
-    /// A delivery moves on although the word to its old holder may be lost.
+    /// A delivery moves although the withdraw to its previous holder may have been lost.
     WithdrawNotAwaited,
-    /// A new owner gives the devices no time to report in.
+    /// A new owner gives devices no time to reattach.
     LeaseSkippedAtTakeover,
-    /// A connection that broke frees at once what its device holds.
+    /// A lost connection releases its deliveries immediately.
     LostCountsAsClosed,
-    /// The acks of a hello are taken after the offers.
+    /// The acks in a hello are processed after the offers.
     OffersBeforeAcks,
-    /// A hello that waited replaces a connection that came since.
+    /// A delayed hello replaces a newer connection.
     LateHelloReplaces,
-    /// A connection that is reported again is offered once more what it holds.
+    /// A reattached connection is offered the deliveries that it already holds.
     HeldIsOfferedAgain,
     /// A second publish of a key replaces the first.
     LastPublishWins,
     /// A settling outcome is reported twice.
     OutcomeTwice,
-    /// A delivery that expires is not reported.
+    /// An expired delivery is not reported.
     ExpiryNotReported,
-    /// A window's id depends on nothing but its time.
+    /// A window ID depends only on the window's time.
     WindowIdReused,
-    /// A ledger that comes from a snapshot does not know what is carried over from the window before.
+    /// Restoring a snapshot loses the state carried over from the previous window.
     SnapshotForgetsCarried,
-    /// The time of a delivery that a device holds never comes.
+    /// A delivery held by a device never expires.
     HeldNeverExpires,
-    /// An ack counts for the delivery of another device.
+    /// An ack applies to another device's delivery.
     AckForAnotherDevice,
-    /// A webhook goes on behind what its receiver refused.
+    /// A webhook skips outcomes that its receiver rejected.
     RefusedCountsAsSent,
-    /// Ledger time follows a leader's clock back.
+    /// Ledger time follows the leader's clock backwards.
     TimeRunsBack,
-    /// Each replica applies at the time of its own clock.
+    /// Each replica applies entries using its own clock.
     OwnClockInApply,
-    /// Who proposes a command is answered before it is committed, with what the ledger would say.
+    /// A command's predicted reply is returned before the commit.
     AnswerBeforeCommit,
-    /// What a command would have the connections told is told before it is committed.
+    /// A command's effects reach connections before the commit.
     OfferWithoutCommit,
     /// Entries are acknowledged before they are synced.
     AppendNotSynced,
-    /// A vote is answered before it is synced.
+    /// A vote is acknowledged before it is synced.
     VoteNotSynced,
-    /// A member whose disk went back in time is heard like any other.
+    /// A member whose disk was rolled back is accepted.
     OldDiskIsHeard,
-    /// A second process with a member's identity takes the place of the first.
+    /// A second process with a member's identity replaces the first.
     CopyIsHeard,
-    /// Who has refused a second process of a member does not note at once how far the first one is.
+    /// A node that rejects a member's second process does not immediately record the first one's progress.
     SecondRunNotNoted,
-    /// Entries that a new leader replaced stay on the disk.
+    /// Entries replaced by a new leader remain on disk.
     TruncationNotWritten,
-    /// A command that may yet be done counts as refused.
+    /// A command that may still commit is reported as rejected.
     UnknownCountsAsRefused,
     /// A new owner serves without a takeover.
     TakeoverSkipped,
-    /// A read is answered without asking a majority.
+    /// A read is served without checking with a quorum.
     ReadWithoutMajority,
-    /// An edge listens to an owner of an earlier term.
+    /// An edge accepts messages from an owner of an earlier term.
     OldTermIsHeard,
-    /// An edge listens to an owner whose lease has run out.
+    /// An edge accepts messages from an owner whose lease has expired.
     OwnerWithoutLeaseIsHeard,
-    /// An edge that has lost the owner leaves on the screen what its lease no longer covers.
+    /// An edge that lost its owner leaves deliveries on screen after the lease expires.
     EdgeKeepsAfterLease,
-    /// The connections of a node whose link broke count as attached.
+    /// Connections on a node whose link failed still count as attached.
     LostEdgeKeepsAll,
-    /// A withdraw is answered before it is committed.
+    /// A withdraw is acknowledged before it is committed.
     WithdrawBeforeCommit,
-    /// An edge tells its client an offer that it told before.
+    /// An edge sends the same offer to its client twice.
     OfferToldTwice,
-    /// The id of a node that was removed is given to another.
+    /// The ID of a removed node is reused.
     NodeIdReused,
-    /// An owner is believed however old the word of its majority is.
+    /// An owner is trusted regardless of the age of its last quorum acknowledgement.
     QuorumAgeIgnored,
-    /// A lease is counted from when the owner's word came, and not from when it had heard of this node last.
+    /// A lease starts when the owner's heartbeat arrives, instead of when this node sent the heartbeat it echoes.
     LeaseFromReceipt,
-    /// A node that was removed keeps its links.
+    /// A removed node keeps its links.
     RemovedNodeIsHeard,
-    /// A call that may have been done is done again unasked.
+    /// A call with an unknown result is retried automatically.
     UnknownIsAskedAgain,
-    /// What a person works on is taken off the screen when its time is over.
+    /// A delivery in progress is removed from the screen when its window closes.
     ClockTakesFromScreen,
-    /// A campaign is shown to people who have settled it.
+    /// A campaign is shown to users who have settled it.
     CampaignAsksAgain,
-    /// What an anonymous visitor has settled is shown to them once more when they sign in.
+    /// An engagement settled by an anonymous visitor is shown again after sign-in.
     MergedAsksAgain,
-    /// Who shows a delivery is not told that its payload has changed.
+    /// A device showing a delivery is not notified of a payload update.
     UpdateNotTold,
-    /// The next of a group comes too soon.
+    /// The next delivery in a group is offered too early.
     SpacingIgnored,
-    /// What waits for its turn is reported as unseen.
+    /// A delivery waiting for its turn is reported as unseen.
     UnseenWhileKeptBack,
-    /// A ttl that reaches beyond the end of the window leaves a delivery on the screen.
+    /// A `ttl` that ends after the window closes does not remove the delivery from the screen.
     TtlSparesTheScreen,
-    /// A merge drops what the person's buffer has no room for.
+    /// A merge drops deliveries that do not fit in the user's replay buffer.
     MergeDropsWhatIsTooMuch,
-    /// The answers of a campaign go with time while it exists.
+    /// A campaign's answers expire while the campaign still exists.
     AnswersGoWithTime,
-    /// Of two devices, whichever came last decides on the person's tags, however old its token is.
+    /// The last device to connect sets the user's tags, even if its token is older.
     LastHelloTags,
-    /// An edit of a campaign doesn't concern those who wait for it.
+    /// A campaign edit does not apply to users who are waiting for the campaign.
     EditNotHeeded,
-    /// What a publisher took back is offered when another id of the person moves in.
+    /// A withdrawn engagement is offered again after a merge.
     MergeBringsBack,
-    /// Where one device's copy made way in a merge, the answers of all devices are led to the other one.
+    /// An alias created by a merge for one device's copy redirects the answers of all devices.
     OtherKeyForAllDevices,
-    /// What a person settled in an earlier round of a campaign, or in another of its id, counts in this one.
+    /// Settling an earlier round, or an earlier campaign with the same ID, counts for the current round.
     FormerTurnCounts,
-    /// What a process led that has ended waits until its silence tells.
+    /// Groups whose leader process has exited wait for the election timeout.
     EndNotHeeded,
-    /// A node is removed without which a shard has no majority.
+    /// A node is removed although a shard needs it for a quorum.
     RemovalRisksMajority,
-    /// A commit waits for a slow follower although another is in reserve.
+    /// A commit waits for a slow follower although a deferred follower is available.
     ReserveNotCalled,
 }
 
-/// Names the mutant that is to be at work, or [`NONE`].
+/// Environment variable that holds the name of the active mutant, or [`NONE`].
 const VARIABLE: &str = "ENGAGE_MUTANT";
-/// The value of [`VARIABLE`] for a build with mutants, but without a bug.
+/// Value of [`VARIABLE`] that disables all mutants.
 const NONE: &str = "none";
 
-/// Why a node of this build must not start.
+/// Reason why a build with mutants must not start a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unfit {
     #[error(
-        "this build is for tests only: it holds deliberate bugs; hint: build without --features mutants, or set {VARIABLE} to {NONE} or to the name of one"
+        "this build contains deliberate bugs and is for tests only; hint: build without --features mutants, or set {VARIABLE} to {NONE} or the name of a mutant"
     )]
     NotChosen,
-    #[error("{VARIABLE} = {0:?} names no mutant; hint: docs/testing.md lists them")]
+    #[error("{VARIABLE} = {0:?} is not a known mutant; hint: see tests/mutants/table.md")]
     Unknown(String),
 }
 
-/// What must be said of this build before it starts a node; nothing of one without mutants.
+/// Returns the startup warning for a build with mutants, or `None` for a normal build.
 ///
 /// # Errors
-/// [`Unfit`].
+/// Returns [`Unfit`] if the build has mutants and `ENGAGE_MUTANT` is unset or invalid.
 pub fn warning() -> Result<Option<String>, Unfit> {
     match cfg!(feature = "mutants") {
         false => Ok(None),
         true => named(std::env::var(VARIABLE).ok().as_deref()).map(|mutant| {
-            let at_work = mutant.map_or_else(|| NONE.to_owned(), |mutant| format!("{mutant:?}"));
-            Some(format!("this build is for tests only, and holds deliberate bugs; at work: {at_work}"))
+            let active = mutant.map_or_else(|| NONE.to_owned(), |mutant| format!("{mutant:?}"));
+            Some(format!("this build contains deliberate bugs and is for tests only; active mutant: {active}"))
         }),
     }
 }
 
-/// The mutant that a value of [`VARIABLE`] names.
+/// Parses a value of [`VARIABLE`].
 fn named(value: Option<&str>) -> Result<Option<Mutant>, Unfit> {
     match value {
         None => Err(Unfit::NotChosen),
@@ -187,7 +189,7 @@ fn named(value: Option<&str>) -> Result<Option<Mutant>, Unfit> {
     }
 }
 
-/// Whether this one was chosen. Tests that run without a choice have none at work; a wrong name ends them.
+/// Returns whether `mutant` is active. No mutant is active if `ENGAGE_MUTANT` is unset. An unknown name panics.
 #[must_use]
 #[cfg(feature = "mutants")]
 pub fn is_at_work(mutant: Mutant) -> bool {
@@ -199,7 +201,7 @@ pub fn is_at_work(mutant: Mutant) -> bool {
     *CHOSEN.get_or_init(choose) == Some(mutant)
 }
 
-/// None ever is.
+/// Always returns `false`, because this build has no mutants.
 #[must_use]
 #[cfg(not(feature = "mutants"))]
 pub const fn is_at_work(_: Mutant) -> bool {
@@ -211,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_mutant_or_none_must_be_named() {
+    fn mutant_selection_is_required() {
         assert_eq!(named(None), Err(Unfit::NotChosen));
         assert_eq!(named(Some("none")), Ok(None));
         assert_eq!(named(Some("StepFalls")), Ok(Some(Mutant::StepFalls)));
@@ -219,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_build_without_the_feature_has_none_at_work_and_warns_of_nothing() {
+    fn normal_build_has_no_mutants() {
         if cfg!(not(feature = "mutants")) {
             assert!(Mutant::ALL.iter().all(|mutant| !is_at_work(*mutant)));
             assert_eq!(warning(), Ok(None));

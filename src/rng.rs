@@ -1,5 +1,6 @@
-//! The only file that draws random numbers for what a node does; for secrets and proofs too, which the system's generator seeds. In the simulation, the draws of a
-//! thread come from the seed of its run.
+//! The node's only source of randomness, including for secrets and proofs.
+//!
+//! The generator is seeded by the operating system, or by the run's seed in the simulation.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -11,12 +12,12 @@ thread_local! {
     static SEEDED: RefCell<Option<StdRng>> = const { RefCell::new(None) };
 }
 
-/// From now on what this thread draws follows from the seed. For the simulation alone: who knows the seed knows the draws.
+/// Seeds this thread's generator. For the simulation only: anyone who knows the seed can predict the output.
 pub fn simulate(seed: u64) {
     SEEDED.set(Some(StdRng::seed_from_u64(seed)));
 }
 
-/// A generator of random numbers.
+/// Returns a handle to the current thread's random number generator.
 #[must_use]
 pub fn rng() -> SharedRng {
     SharedRng(())
@@ -56,7 +57,7 @@ mod tests {
     use rand::RngExt as _;
 
     #[test]
-    fn the_same_seed_draws_the_same() {
+    fn seeded_output_is_deterministic() {
         let draw = |seed| {
             simulate(seed);
             let drawn: [u64; 4] = std::array::from_fn(|_| rng().random());
@@ -68,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_seed_nothing_repeats() {
+    fn unseeded_output_differs() {
         assert_ne!(rng().random::<u128>(), rng().random::<u128>());
     }
 }

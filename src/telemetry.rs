@@ -1,4 +1,7 @@
-//! Logs and metrics: how they are set up, and the one list of metric names. Knows nothing of what is logged or measured.
+//! Logging and metrics setup.
+//!
+//! [`install_logs`] and [`install_metrics`] run at startup, and [`render`] produces the Prometheus text. To add a
+//! metric, add its name to [`names`] and its help text to `describe.rs`.
 
 mod certificate;
 mod describe;
@@ -13,138 +16,147 @@ pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, ren
 pub use process::{DiskSpace, disk_space, open_files, resident_bytes};
 pub use readings::Readings;
 
-/// Every metric of the node. Labels stand in braces; `_total` counts, `_seconds` is a histogram, the rest are gauges.
+/// Names of all metrics, with their labels in braces.
+///
+/// Names that end in `_total` are counters, those that end in `_seconds` are histograms, and the rest are gauges.
+/// `describe::kind_of` lists the exceptions.
 pub mod names {
-    /// Requests answered. {route, method, status}
+    /// Number of HTTP requests served, by route, method and status. {route, method, status}
     pub const HTTP_REQUESTS_TOTAL: &str = "engage_http_requests_total";
-    /// Time to answer a request. {route}
+    /// HTTP request latency in seconds, by route. {route}
     pub const HTTP_REQUEST_SECONDS: &str = "engage_http_request_seconds";
-    /// Publishes answered. {status}: queued, duplicate, updated, sent, or an error's code.
+    /// Number of publishes, by status: queued, duplicate, updated, sent or an error code. {status}
     pub const PUBLISHES_TOTAL: &str = "engage_publishes_total";
-    /// From taking a publish to its commit.
+    /// Time from receiving a publish to its commit, in seconds.
     pub const PUBLISH_SECONDS: &str = "engage_publish_seconds";
-    /// Acks and dismisses answered. {result}: confirm, or an error's code.
+    /// Number of acks and dismissals, by result: confirm or an error code. {result}
     pub const ACKS_TOTAL: &str = "engage_acks_total";
-    /// From taking an ack to its confirm.
+    /// Time from receiving an ack to its confirm, in seconds.
     pub const ACK_SECONDS: &str = "engage_ack_seconds";
-    /// Offers handed to connections.
+    /// Number of offers passed to connections.
     pub const OFFERS_TOTAL: &str = "engage_offers_total";
-    /// Words of owners that were not passed on to a connection, and farewells that no owner heard. {reason}: attempt, lease, offered, gone.
+    /// Number of messages dropped between owners and connections, by reason: attempt (stale attach attempt), lease (no
+    /// valid lease), offered (duplicate offer) or gone (a disconnect was not reported to the owner). {reason}
     pub const SESSION_DROPPED_TOTAL: &str = "engage_session_dropped_total";
-    /// Attaches asked of owners. {greeting}: hello, again.
+    /// Number of attach requests sent to owners, by greeting: hello (new connection) or again (reattach). {greeting}
     pub const SESSION_ATTACHES_TOTAL: &str = "engage_session_attaches_total";
-    /// Connections from which all was withdrawn, because no owner spoke for them in time.
+    /// Number of times that a connection's deliveries were withdrawn because no owner renewed its lease in time.
     pub const LEASES_RUN_OUT_TOTAL: &str = "engage_leases_run_out_total";
-    /// Offers of a key that this node had confirmed as settled before: a broken promise. Stays 0.
+    /// Number of offers of a delivery that this node had already confirmed as settled. Any value above 0 means that the
+    /// delivery guarantee was violated.
     pub const REDELIVERY_AFTER_ACK_TOTAL: &str = "engage_redelivery_after_ack_total";
-    /// Open connections. {kind}: websocket, stream.
+    /// Number of open client connections, by kind: websocket or stream. {kind}
     pub const CONNECTIONS: &str = "engage_connections";
-    /// Connections that said hello. {kind}
+    /// Number of client connections that sent a hello, by kind. {kind}
     pub const CONNECTIONS_OPENED_TOTAL: &str = "engage_connections_opened_total";
-    /// Connections that ended. {code}: the close code's word, `client` or `lost`.
+    /// Number of closed client connections, by code: the name of the close code, client or lost. {code}
     pub const CONNECTIONS_CLOSED_TOTAL: &str = "engage_connections_closed_total";
-    /// Client messages taken. {type}
+    /// Number of messages received from clients, by type. {type}
     pub const MESSAGES_RECEIVED_TOTAL: &str = "engage_messages_received_total";
-    /// Server messages sent. {type}
+    /// Number of messages sent to clients, by type. {type}
     pub const MESSAGES_SENT_TOTAL: &str = "engage_messages_sent_total";
-    /// User actors alive.
+    /// Number of running user actors.
     pub const ACTORS: &str = "engage_actors";
-    /// Notices sent to devices.
+    /// Number of notices sent to devices.
     pub const NOTICES_SENT_TOTAL: &str = "engage_notices_sent_total";
-    /// Notices that a device has seen.
+    /// Number of notices that a device reported as seen.
     pub const NOTICES_SEEN_TOTAL: &str = "engage_notices_seen_total";
-    /// Refused credentials. {kind}: token, key, origin, role.
+    /// Number of rejected credentials, by kind: token, key, origin or role. {kind}
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";
-    /// Requests and messages refused by a rate or a cap. {limit}
+    /// Number of requests and messages rejected by a rate or capacity limit, by limit. {limit}
     pub const LIMITED_TOTAL: &str = "engage_limited_total";
-    /// Spans that were made for traces, and could not be sent.
+    /// Number of trace spans dropped because the queue was full or the export failed.
     pub const SPANS_LOST_TOTAL: &str = "engage_spans_lost_total";
-    /// Outcomes of what this process had committed; each is counted by one node. {outcome}
+    /// Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts
+    /// each outcome. {outcome}
     pub const OUTCOMES_TOTAL: &str = "engage_outcomes_total";
-    /// Outcomes that webhooks' receivers have taken.
+    /// Number of outcomes accepted by webhook receivers.
     pub const WEBHOOK_OUTCOMES_TOTAL: &str = "engage_webhook_outcomes_total";
-    /// Messages of webhooks that were not taken.
+    /// Number of failed webhook requests.
     pub const WEBHOOK_FAILURES_TOTAL: &str = "engage_webhook_failures_total";
-    /// Of what outcomes may take, the part that a reader still needs; from 80 on it is about to lose something. {reader}
+    /// Percentage of the outcome storage limit used by outcomes that a reader still needs, on its fullest shard. At 80 or more,
+    /// the reader is close to losing outcomes. {reader}
     pub const OUTCOME_READER_HELD_PERCENT: &str = "engage_outcome_reader_held_percent";
-    /// Users in the ledger. {shard}
+    /// Number of users in each shard that this node owns. {shard}
     pub const USERS: &str = "engage_users";
-    /// Unsettled deliveries. {shard}
+    /// Number of unsettled deliveries in each shard that this node owns. {shard}
     pub const BUFFERED_DELIVERIES: &str = "engage_buffered_deliveries";
-    /// Bytes of unsettled deliveries. {shard}
+    /// Size of the unsettled deliveries in each shard that this node owns, in bytes. {shard}
     pub const BUFFERED_BYTES: &str = "engage_buffered_bytes";
-    /// About the memory of the ledger. {shard}
+    /// Estimated memory use of the ledger of each shard that this node owns, in bytes. {shard}
     pub const LEDGER_BYTES: &str = "engage_ledger_bytes";
-    /// 1 where this node owns the shard. {shard}
+    /// 1 if this node owns the shard, otherwise 0. {shard}
     pub const SHARD_OWNER: &str = "engage_shard_owner";
-    /// The shard's Raft term. {shard}
+    /// Current Raft term of the shard. {shard}
     pub const SHARD_TERM: &str = "engage_shard_term";
-    /// The last applied entry. {shard}
+    /// Index of the last log entry that this node applied to the shard. {shard}
     pub const SHARD_APPLIED_INDEX: &str = "engage_shard_applied_index";
-    /// Commands waiting to be proposed. {shard}
+    /// Number of commands waiting to be proposed to the shard. {shard}
     pub const SHARD_QUEUED: &str = "engage_shard_queued";
-    /// Elections that this node won. {shard}
+    /// Number of leader elections that this node won, by shard. {shard}
     pub const SHARD_ELECTIONS_TOTAL: &str = "engage_shard_elections_total";
-    /// The node id of the leader. {shard}
+    /// Node ID of the shard's leader. {shard}
     pub const SHARD_LEADER: &str = "engage_shard_leader";
-    /// Entries that a member is behind the leader. {shard, node, node_id}
+    /// Number of log entries by which a replica lags behind the shard's leader, by node name and node ID. {shard, node,
+    /// node_id}
     pub const SHARD_LAG: &str = "engage_shard_lag_entries";
-    /// Ms since a majority stood behind the owner. {shard}
+    /// Time since a quorum last acknowledged this node as the shard's owner, in milliseconds. {shard}
     pub const SHARD_QUORUM_AGE_MS: &str = "engage_shard_quorum_age_ms";
-    /// The last entry in a snapshot. {shard}
+    /// Index of the last log entry included in the shard's snapshot. {shard}
     pub const SHARD_SNAPSHOT_INDEX: &str = "engage_shard_snapshot_index";
-    /// Bytes of log behind no snapshot. {shard}
+    /// Bytes written to the shard's log since it was last purged. {shard}
     pub const SHARD_LOG_BYTES: &str = "engage_shard_log_bytes";
-    /// Commands proposed. {result}: applied, unavailable, unknown.
+    /// Number of proposed commands, by result: applied, unavailable or unknown. {result}
     pub const PROPOSALS_TOTAL: &str = "engage_proposals_total";
-    /// Commands in an entry.
+    /// Number of commands per log entry.
     pub const ENTRY_COMMANDS: &str = "engage_entry_commands";
-    /// From proposing an entry to its result. {shard}
+    /// Time from proposing a log entry to its result, in seconds. {shard}
     pub const COMMIT_SECONDS: &str = "engage_commit_seconds";
-    /// One apply of a batch of entries. {shard}
+    /// Time to apply one batch of log entries, in seconds. {shard}
     pub const APPLY_SECONDS: &str = "engage_apply_seconds";
-    /// One sync of the log, for all shards together.
+    /// Time to sync the log to disk, in seconds. One sync covers all shards.
     pub const LOG_SYNC_SECONDS: &str = "engage_log_sync_seconds";
-    /// Overdue commits for which a follower in reserve was needed.
+    /// Number of overdue commits that needed a deferred follower.
     pub const RESERVE_NEEDED_TOTAL: &str = "engage_reserve_needed_total";
-    /// Snapshots built.
+    /// Number of snapshots built.
     pub const SNAPSHOTS_TOTAL: &str = "engage_snapshots_total";
-    /// Snapshots sent to other nodes.
+    /// Number of snapshots sent to other nodes.
     pub const SNAPSHOTS_SENT_TOTAL: &str = "engage_snapshots_sent_total";
-    /// Snapshots from other nodes.
+    /// Number of snapshots received from other nodes and installed.
     pub const SNAPSHOTS_INSTALLED_TOTAL: &str = "engage_snapshots_installed_total";
-    /// Building one.
+    /// Time to build a snapshot, in seconds.
     pub const SNAPSHOT_SECONDS: &str = "engage_snapshot_seconds";
-    /// 1 while there is a link to the node. {node}
+    /// 1 if the link to the peer node is up, otherwise 0. {node}
     pub const LINK_UP: &str = "engage_link_up";
-    /// Links that came up; all but the first are reconnects. {node}
+    /// Number of links established with the peer node. All but the first are reconnects. {node}
     pub const LINK_OPENED_TOTAL: &str = "engage_link_opened_total";
-    /// Bytes over a link. {node, lane, direction}: in, out.
+    /// Bytes exchanged with the peer node, by lane and direction: in or out. {node, lane, direction}
     pub const LINK_BYTES_TOTAL: &str = "engage_link_bytes_total";
-    /// Messages over a link. {node, lane, direction}
+    /// Number of messages exchanged with the peer node, by lane and direction: in or out. {node, lane, direction}
     pub const LINK_MESSAGES_TOTAL: &str = "engage_link_messages_total";
-    /// Bytes that wait to be sent. {node, lane}
+    /// Bytes queued for the peer node, by lane. {node, lane}
     pub const LINK_QUEUE_BYTES: &str = "engage_link_queue_bytes";
-    /// Messages that found their lane full. {node, lane}
+    /// Number of messages not sent to the peer node because their lane was full, by lane. {node, lane}
     pub const LINK_NOT_SENT_TOTAL: &str = "engage_link_not_sent_total";
-    /// From a ping to its pong. {node}
+    /// Round-trip time of a ping to the peer node, in seconds. {node}
     pub const LINK_ROUND_TRIP_SECONDS: &str = "engage_link_round_trip_seconds";
-    /// Peers that this node refused. {reason}
+    /// Number of peer links that this node rejected, by reason. {reason}
     pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";
-    /// By how much this node's wall clock is ahead of what the cluster's agree on.
+    /// Offset of this node's wall clock from cluster time, in seconds. Positive if this node is ahead.
     pub const CLOCK_OFFSET_SECONDS: &str = "engage_clock_offset_seconds";
-    /// 1; its labels say what runs. {version, commit}
+    /// Always 1. The labels give the version and commit of the running build. {version, commit}
     pub const BUILD_INFO: &str = "engage_build_info";
-    /// 1 while `/readyz` says yes.
+    /// 1 if GET /readyz reports that the node is ready, otherwise 0.
     pub const READY: &str = "engage_ready";
-    /// Room left where the data lie.
+    /// Free space on the volume of the data directory, in bytes.
     pub const DISK_FREE_BYTES: &str = "engage_disk_free_bytes";
-    /// All the room there is.
+    /// Total size of the volume of the data directory, in bytes.
     pub const DISK_SIZE_BYTES: &str = "engage_disk_size_bytes";
-    /// When a certificate ends, in seconds since 1970. {kind}: http, cluster.
+    /// Expiry time of the certificate chain in seconds since the Unix epoch, by kind: http (presented to clients) or
+    /// cluster (presented to other nodes). {kind}
     pub const CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS: &str = "engage_certificate_expiry_timestamp_seconds";
-    /// Memory of the process that is resident, in bytes; the name that every exporter uses.
+    /// Resident memory of the process, in bytes. Uses the standard Prometheus name.
     pub const PROCESS_RESIDENT_BYTES: &str = "process_resident_memory_bytes";
-    /// File descriptors open; the name that every exporter uses.
+    /// Number of open file descriptors. Uses the standard Prometheus name.
     pub const PROCESS_OPEN_FDS: &str = "process_open_fds";
 }

@@ -1,90 +1,90 @@
-//! What each metric says, for those who read `/metrics`. One line for every name of the list; a test sees to it.
+//! Help texts for `/metrics` and the metrics reference. A test checks that every metric has exactly one.
 
 use super::names;
 
-/// Name and help of every metric.
+/// Name and help text of every metric.
 pub(super) const HELP: &[(&str, &str)] = &[
-    (names::HTTP_REQUESTS_TOTAL, "Requests answered, by route, method and status."),
-    (names::HTTP_REQUEST_SECONDS, "Time to answer a request, by route."),
-    (names::PUBLISHES_TOTAL, "Publishes answered, by status: queued, duplicate, updated, sent, or an error's code."),
-    (names::PUBLISH_SECONDS, "From taking a publish to its commit."),
-    (names::ACKS_TOTAL, "Acks and dismisses answered, by result: confirm, or an error's code."),
-    (names::ACK_SECONDS, "From taking an ack to its confirm."),
-    (names::OFFERS_TOTAL, "Offers handed to connections."),
-    (names::REDELIVERY_AFTER_ACK_TOTAL, "Offers of a key that this node had confirmed as settled before: a broken promise. Stays 0."),
+    (names::HTTP_REQUESTS_TOTAL, "Number of HTTP requests served, by route, method and status."),
+    (names::HTTP_REQUEST_SECONDS, "HTTP request latency in seconds, by route."),
+    (names::PUBLISHES_TOTAL, "Number of publishes, by status: queued, duplicate, updated, sent or an error code."),
+    (names::PUBLISH_SECONDS, "Time from receiving a publish to its commit, in seconds."),
+    (names::ACKS_TOTAL, "Number of acks and dismissals, by result: confirm or an error code."),
+    (names::ACK_SECONDS, "Time from receiving an ack to its confirm, in seconds."),
+    (names::OFFERS_TOTAL, "Number of offers passed to connections."),
+    (names::REDELIVERY_AFTER_ACK_TOTAL, "Number of offers of a delivery that this node had already confirmed as settled. Any value above 0 means that the delivery guarantee was violated."),
     (
         names::SESSION_DROPPED_TOTAL,
-        "Words of owners that were not passed on to a connection, and farewells that no owner heard, by reason: attempt, lease, offered, gone.",
+        "Number of messages dropped between owners and connections, by reason: attempt (stale attach attempt), lease (no valid lease), offered (duplicate offer) or gone (a disconnect was not reported to the owner).",
     ),
-    (names::SESSION_ATTACHES_TOTAL, "Attaches asked of owners, by greeting: hello, again."),
-    (names::LEASES_RUN_OUT_TOTAL, "Connections from which all was withdrawn, because no owner spoke for them in time."),
-    (names::CONNECTIONS, "Open connections, by kind: websocket, stream."),
-    (names::CONNECTIONS_OPENED_TOTAL, "Connections that said hello, by kind."),
-    (names::CONNECTIONS_CLOSED_TOTAL, "Connections that ended, by code: the close code's word, client or lost."),
-    (names::MESSAGES_RECEIVED_TOTAL, "Client messages taken, by type."),
-    (names::MESSAGES_SENT_TOTAL, "Server messages sent, by type."),
-    (names::ACTORS, "User actors alive."),
-    (names::NOTICES_SENT_TOTAL, "Notices sent to devices."),
-    (names::NOTICES_SEEN_TOTAL, "Notices that a device has seen."),
-    (names::REFUSED_CREDENTIALS_TOTAL, "Refused credentials, by kind: token, key, origin, role."),
-    (names::LIMITED_TOTAL, "Requests and messages refused by a rate or a cap, by limit."),
-    (names::OUTCOMES_TOTAL, "Outcomes of what this process had committed, by outcome. Each is counted by one node of a cluster."),
-    (names::USERS, "Users in the ledger of a shard owned here."),
-    (names::BUFFERED_DELIVERIES, "Unsettled deliveries of a shard owned here."),
-    (names::BUFFERED_BYTES, "Bytes of the unsettled deliveries of a shard owned here."),
-    (names::LEDGER_BYTES, "About the memory of the ledger of a shard owned here."),
-    (names::SHARD_OWNER, "1 where this node owns the shard."),
-    (names::SHARD_TERM, "The shard's Raft term."),
-    (names::SHARD_APPLIED_INDEX, "The last entry that this node applied to the shard."),
-    (names::SHARD_QUEUED, "Commands that wait to be proposed to the shard."),
-    (names::SHARD_ELECTIONS_TOTAL, "Elections of the shard that this node won."),
-    (names::SHARD_LEADER, "The node id of the shard's leader."),
-    (names::SHARD_LAG, "Entries that a member of the shard is behind its leader, by the name and the id of its node."),
-    (names::SHARD_QUORUM_AGE_MS, "Ms since a majority stood behind this node as the owner of the shard."),
-    (names::SHARD_SNAPSHOT_INDEX, "The last entry that is in the shard's snapshot."),
-    (names::SHARD_LOG_BYTES, "Bytes of the shard's log since its last purge."),
-    (names::PROPOSALS_TOTAL, "Commands proposed, by result: applied, unavailable, unknown."),
-    (names::ENTRY_COMMANDS, "Commands in one entry of the log."),
-    (names::COMMIT_SECONDS, "From proposing an entry to its result."),
-    (names::APPLY_SECONDS, "One apply of a batch of entries."),
-    (names::LOG_SYNC_SECONDS, "One sync of the log, for all shards together."),
-    (names::RESERVE_NEEDED_TOTAL, "Overdue commits for which a follower in reserve was needed."),
-    (names::SNAPSHOTS_TOTAL, "Snapshots built."),
-    (names::SNAPSHOTS_SENT_TOTAL, "Snapshots sent to other nodes."),
-    (names::SNAPSHOTS_INSTALLED_TOTAL, "Snapshots from other nodes that were put in place."),
-    (names::SNAPSHOT_SECONDS, "Time to build a snapshot."),
-    (names::LINK_UP, "1 while there is a link to the node."),
-    (names::LINK_OPENED_TOTAL, "Links to the node that came up; all but the first are reconnects."),
-    (names::LINK_BYTES_TOTAL, "Bytes over the link to a node, by lane and direction."),
-    (names::LINK_MESSAGES_TOTAL, "Messages over the link to a node, by lane and direction."),
-    (names::LINK_QUEUE_BYTES, "Bytes that wait to be sent to a node, by lane."),
-    (names::LINK_NOT_SENT_TOTAL, "Messages to a node that found their lane full, by lane."),
-    (names::LINK_ROUND_TRIP_SECONDS, "From a ping to its pong, over the link to a node."),
-    (names::LINK_REFUSED_TOTAL, "Peers that this node refused a link, by reason."),
+    (names::SESSION_ATTACHES_TOTAL, "Number of attach requests sent to owners, by greeting: hello (new connection) or again (reattach)."),
+    (names::LEASES_RUN_OUT_TOTAL, "Number of times that a connection's deliveries were withdrawn because no owner renewed its lease in time."),
+    (names::CONNECTIONS, "Number of open client connections, by kind: websocket or stream."),
+    (names::CONNECTIONS_OPENED_TOTAL, "Number of client connections that sent a hello, by kind."),
+    (names::CONNECTIONS_CLOSED_TOTAL, "Number of closed client connections, by code: the name of the close code, client or lost."),
+    (names::MESSAGES_RECEIVED_TOTAL, "Number of messages received from clients, by type."),
+    (names::MESSAGES_SENT_TOTAL, "Number of messages sent to clients, by type."),
+    (names::ACTORS, "Number of running user actors."),
+    (names::NOTICES_SENT_TOTAL, "Number of notices sent to devices."),
+    (names::NOTICES_SEEN_TOTAL, "Number of notices that a device reported as seen."),
+    (names::REFUSED_CREDENTIALS_TOTAL, "Number of rejected credentials, by kind: token, key, origin or role."),
+    (names::LIMITED_TOTAL, "Number of requests and messages rejected by a rate or capacity limit, by limit."),
+    (names::OUTCOMES_TOTAL, "Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts each outcome."),
+    (names::USERS, "Number of users in each shard that this node owns."),
+    (names::BUFFERED_DELIVERIES, "Number of unsettled deliveries in each shard that this node owns."),
+    (names::BUFFERED_BYTES, "Size of the unsettled deliveries in each shard that this node owns, in bytes."),
+    (names::LEDGER_BYTES, "Estimated memory use of the ledger of each shard that this node owns, in bytes."),
+    (names::SHARD_OWNER, "1 if this node owns the shard, otherwise 0."),
+    (names::SHARD_TERM, "Current Raft term of the shard."),
+    (names::SHARD_APPLIED_INDEX, "Index of the last log entry that this node applied to the shard."),
+    (names::SHARD_QUEUED, "Number of commands waiting to be proposed to the shard."),
+    (names::SHARD_ELECTIONS_TOTAL, "Number of leader elections that this node won, by shard."),
+    (names::SHARD_LEADER, "Node ID of the shard's leader."),
+    (names::SHARD_LAG, "Number of log entries by which a replica lags behind the shard's leader, by node name and node ID."),
+    (names::SHARD_QUORUM_AGE_MS, "Time since a quorum last acknowledged this node as the shard's owner, in milliseconds."),
+    (names::SHARD_SNAPSHOT_INDEX, "Index of the last log entry included in the shard's snapshot."),
+    (names::SHARD_LOG_BYTES, "Bytes written to the shard's log since it was last purged."),
+    (names::PROPOSALS_TOTAL, "Number of proposed commands, by result: applied, unavailable or unknown."),
+    (names::ENTRY_COMMANDS, "Number of commands per log entry."),
+    (names::COMMIT_SECONDS, "Time from proposing a log entry to its result, in seconds."),
+    (names::APPLY_SECONDS, "Time to apply one batch of log entries, in seconds."),
+    (names::LOG_SYNC_SECONDS, "Time to sync the log to disk, in seconds. One sync covers all shards."),
+    (names::RESERVE_NEEDED_TOTAL, "Number of overdue commits that needed a deferred follower."),
+    (names::SNAPSHOTS_TOTAL, "Number of snapshots built."),
+    (names::SNAPSHOTS_SENT_TOTAL, "Number of snapshots sent to other nodes."),
+    (names::SNAPSHOTS_INSTALLED_TOTAL, "Number of snapshots received from other nodes and installed."),
+    (names::SNAPSHOT_SECONDS, "Time to build a snapshot, in seconds."),
+    (names::LINK_UP, "1 if the link to the peer node is up, otherwise 0."),
+    (names::LINK_OPENED_TOTAL, "Number of links established with the peer node. All but the first are reconnects."),
+    (names::LINK_BYTES_TOTAL, "Bytes exchanged with the peer node, by lane and direction: in or out."),
+    (names::LINK_MESSAGES_TOTAL, "Number of messages exchanged with the peer node, by lane and direction: in or out."),
+    (names::LINK_QUEUE_BYTES, "Bytes queued for the peer node, by lane."),
+    (names::LINK_NOT_SENT_TOTAL, "Number of messages not sent to the peer node because their lane was full, by lane."),
+    (names::LINK_ROUND_TRIP_SECONDS, "Round-trip time of a ping to the peer node, in seconds."),
+    (names::LINK_REFUSED_TOTAL, "Number of peer links that this node rejected, by reason."),
     (
         names::CLOCK_OFFSET_SECONDS,
-        "Seconds by which this node's wall clock is ahead of what those of the cluster agree on; negative: behind.",
+        "Offset of this node's wall clock from cluster time, in seconds. Positive if this node is ahead.",
     ),
-    (names::WEBHOOK_OUTCOMES_TOTAL, "Outcomes that the receivers of webhooks have taken."),
-    (names::WEBHOOK_FAILURES_TOTAL, "Messages of webhooks that were not taken."),
-    (names::SPANS_LOST_TOTAL, "Spans that were made for traces, and could not be sent."),
+    (names::WEBHOOK_OUTCOMES_TOTAL, "Number of outcomes accepted by webhook receivers."),
+    (names::WEBHOOK_FAILURES_TOTAL, "Number of failed webhook requests."),
+    (names::SPANS_LOST_TOTAL, "Number of trace spans dropped because the queue was full or the export failed."),
     (
         names::OUTCOME_READER_HELD_PERCENT,
-        "Of what outcomes may take, the part that a reader still needs; from 80 on it is about to lose something.",
+        "Percentage of the outcome storage limit used by outcomes that a reader still needs, on its fullest shard. At 80 or more, the reader is close to losing outcomes.",
     ),
-    (names::BUILD_INFO, "1; its labels say which version runs, and from which commit it was built."),
-    (names::READY, "1 while the node is ready, as GET /readyz says; else 0."),
-    (names::DISK_FREE_BYTES, "Bytes that are free on the volume of the data directory."),
-    (names::DISK_SIZE_BYTES, "Bytes of the volume of the data directory."),
+    (names::BUILD_INFO, "Always 1. The labels give the version and commit of the running build."),
+    (names::READY, "1 if GET /readyz reports that the node is ready, otherwise 0."),
+    (names::DISK_FREE_BYTES, "Free space on the volume of the data directory, in bytes."),
+    (names::DISK_SIZE_BYTES, "Total size of the volume of the data directory, in bytes."),
     (
         names::CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS,
-        "When the certificate ends that clients (http) or other nodes (cluster) are shown, in seconds since 1970.",
+        "Expiry time of the certificate chain in seconds since the Unix epoch, by kind: http (presented to clients) or cluster (presented to other nodes).",
     ),
-    (names::PROCESS_RESIDENT_BYTES, "Resident memory of the process in bytes."),
-    (names::PROCESS_OPEN_FDS, "File descriptors that the process has open."),
+    (names::PROCESS_RESIDENT_BYTES, "Resident memory of the process, in bytes."),
+    (names::PROCESS_OPEN_FDS, "Number of open file descriptors."),
 ];
 
-/// What a metric is, which its name tells.
+/// Prometheus metric type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Counter,
@@ -92,7 +92,7 @@ pub(super) enum Kind {
     Histogram,
 }
 
-/// The kind of a metric of the list.
+/// Derives the type of a metric from its name.
 pub(super) fn kind_of(name: &str) -> Kind {
     match name {
         names::ENTRY_COMMANDS => Kind::Histogram,
@@ -103,7 +103,7 @@ pub(super) fn kind_of(name: &str) -> Kind {
     }
 }
 
-/// The help of a metric.
+/// Returns the help text of a metric, or an empty string for an unknown name.
 pub(super) fn help_of(name: &str) -> &'static str {
     HELP.iter().find(|(described, _)| *described == name).map_or("", |(_, help)| help)
 }
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_metric_of_the_list_is_described_once() {
+    fn every_metric_is_described_once() {
         let list = include_str!("../telemetry.rs");
         let mut listed: Vec<&str> =
             list.lines().filter(|line| line.trim_start().starts_with("pub const")).filter_map(|line| line.split('"').nth(1)).collect();
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_a_metric_tells_its_kind() {
+    fn metric_name_determines_kind() {
         assert_eq!(kind_of(names::OFFERS_TOTAL), Kind::Counter);
         assert_eq!(kind_of(names::COMMIT_SECONDS), Kind::Histogram);
         assert_eq!(kind_of(names::ENTRY_COMMANDS), Kind::Histogram);

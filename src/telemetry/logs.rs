@@ -1,24 +1,24 @@
-//! The log: to standard error, as text or JSON, filtered by level.
+//! Logging to standard error, as text or JSON.
 
 use serde::{Deserialize, Serialize};
 use std::io::IsTerminal as _;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
-/// The variable that wins over the configured level.
+/// Environment variable that overrides the configured log level.
 pub const LOG_VARIABLE: &str = "ENGAGE_LOG";
 
-/// How a line of the log looks.
+/// Log output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// A filter that can't be read.
+/// An invalid log filter.
 #[derive(Debug, thiserror::Error)]
 #[error("{variable} = {filter:?} is not a level: {reason}; hint: error, warn, info, debug or trace", variable = LOG_VARIABLE)]
 pub struct LogError {
@@ -26,16 +26,17 @@ pub struct LogError {
     reason: String,
 }
 
-/// Sets the log of this process up. A second call changes nothing: the first one's log stays.
+/// Installs the global logger. Later calls have no effect.
 ///
 /// # Errors
-/// [`LogError`], when `ENGAGE_LOG` (or `level`, where it is not set) is no filter.
+/// Returns [`LogError`] if `ENGAGE_LOG` is invalid, or if it is unset and `level` is invalid.
 pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
     let set = std::env::var(LOG_VARIABLE).ok().filter(|filter| !filter.is_empty());
     let filter = filter_of(set.as_deref().unwrap_or(level))?;
-    // A line that can't be written, on a full disk say, is lost: to complain of it on stderr would panic in whoever wrote it.
+    // Drop lines that cannot be written (on a full disk, for example). Reporting the failure on stderr would panic in
+    // the caller.
     let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).log_internal_errors(false);
-    // An error means that a log is set up already, by a test or by an earlier node in this process.
+    // An error means that a test or another node in this process has already installed a logger.
     let _ = match format {
         LogFormat::Text => subscriber.with_ansi(std::io::stderr().is_terminal()).try_init(),
         LogFormat::Json => subscriber.json().flatten_event(true).try_init(),
@@ -43,24 +44,26 @@ pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
     Ok(())
 }
 
-/// Whether a level or filter can be used.
+/// Validates a log level or filter.
 ///
 /// # Errors
-/// Why not.
+/// Returns the reason why the filter is invalid.
 pub fn judge_filter(filter: &str) -> Result<(), String> {
     filter_of(filter).map(drop).map_err(|error| error.reason)
 }
 
-/// A plain level is ours alone: other crates tell of their inner life at `info`, hundreds of lines for each start, and may print what they carry at `debug`.
-/// openraft warns of every message that a newer vote overtook, so of it only errors are shown; and it calls it an error that a group which has stopped takes no messages. Who
-/// wants more names the crates.
+/// Parses a level or filter. A plain level applies in full only to this crate; name other crates to see more.
+///
+/// Dependencies are limited to `warn`, because they log hundreds of `info` lines at startup and may log payloads at
+/// `debug`. openraft is limited to `error`, because it warns about every message superseded by a newer vote. Its
+/// `raft_inner` module is disabled, because it logs an error for messages sent to a stopped group.
 fn filter_of(filter: &str) -> Result<EnvFilter, LogError> {
     let named = match filter.parse::<LevelFilter>() {
         Ok(level) => {
             let (others, openraft) = (level.min(LevelFilter::WARN), level.min(LevelFilter::ERROR));
             format!("{others},openraft={openraft},openraft::raft::raft_inner=off,engage={level}")
         }
-        // Taken as it stands, a misspelt level would name a crate that there isn't, and nothing would ever be logged.
+        // `EnvFilter` would treat a misspelled level as a crate name, and nothing would be logged.
         Err(_) if filter.chars().all(char::is_alphanumeric) => {
             return Err(LogError { filter: filter.to_owned(), reason: "there is no such level".to_owned() });
         }
@@ -74,15 +77,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_plain_level_is_for_our_own_lines() {
-        let text = |filter: &str| filter_of(filter).expect("it is a filter").to_string();
+    fn plain_level_applies_to_this_crate() {
+        let text = |filter: &str| filter_of(filter).expect("the filter should be valid").to_string();
         assert!(text("debug").contains("engage=debug") && text("debug").contains("openraft=error") && text("debug").ends_with("warn"));
         assert!(text("off").contains("engage=off") && text("off").ends_with("off"));
         assert_eq!(text("openraft=debug"), "openraft=debug");
     }
 
     #[test]
-    fn a_wrong_filter_is_named() {
+    fn invalid_filter_is_reported() {
         assert!(filter_of("info,engage::shard=debug").is_ok());
         let error = filter_of("engage=loud").unwrap_err().to_string();
         assert!(error.contains("ENGAGE_LOG = \"engage=loud\""), "{error}");

@@ -1,4 +1,4 @@
-//! The recorder behind the `metrics` macros, one for the process, and its text for Prometheus.
+//! The process-wide metrics recorder and its Prometheus output.
 
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use std::collections::BTreeSet;
@@ -9,12 +9,12 @@ use super::describe::{HELP, Kind, help_of, kind_of};
 use super::names;
 use super::readings::label_of;
 
-/// Upper bounds of the buckets of every `_seconds`: from 50 µs to 10 s.
+/// Bucket upper bounds of the `_seconds` histograms, from 50 µs to 10 s.
 pub const SECONDS_BUCKETS: [f64; 17] =
     [0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 const COMMANDS_BUCKETS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 
-/// The counters that are one series each.
+/// Counters without labels.
 const WITHOUT_LABELS: [&str; 12] = [
     names::WEBHOOK_OUTCOMES_TOTAL,
     names::WEBHOOK_FAILURES_TOTAL,
@@ -30,17 +30,17 @@ const WITHOUT_LABELS: [&str; 12] = [
     names::SNAPSHOTS_INSTALLED_TOTAL,
 ];
 
-/// The recorder can't be set up.
+/// Failure to install the metrics recorder.
 #[derive(Debug, thiserror::Error)]
-#[error("the metrics can't be set up: {0}")]
+#[error("cannot install the metrics recorder: {0}")]
 pub struct MetricsError(String);
 
 static HANDLE: OnceLock<PrometheusHandle> = OnceLock::new();
 
-/// Sets the recorder of this process up. A second call changes nothing.
+/// Installs the global metrics recorder. Later calls have no effect.
 ///
 /// # Errors
-/// [`MetricsError`], when another recorder is in place.
+/// Returns [`MetricsError`] if a different recorder is already installed.
 pub fn install_metrics() -> Result<(), MetricsError> {
     static INSTALLING: Mutex<()> = Mutex::new(());
     let _one_at_a_time = INSTALLING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -66,13 +66,14 @@ fn describe_all() {
             Kind::Histogram => metrics::describe_histogram!(name, help),
         }
     }
-    // They must be seen at 0: an alert on a counter that does not exist never fires. Those with labels begin where their labels are known.
+    // Register these at 0, because an alert on a missing counter never fires. Labelled counters are registered where
+    // their label values are known.
     for name in WITHOUT_LABELS {
         drop(metrics::counter!(name));
     }
 }
 
-/// All metrics recorded so far, as text for Prometheus; empty before [`install_metrics`]. Without the series of nodes that are gone.
+/// Renders all metrics in Prometheus text format, omitting removed nodes. Empty before [`install_metrics`].
 #[must_use]
 pub fn render() -> String {
     let text = HANDLE.get().map(PrometheusHandle::render).unwrap_or_default();
@@ -80,19 +81,19 @@ pub fn render() -> String {
     if gone.is_empty() { text } else { without(&text, &gone) }
 }
 
-/// The recorder forgets no series, so those of nodes that were removed are left out when it is read.
+/// Names of removed nodes. The recorder never deletes a series, so theirs are filtered out during rendering.
 static GONE_NODES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 fn gone_nodes() -> MutexGuard<'static, BTreeSet<String>> {
     GONE_NODES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// From now on the series whose label `node` has this name are not shown.
+/// Hides the series whose `node` label is `name`.
 pub fn hide_node(name: &str) {
     gone_nodes().insert(name.to_owned());
 }
 
-/// They are shown again: another node has the name now.
+/// Reverses [`hide_node`] when a new node reuses the name.
 pub fn show_node(name: &str) {
     gone_nodes().remove(name);
 }
@@ -102,15 +103,16 @@ fn without(text: &str, nodes: &BTreeSet<String>) -> String {
     text.split_inclusive('\n').filter(is_shown).collect()
 }
 
-/// Folds what histograms have gathered. To be called every few seconds: they grow between two calls.
+/// Aggregates buffered histogram samples. Call this every few seconds, because the buffers grow between calls.
 pub fn upkeep() {
     if let Some(handle) = HANDLE.get() {
         handle.run_upkeep();
     }
 }
 
-/// Appends a metric that is read off at scraping instead of recorded: its help, and a line for each value with its labels. Nothing, where there is no value,
-/// so that a shard that moved away leaves no stale line behind.
+/// Appends a metric that is computed at scrape time, with one line per pair of labels and value.
+///
+/// Writes nothing if `values` is empty, so a shard that moved to another node leaves no stale series.
 pub fn write_gauge(text: &mut String, name: &str, values: impl IntoIterator<Item = (String, u64)>) {
     let mut values = values.into_iter().peekable();
     if values.peek().is_none() {
@@ -128,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_recorded_is_rendered_with_its_help() {
+    fn recorded_metrics_render_with_help() {
         install_metrics().unwrap();
         install_metrics().unwrap();
         metrics::histogram!(names::COMMIT_SECONDS).record(0.003);
@@ -137,7 +139,7 @@ mod tests {
         for part in [
             "# TYPE engage_redelivery_after_ack_total counter",
             "engage_redelivery_after_ack_total 0",
-            "# HELP engage_commit_seconds From proposing an entry to its result.",
+            "# HELP engage_commit_seconds Time from proposing a log entry to its result, in seconds.",
             "engage_commit_seconds_bucket{le=\"0.005\"}",
         ] {
             assert!(text.contains(part), "{part} is not in\n{text}");
@@ -145,14 +147,14 @@ mod tests {
     }
 
     #[test]
-    fn a_metric_read_at_scraping_has_help_type_and_labels() {
+    fn scraped_gauge_has_help_type_and_labels() {
         let mut text = String::new();
         write_gauge(&mut text, names::USERS, []);
         assert_eq!(text, "");
         write_gauge(&mut text, names::USERS, [("shard=\"3\"".to_owned(), 7)]);
         write_gauge(&mut text, names::PROCESS_OPEN_FDS, [(String::new(), 9)]);
-        let expected = "# HELP engage_users Users in the ledger of a shard owned here.\n# TYPE engage_users gauge\nengage_users{shard=\"3\"} 7\n\
-                        # HELP process_open_fds File descriptors that the process has open.\n# TYPE process_open_fds gauge\nprocess_open_fds 9\n";
+        let expected = "# HELP engage_users Number of users in each shard that this node owns.\n# TYPE engage_users gauge\nengage_users{shard=\"3\"} 7\n\
+                        # HELP process_open_fds Number of open file descriptors.\n# TYPE process_open_fds gauge\nprocess_open_fds 9\n";
         assert_eq!(text, expected);
     }
 }

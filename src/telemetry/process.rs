@@ -1,17 +1,17 @@
-//! What the kernel says of this process, and of the disk that it writes to.
+//! Process and disk statistics from the kernel.
 
 use std::fs;
 use std::path::Path;
 
-/// A volume.
+/// Size and free space of a volume.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DiskSpace {
-    /// What this process may still write.
+    /// Space available to unprivileged processes.
     pub free_bytes: u64,
     pub size_bytes: u64,
 }
 
-/// The volume that a path is on.
+/// Returns the size and free space of the volume that contains `path`.
 #[must_use]
 pub fn disk_space(path: &Path) -> Option<DiskSpace> {
     let space = rustix::fs::statvfs(path).ok()?;
@@ -19,7 +19,7 @@ pub fn disk_space(path: &Path) -> Option<DiskSpace> {
     Some(DiskSpace { free_bytes: bytes(space.f_bavail), size_bytes: bytes(space.f_blocks) })
 }
 
-/// Memory that is resident.
+/// Returns the resident memory of this process.
 #[must_use]
 pub fn resident_bytes() -> Option<u64> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
@@ -27,7 +27,7 @@ pub fn resident_bytes() -> Option<u64> {
     Some(kib * 1024)
 }
 
-/// File descriptors that are open.
+/// Returns the number of open file descriptors.
 #[must_use]
 pub fn open_files() -> Option<u64> {
     fs::read_dir("/proc/self/fd").ok().map(|entries| entries.count() as u64)

@@ -1,12 +1,12 @@
-//! Reads back what this process has recorded, from the text that it shows to Prometheus: numbers by name and label. Knows nothing of what they mean, and reads no text but our own.
+//! Reads metric values by name and label from this process's own Prometheus output. Not a general-purpose parser.
 
 use std::collections::BTreeMap;
 
-/// What was recorded, as of a moment.
+/// A snapshot of all recorded metrics.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Readings(Vec<SeriesLine>);
 
-/// One line.
+/// One sample in the Prometheus text.
 #[derive(Clone, Debug, PartialEq)]
 struct SeriesLine {
     name: String,
@@ -25,7 +25,7 @@ impl SeriesLine {
 }
 
 impl Readings {
-    /// All metrics recorded so far; none before they were set up.
+    /// Takes a snapshot. It is empty if the recorder is not installed.
     #[must_use]
     pub fn now() -> Readings {
         Readings::of(&super::render())
@@ -35,13 +35,13 @@ impl Readings {
         Readings(text.lines().filter(|line| !line.starts_with('#')).filter_map(read).collect())
     }
 
-    /// The sum over all lines of a metric that have these labels.
+    /// Sums the series of a metric that match `labels`.
     #[must_use]
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> u64 {
         whole(self.lines(name, labels).map(|reading| reading.value).sum())
     }
 
-    /// A metric's numbers by the values of one of its labels, summed over the others.
+    /// Sums the series of a metric, grouped by the value of `label`.
     #[must_use]
     pub fn by(&self, name: &str, label: &str) -> BTreeMap<String, u64> {
         let mut sums: BTreeMap<String, f64> = BTreeMap::new();
@@ -51,7 +51,7 @@ impl Readings {
         sums.into_iter().map(|(value, sum)| (value, whole(sum))).collect()
     }
 
-    /// How often each bucket of a histogram was met, those with these labels together; one number more than there are bounds, for what lies beyond them.
+    /// Returns non-cumulative bucket counts, summed over the series that match `labels`. The last is the `+Inf` bucket.
     #[must_use]
     pub fn histogram(&self, name: &str, labels: &[(&str, &str)]) -> Vec<u64> {
         let mut up_to: Vec<(f64, f64)> = Vec::new();
@@ -72,13 +72,13 @@ impl Readings {
     }
 }
 
-/// Counts are whole numbers, and stay far below the point where a float is none.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is cut to what fits")]
+/// Rounds a count to an integer. Counts stay well within the range that an `f64` represents exactly.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn whole(value: f64) -> u64 {
     value.max(0.0).round() as u64
 }
 
-/// A label of one line; none of a line without it.
+/// Returns the value of `label` in a sample line, if present.
 pub(super) fn label_of(line: &str, label: &str) -> Option<String> {
     if line.starts_with('#') || !line.contains(label) {
         return None;
@@ -95,7 +95,7 @@ fn read(line: &str) -> Option<SeriesLine> {
     Some(SeriesLine { name: name.to_owned(), labels: labels_of(labels.strip_suffix('}')?)?, value })
 }
 
-/// Reads `a="1",b="2"`. In a value, a backslash stands before a quote, a backslash, and the `n` of a line's end.
+/// Parses `a="1",b="2"`. Values may contain the escapes `\"`, `\\` and `\n`.
 fn labels_of(text: &str) -> Option<Vec<(String, String)>> {
     let mut labels = Vec::new();
     let mut rest = text;
@@ -131,7 +131,7 @@ mod tests {
         odd{node=\"a \\\"b\\\\ {c},d\\n\",lane=\"raft\"} 1.5\nnonsense\n";
 
     #[test]
-    fn counts_are_read_alone_and_by_a_label() {
+    fn counters_sum_and_group_by_label() {
         let readings = Readings::of(TEXT);
         assert_eq!(readings.sum("engage_offers_total", &[]), 9);
         assert_eq!(readings.sum("engage_acks_total", &[]), 9);
@@ -141,12 +141,12 @@ mod tests {
     }
 
     #[test]
-    fn a_value_of_a_label_may_hold_any_text() {
+    fn label_values_are_unescaped() {
         assert_eq!(Readings::of(TEXT).sum("odd", &[("node", "a \"b\\ {c},d\n"), ("lane", "raft")]), 2);
     }
 
     #[test]
-    fn the_buckets_of_a_histogram_are_told_apart_and_added_up() {
+    fn histogram_buckets_are_summed_across_series() {
         let readings = Readings::of(TEXT);
         assert_eq!(readings.histogram("t_seconds", &[]), [1, 5, 1]);
         assert_eq!(readings.histogram("t_seconds", &[("shard", "1")]), [0, 2, 0]);
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_recorded_is_read_back() {
+    fn recorded_metrics_round_trip() {
         install_metrics().unwrap();
         metrics::counter!(names::LIMITED_TOTAL, "limit" => "read back \"{here}\"").increment(3);
         metrics::histogram!(names::SNAPSHOT_SECONDS).record(0.003);

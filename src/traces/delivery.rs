@@ -1,4 +1,5 @@
-//! The spans of a delivery, each made by the node that does the work: `publish` where it was asked for, `commit` at the owner, `offer` and `ack` where the device is connected.
+//! Delivery spans: `publish` on the node that received the request, `commit` on the owner, and `offer` and `ack` on the
+//! edge.
 
 use std::borrow::Cow;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -15,7 +16,7 @@ use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, Confirm, PublishReply, Reply};
 use crate::ledger::{Applied, Command};
 
-/// A span that has ended.
+/// A completed span.
 pub(super) struct Ended {
     pub name: Cow<'static, str>,
     pub kind: SpanKind,
@@ -29,7 +30,7 @@ pub(super) struct Ended {
 }
 
 impl Ended {
-    /// It ends now.
+    /// Ends the span now and queues it for export.
     pub fn send(self, traces: &Traces) {
         let mut links = SpanLinks::default();
         links.links = self.links.into_iter().map(|context| Link::new(context, Vec::new(), 0)).collect();
@@ -52,19 +53,19 @@ impl Ended {
     }
 }
 
-/// What a span of a delivery says of it.
+/// Returns the attributes common to all spans of a delivery.
 pub(super) fn attributes(id: &EngagementId, window: WindowId) -> Vec<KeyValue> {
     vec![KeyValue::new("engage.engagement", id.as_str().to_owned()), KeyValue::new("engage.window", window.to_string())]
 }
 
-/// The traces of this process, and that of a delivery, where it has one.
+/// Returns the exporter and the delivery's trace, if tracing is enabled and the delivery is sampled.
 pub(super) fn traced(user: &UserId, id: &EngagementId, window: WindowId) -> Option<(&'static Traces, DeliveryTrace)> {
     let traces = traces()?;
     let trace = DeliveryTrace::of(user, id, window);
     trace.is_among(traces.percent).then_some((traces, trace))
 }
 
-/// A part of a delivery, from then until now.
+/// Records a child of the delivery's root span, from `start` until now.
 fn part(name: &'static str, (user, id, window): (&UserId, &EngagementId, WindowId), start: SystemTime, more: Vec<KeyValue>) {
     let Some((traces, trace)) = traced(user, id, window) else { return };
     let mut attributes = attributes(id, window);
@@ -83,7 +84,7 @@ fn part(name: &'static str, (user, id, window): (&UserId, &EngagementId, WindowI
     ended.send(traces);
 }
 
-/// An offer has been handed to its device's connection. Its span begins when the ledger made it.
+/// Records an `offer` span, from the ledger creating the offer until it is passed to the connection.
 pub fn offered(user: &UserId, offer: &Offer) {
     if traces().is_some() {
         let count = vec![KeyValue::new("engage.offer", i64::from(offer.offer))];
@@ -91,7 +92,7 @@ pub fn offered(user: &UserId, offer: &Offer) {
     }
 }
 
-/// What a device said, and this node took at that moment, is confirmed to it.
+/// Records an `ack` span, from receiving the device's message at `taken_at` until its confirm.
 pub fn confirmed(user: &UserId, confirm: &Confirm, taken_at: Instant) {
     if traces().is_some() {
         part("ack", (user, &confirm.id, confirm.window), clock::cluster_time(taken_at), state_of(confirm));
@@ -103,7 +104,7 @@ fn state_of(confirm: &Confirm) -> Vec<KeyValue> {
     vec![KeyValue::new("engage.step", i64::from(confirm.step)), KeyValue::new("engage.state", state)]
 }
 
-/// A command on its way through the ledger, at its owner.
+/// The `commit` span of an in-flight command on the owner.
 pub struct Commit {
     user: UserId,
     id: EngagementId,
@@ -111,7 +112,7 @@ pub struct Commit {
 }
 
 impl Commit {
-    /// Of a command that is proposed now; none, where it is of no delivery, or nobody wants to know.
+    /// Starts the span. Returns `None` if tracing is disabled or the command is not a publish, ack or dismissal.
     #[must_use]
     pub fn begin(command: &Command) -> Option<Box<Commit>> {
         traces()?;
@@ -125,7 +126,7 @@ impl Commit {
         Some(Box::new(Commit { user: user.clone(), id: id.clone(), proposed_at: clock::monotonic() }))
     }
 
-    /// It is committed, and this came of it.
+    /// Ends the span. It is recorded only if the command queued a delivery or produced a confirm.
     pub fn end(self, applied: &Applied) {
         let (window, command) = match &applied.reply {
             Reply::Publish(PublishReply::Queued { window, .. }) => (*window, "publish"),

@@ -1,4 +1,4 @@
-//! Where spans go: they wait in a queue of their own, and are sent in batches by OTLP. What can't be sent is lost, counted and said once.
+//! Queues spans and exports them in batches over OTLP. Spans that cannot be sent are dropped and counted.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -19,30 +19,30 @@ use tracing::{info, warn};
 use crate::blocking;
 use crate::telemetry::names::SPANS_LOST_TOTAL;
 
-/// Most spans that wait: some seconds of a busy node, and about 16 MB.
+/// Queue capacity: a few seconds of spans on a busy node, or about 16 MB.
 const WAITING_MAX: usize = 16_384;
-/// Whoever looks for a trace does so at once.
+/// Kept short so that traces appear promptly.
 const SEND_EVERY: Duration = Duration::from_secs(1);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// Answers say which spans were refused, and are short.
-const ANSWER_MAX_BYTES: usize = 64 * 1024;
-/// A node that stops waits so long for its last spans.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Responses only report rejected spans, so they are small.
+const RESPONSE_MAX_BYTES: usize = 64 * 1024;
+/// Time allowed for flushing spans at shutdown.
 const END_TIMEOUT: Duration = Duration::from_secs(2);
 
 static TRACES: OnceLock<Traces> = OnceLock::new();
 
-/// Where spans go, and how many.
+/// Trace export settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings<'a> {
-    /// Of an OTLP receiver; one without a path has the usual one.
+    /// URL of the OTLP receiver. The path defaults to `/v1/traces`.
     pub url: &'a str,
-    /// So many deliveries in a hundred are traced.
+    /// Percentage of deliveries to trace.
     pub percent: u8,
-    /// The node's name.
+    /// Node name, exported as `service.instance.id`.
     pub node: &'a str,
 }
 
-/// Why no spans can be sent.
+/// Failure to create the exporter.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("traces.otlp_url can't be used: {0}")]
@@ -51,10 +51,10 @@ pub enum StartError {
     Client(#[from] reqwest::Error),
 }
 
-/// The process sends spans from now on, on these threads. The first call counts.
+/// Starts exporting spans, using the runtime `threads` for HTTP requests. Only the first call takes effect.
 ///
 /// # Errors
-/// [`StartError`]
+/// Returns [`StartError`] if the HTTP client or the exporter cannot be created.
 pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError> {
     let url = with_path(settings.url);
     let sender = Sender { client: client(&url)?, threads: threads.clone() };
@@ -65,15 +65,15 @@ pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError
     let mut processor = BatchSpanProcessor::builder(counting).with_batch_config(queue).build();
     processor.set_resource(&resource(settings.node));
     let scope = InstrumentationScope::builder("engage").with_version(env!("CARGO_PKG_VERSION")).build();
-    // Another node of this process may have been first.
+    // Another node in this process may have started tracing already.
     let _ = TRACES.set(Traces { processor, scope, percent: settings.percent, waiting });
     Ok(())
 }
 
-/// Whether [`start`] would take this address. Sends nothing.
+/// Checks that [`start`] would accept `url`, without sending anything.
 ///
 /// # Errors
-/// [`StartError`]
+/// Returns the [`StartError`] that [`start`] would return.
 pub fn judge(url: &str) -> Result<(), StartError> {
     let url = with_path(url);
     client(&url)?;
@@ -85,15 +85,15 @@ fn exporter(url: String, sender: impl HttpClient + 'static) -> Result<OtlpExport
     OtlpExporter::builder().with_http().with_http_client(sender).with_protocol(Protocol::HttpBinary).with_endpoint(url).build()
 }
 
-/// Sends what still waits, as far as there is time.
+/// Flushes queued spans and stops the exporter, waiting at most `END_TIMEOUT`.
 pub async fn end() {
     let Some(traces) = traces() else { return };
     if let Ok(Err(error)) = blocking::run(|| traces.processor.shutdown_with_timeout(END_TIMEOUT)).await {
-        warn!(%error, "the last spans were not sent");
+        warn!(%error, "failed to flush spans at shutdown");
     }
 }
 
-/// Whether anybody wants spans.
+/// Returns whether tracing is enabled.
 #[must_use]
 pub fn are_wanted() -> bool {
     traces().is_some()
@@ -103,7 +103,7 @@ pub(super) fn traces() -> Option<&'static Traces> {
     TRACES.get()
 }
 
-/// See the head of the file.
+/// The process-wide span queue and sampling rate.
 pub(super) struct Traces {
     processor: BatchSpanProcessor,
     pub(super) scope: InstrumentationScope,
@@ -112,7 +112,7 @@ pub(super) struct Traces {
 }
 
 impl Traces {
-    /// Hands a span on, while there is room.
+    /// Queues a span, or drops it if the queue is full.
     pub(super) fn send(&self, span: SpanData) {
         if self.waiting.fetch_add(1, Ordering::Relaxed) >= WAITING_MAX {
             self.waiting.fetch_sub(1, Ordering::Relaxed);
@@ -123,9 +123,9 @@ impl Traces {
     }
 }
 
-/// The environment variables of OpenTelemetry win.
+/// Builds the resource attributes. A service name set in the OpenTelemetry environment variables takes precedence.
 fn resource(node: &str) -> Resource {
-    // What they don't name has a name all the same, which begins so.
+    // The SDK's default service name starts with `unknown_service`.
     let is_nameless = |name: Value| name.as_str().starts_with("unknown_service");
     let found = Resource::builder().build().get(&Key::new("service.name"));
     let resource = Resource::builder();
@@ -140,18 +140,18 @@ fn with_path(url: &str) -> String {
 }
 
 fn client(url: &str) -> Result<reqwest::Client, reqwest::Error> {
-    // Another part of the process may have set it already, to the same.
+    // The same provider may already be installed.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let client = reqwest::Client::builder()
         .redirect(Policy::none())
-        .timeout(ANSWER_TIMEOUT)
+        .timeout(RESPONSE_TIMEOUT)
         .user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
-    // A machine without certificates of authorities has no client that looks for them.
+    // Loading root certificates fails on a machine that has none, and plain HTTP does not need them.
     let client = if url.starts_with("http://") { client.tls_certs_only([]) } else { client };
     client.build()
 }
 
-/// The way to the receiver. Its work is done on the node's threads: the exporter's own has no runtime.
+/// HTTP client that runs requests on the node's runtime, because the exporter's thread has none.
 #[derive(Debug)]
 struct Sender {
     client: reqwest::Client,
@@ -166,30 +166,30 @@ impl HttpClient for Sender {
     }
 }
 
-/// For an exporter that is only to be seen to fit together.
+/// Stub HTTP client for validating the exporter configuration.
 #[derive(Debug)]
 struct Nowhere;
 
 #[async_trait]
 impl HttpClient for Nowhere {
     async fn send_bytes(&self, _: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        Err("nothing is to be sent".into())
+        Err("this client only validates the configuration and cannot send requests".into())
     }
 }
 
 async fn exchange(client: &reqwest::Client, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-    let mut answer = client.execute(request.try_into()?).await.map_err(reqwest::Error::without_url)?;
+    let mut response = client.execute(request.try_into()?).await.map_err(reqwest::Error::without_url)?;
     let mut body = Vec::new();
-    while let Some(chunk) = answer.chunk().await.map_err(reqwest::Error::without_url)? {
-        if body.len() + chunk.len() > ANSWER_MAX_BYTES {
-            return Err("the answer is too long".into());
+    while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
+        if body.len() + chunk.len() > RESPONSE_MAX_BYTES {
+            return Err("the response is too large".into());
         }
         body.extend_from_slice(&chunk);
     }
-    Ok(Response::builder().status(answer.status()).body(body.into())?)
+    Ok(Response::builder().status(response.status()).body(body.into())?)
 }
 
-/// Counts what waits and what is lost, and says when that changes: not for each batch.
+/// Tracks queued and lost spans. Logs only when exports start failing or recover.
 #[derive(Debug)]
 struct CountingExporter {
     exporter: OtlpExporter,
@@ -204,13 +204,13 @@ impl SpanExporter for CountingExporter {
         let result = self.exporter.export(batch).await;
         let had_failed = self.has_failed.swap(result.is_err(), Ordering::Relaxed);
         match &result {
-            Ok(()) if had_failed => info!("spans are taken again"),
+            Ok(()) if had_failed => info!("span export recovered"),
             Ok(()) => {}
             Err(error) => {
                 counter!(SPANS_LOST_TOTAL).increment(count as u64);
                 if !had_failed {
-                    // Without the address: it may hold a key.
-                    warn!(%error, "spans are not taken at traces.otlp_url, and are lost until they are");
+                    // Omit the URL, because it may contain a key.
+                    warn!(%error, "span export to traces.otlp_url failed, dropping spans until it recovers");
                 }
             }
         }
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_without_a_path_has_the_usual_one() {
+    fn url_path_defaults_to_v1_traces() {
         for url in ["http://collector:4318", "http://collector:4318/"] {
             assert_eq!(with_path(url), "http://collector:4318/v1/traces");
         }

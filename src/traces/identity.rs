@@ -1,4 +1,4 @@
-//! The ids of spans and traces: drawn for requests, and for deliveries made of their keys.
+//! Trace and span IDs. Trace IDs are random for requests and derived from the key for deliveries.
 
 use opentelemetry::trace::{SpanContext, SpanId, TraceFlags, TraceId, TraceState};
 use rand::RngExt as _;
@@ -15,7 +15,7 @@ pub(super) struct DeliveryTrace {
 }
 
 impl DeliveryTrace {
-    /// Of this key: the same on every node.
+    /// Derives the trace from the delivery key, with the same result on every node.
     pub fn of(user: &UserId, id: &EngagementId, window: WindowId) -> DeliveryTrace {
         let mut hash = Xxh3::new();
         for part in [user.as_str(), id.as_str(), &window.to_string()] {
@@ -27,23 +27,23 @@ impl DeliveryTrace {
         DeliveryTrace { trace: TraceId::from(trace), first: SpanId::from(hash.digest().max(1)) }
     }
 
-    /// Whether it is one of so many in a hundred. All nodes say the same.
+    /// Returns whether the trace is sampled at the rate `percent`. All nodes reach the same decision.
     pub fn is_among(&self, percent: u8) -> bool {
         is_among(self.trace, percent)
     }
 
-    /// The publish, which all that follows belongs to.
+    /// Returns the context of the root span, `publish`.
     pub fn first(&self) -> SpanContext {
         sampled(self.trace, self.first)
     }
 
-    /// A new span of it.
+    /// Creates the context of a new span in this trace.
     pub fn next(&self) -> SpanContext {
         sampled(self.trace, draw_span())
     }
 }
 
-/// A new trace, if it is one of so many in a hundred.
+/// Starts a random trace. Returns `None` if it is not sampled at the rate `percent`.
 pub(super) fn draw(percent: u8) -> Option<SpanContext> {
     let trace = TraceId::from(rng().random::<u128>().max(1));
     is_among(trace, percent).then(|| sampled(trace, draw_span()))
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn each_key_has_a_trace_of_its_own_and_always_the_same() {
+    fn trace_id_is_stable_and_unique_per_key() {
         assert_eq!(of("ann", "nps", 1), of("ann", "nps", 1));
         let others = [of("ann", "nps", 2), of("ann", "np", 1), of("annn", "ps", 1), of("bob", "nps", 1)];
         for other in others {
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn about_so_many_in_a_hundred_are_traced() {
+    fn sampling_matches_percentage() {
         let count = |percent| (0..2_000).filter(|index| of("ann", &format!("e{index}"), 1).is_among(percent)).count();
         assert_eq!((count(0), count(100)), (0, 2_000));
         assert!((400..600).contains(&count(25)), "{}", count(25));

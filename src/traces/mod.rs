@@ -1,9 +1,13 @@
-//! From a publish to its confirm, as spans for whoever watches by OpenTelemetry. Nothing waits for a span, and while nobody wants any, one costs a look at a pointer.
+//! OpenTelemetry tracing of deliveries, from publish to confirm.
 //!
-//! A delivery has a trace of its own, whose ids follow from its key: so every node knows them, after a failover too, and nothing has to be kept or sent along for it. It may take days, which the trace of a
-//! request should not. The request that published it belongs to its caller's trace; its span and the first one of the delivery are linked.
+//! Each delivery has its own trace, because it can last for days. The trace ID is derived from the delivery key, so
+//! every node can compute it, even after a failover, and no trace context is stored or forwarded. The publish request
+//! belongs to the caller's trace. Its [`RequestSpan`] and the delivery's root span link to each other.
 //!
-//! No span has a user's id, a device's, or anything of a payload.
+//! Recording a span never waits for the export, and costs one pointer check when tracing is disabled. Spans contain no
+//! user IDs, device IDs or payloads.
+//!
+//! Start reading in `delivery.rs` for the spans, or at [`start`] for the exporter.
 
 mod delivery;
 mod exporter;

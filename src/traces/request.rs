@@ -1,4 +1,4 @@
-//! The span of a request to the API: in its caller's trace, where `traceparent` names one.
+//! Spans of API requests. A request with a `traceparent` header joins the caller's trace.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -15,10 +15,10 @@ use crate::clock;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::PublishReply;
 
-/// Most deliveries that a span names: what OpenTelemetry takes by default.
+/// Maximum number of deliveries linked from one span. Matches the OpenTelemetry default.
 const LINKS_MAX: usize = 128;
 
-/// What a request says of its caller's trace, by the headers of W3C Trace Context.
+/// The W3C Trace Context headers of a request.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Caller<'a> {
     pub traceparent: Option<&'a str>,
@@ -39,19 +39,19 @@ impl Extractor for Caller<'_> {
     }
 }
 
-/// A request that is being answered.
+/// The span of an in-flight request.
 #[derive(Debug)]
 pub struct RequestSpan {
-    /// None: the caller's trace is not recorded, or this one is not among those that are.
+    /// `None` if the request is not sampled.
     context: Option<SpanContext>,
     parent: SpanId,
     started_at: Instant,
-    /// The first spans of what it published.
+    /// Root spans of the deliveries that the request published.
     published: Mutex<Vec<SpanContext>>,
 }
 
 impl RequestSpan {
-    /// Begins now; none, where nobody wants spans.
+    /// Starts the span. Returns `None` if tracing is disabled.
     #[must_use]
     pub fn begin(caller: &Caller<'_>) -> Option<Arc<RequestSpan>> {
         let traces = traces()?;
@@ -67,7 +67,7 @@ impl RequestSpan {
         Some(Arc::new(RequestSpan { context, parent, started_at: clock::monotonic(), published: Mutex::default() }))
     }
 
-    /// It published this, and was answered so. What is new begins its own trace.
+    /// Links the request to a published delivery. If the delivery is new, also records its root span.
     pub fn published(&self, user: &UserId, id: &EngagementId, reply: &PublishReply) {
         let (window, is_new) = match reply {
             PublishReply::Queued { window, .. } => (*window, true),
@@ -96,7 +96,7 @@ impl RequestSpan {
         }
     }
 
-    /// It is answered.
+    /// Ends the span with the response status.
     pub fn end(&self, method: &'static str, route: &str, status: u16) {
         let (Some(traces), Some(context)) = (traces(), self.context.clone()) else { return };
         let ended = Ended {
@@ -118,7 +118,7 @@ impl RequestSpan {
     }
 }
 
-/// The caller's span. None, where it names none, or what it says is none.
+/// Returns the caller's span, or `None` if `traceparent` is missing or invalid.
 fn parent_of(caller: &Caller<'_>) -> Option<SpanContext> {
     caller.traceparent?;
     let context = TraceContextPropagator::new().extract_with_context(&Context::new(), caller);
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_callers_span_is_known_by_its_header_and_nonsense_is_none() {
+    fn traceparent_is_parsed_or_ignored() {
         let parent = |traceparent| parent_of(&Caller { traceparent: Some(traceparent), tracestate: Some("vendor=1") });
         let known = parent("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").unwrap();
         assert_eq!(known.trace_id().to_string(), "0af7651916cd43dd8448eb211c80319c");
