@@ -1,12 +1,12 @@
-//! Finds the commit that the program is built from, which `engage --version` names, and whether it is optimised. Of the program itself it knows nothing.
+//! Passes the source commit (printed by `engage --version`) and the optimisation level to the compiler.
 
 use std::path::Path;
 use std::process::Command;
 
-/// What the program is made of. Cargo asks for the commit again when one of these changes, as it compiles again then. A commit alone costs no build.
+/// Cargo reruns this script when one of these changes. `.git` is left out so that a commit does not cause a rebuild.
 const SOURCES: [&str; 5] = ["src", "web", "build.rs", "Cargo.toml", "Cargo.lock"];
 
-/// Behind a commit whose sources were changed since.
+/// Appended to the commit if the sources have uncommitted changes.
 const CHANGED: &str = "+changes";
 
 fn main() {
@@ -19,12 +19,12 @@ fn main() {
     println!("cargo::rustc-env=ENGAGE_OPT_LEVEL={}", std::env::var("OPT_LEVEL").unwrap_or_default());
 }
 
-/// Where there is no git, as in the build of an image, it can be said.
+/// Reads `ENGAGE_COMMIT`, which builds without Git (such as the container image) can set.
 fn given() -> Option<String> {
     std::env::var("ENGAGE_COMMIT").ok().filter(|commit| !commit.is_empty() && commit.chars().all(|c| c.is_ascii_graphic()))
 }
 
-/// `cargo package` notes it beside the sources.
+/// Reads the commit that `cargo package` recorded in the crate.
 fn of_crate() -> Option<String> {
     let note = std::fs::read_to_string(".cargo_vcs_info.json").ok()?;
     let commit: String = note.split_once("\"sha1\"")?.1.split('"').nth(1)?.chars().take(12).collect();
@@ -32,7 +32,7 @@ fn of_crate() -> Option<String> {
 }
 
 fn of_checkout() -> Option<String> {
-    // A folder without its own may lie in the checkout of something else.
+    // Without this check, Git could report the commit of an unrelated repository in a parent directory.
     if !Path::new(".git").exists() {
         return None;
     }
@@ -42,7 +42,7 @@ fn of_checkout() -> Option<String> {
 }
 
 fn git(arguments: &[&str]) -> Option<String> {
-    // Whoever commits at this moment is not kept from it.
+    // Do not take the index lock, which could make a concurrent `git commit` fail.
     let output = Command::new("git").arg("--no-optional-locks").args(arguments).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }

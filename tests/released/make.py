@@ -492,7 +492,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "campaigns": ("5c76ced", lambda sample: one_node(sample, sample.node(FEW_SHARDS), campaigns)),
     "merges": ("37d2183", lambda sample: one_node(sample, sample.node(FEW_SHARDS), merges)),
     "corrected": ("55aaf27", lambda sample: one_node(sample, sample.node(FEW_SHARDS), corrected)),
-    "rounds": ("4ce2f2a", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
+    "rounds": ("f5c8ffa", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
     "devices": ("1b6cc53", lambda sample: one_node(sample, sample.node(FEW_SHARDS), devices)),
 }
 

@@ -55,24 +55,24 @@ fn every_file_of_ours_that_a_document_names_is_there() {
 
 #[test]
 fn the_architecture_names_every_room() {
-    let text = std::fs::read_to_string(root().join("docs/ARCHITECTURE.md")).expect("the architecture is written down");
+    let text = std::fs::read_to_string(root().join("docs/internals/architecture.md")).expect("the architecture is written down");
     let rooms: BTreeSet<String> = files("src", ".rs").iter().map(|source| source.room().to_owned()).collect();
     let found: Vec<String> = rooms
         .into_iter()
         .filter(|room| !text.contains(&format!("`src/{room}/`")) && !text.contains(&format!("`src/{room}.rs`")))
         .filter(|room| room != "lib")
         .collect();
-    nothing_in(&found, "say in docs/ARCHITECTURE.md what the room is for");
+    nothing_in(&found, "say in docs/internals/architecture.md what the room is for");
 }
 
 #[test]
 fn the_manual_says_what_each_test_in_a_browser_does() {
-    let manual = std::fs::read_to_string(root().join("docs/testing.md")).expect("the tests are described");
+    let manual = std::fs::read_to_string(root().join("docs/internals/testing.md")).expect("the tests are described");
     let section = manual.split("\n## Browser\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the browser has a section");
     let files = std::fs::read_dir(root().join("tests/browser")).expect("the folder can be listed");
     let names = files.filter_map(|entry| Some(entry.ok()?.file_name().to_str()?.strip_suffix(".test.mjs")?.to_owned()));
     let found: Vec<String> = names.filter(|name| !section.contains(&format!("`{name}`"))).collect();
-    nothing_in(&found, "say in docs/testing.md what it does");
+    nothing_in(&found, "say in docs/internals/testing.md what it does");
 }
 
 /// The names under which headings can be linked to.
