@@ -63,6 +63,6 @@ test("a relative data-token-url means the page on which the tag began, wherever 
   const before = asked.length;
   await until("it asks again", () => asked.length > before + 1);
   assert.deepEqual([...new Set(asked)], [`${site.origin}/engage-token`]);
-  assert.ok(faults.some((fault) => fault.includes("answered 503")), `${faults}`);
+  assert.ok(faults.some((fault) => fault.includes("returned 503")), `${faults}`);
   await page.close();
 });

@@ -40,15 +40,15 @@ function signatureOf(member, source) {
 
 function membersOf(node, source) {
   const rows = node.members.filter(isShown).map((member) => `| \`${signatureOf(member, source).replaceAll("|", "\\|")}\` | ${commentOf(member)} |`);
-  return rows.length ? ["| | |", "|---|---|", ...rows, ""] : [];
+  return rows.length ? ["| Member | Description |", "|---|---|", ...rows, ""] : [];
 }
 
 function sectionOf(node, source) {
   const name = node.name?.text ?? "";
-  const lines = [`### ${name}`, "", commentOf(node), ""];
+  const lines = [`### ${name}`, "", commentOf(node).replace(/(.{1,120})(?: |$)/g, "$1\n").trimEnd(), ""];
   if (ts.isInterfaceDeclaration(node) || ts.isClassDeclaration(node)) {
     const base = node.heritageClauses?.flatMap(({ types }) => types.map((type) => type.getText(source))).filter((type) => type !== "Error");
-    return [...lines, ...(base?.length ? [`All of \`${base.join("`, `")}\`, and:`, ""] : []), ...membersOf(node, source)];
+    return [...lines, ...(base?.length ? [`Extends \`${base.join("`, `")}\`.`, ""] : []), ...membersOf(node, source)];
   }
   if (ts.isTypeAliasDeclaration(node)) return [...lines, "```ts", codeOf(node.type, source).replace(/^\| /, ""), "```", ""];
   const text = source.text.slice(node.getStart(source), node.body.getStart(source)).replace(/^export /, "");
@@ -57,7 +57,7 @@ function sectionOf(node, source) {
 
 function entryOf({ title, files }) {
   const lines = [`## ${title}`, ""];
-  if (title === "@engage/client") lines.push("### connect", "", "Starts a client. It connects by itself, and again after every loss, until it is closed.", "", "```ts", "connect(options: Options): Engage", "```", "");
+  if (title === "@engage/client") lines.push("### connect", "", "Creates a client. It connects once it has a listener, and reconnects automatically until it is closed.", "", "```ts", "connect(options: Options): Engage", "```", "");
   for (const file of files) {
     const text = readFileSync(`${root}src/${file}`, "utf8");
     const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);
@@ -71,9 +71,9 @@ function entryOf({ title, files }) {
   return lines;
 }
 
-const text = ["# API", "", "Made by `npm run docs` from the comments in the types; do not edit.", "", ...ENTRIES.flatMap(entryOf)].join("\n").replace(/\n{3,}/g, "\n\n").trimEnd() + "\n";
+const text = ["# API reference", "", "Generated from the doc comments by `npm run docs`. Do not edit.", "", ...ENTRIES.flatMap(entryOf)].join("\n").replace(/\n{3,}/g, "\n\n").trimEnd() + "\n";
 if (process.argv.includes("--check")) {
-  if (readFileSync(TARGET, "utf8") !== text) throw new Error("docs/api.md is not what the types say; hint: npm run docs");
+  if (readFileSync(TARGET, "utf8") !== text) throw new Error("docs/api.md is out of date; hint: run npm run docs");
 } else {
   mkdirSync(`${root}docs`, { recursive: true });
   writeFileSync(TARGET, text);

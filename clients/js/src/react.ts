@@ -29,15 +29,16 @@ const NOBODY: Client = {
   close: () => Promise.resolve(),
 };
 
-/** How to connect, and for whom. */
+/** The options of `connect`, plus the signed-in user. */
 export interface PersonOptions extends Options {
-  /** Who is signed in, as your app knows them: when it changes, there is a new client, with a token of its own. `null`: nobody, and nothing connects. */
+  /** Your app's ID for the signed-in user. Changing it creates a new client. With `null`, nothing connects. */
   user?: string | null | undefined;
 }
 
 /**
- * A client that belongs to the component: made when it is on the page, closed when it leaves it, and made anew when `user`, `token`, `url` or `device` change. Other options can be
- * given anew each time. Until there is one, a stand-in that is offered nothing.
+ * Creates a client when the component mounts and closes it on unmount. The client is replaced when `user`, `token`,
+ * `url` or `device` changes. Other options do not need to be memoized. Until the client exists, the hook returns a
+ * placeholder that receives no offers.
  */
 export function useConnect(options: PersonOptions): Client {
   const [engage, setEngage] = useState(NOBODY);
@@ -66,15 +67,18 @@ export function useConnect(options: PersonOptions): Client {
   return engage;
 }
 
-/** What {@link Engage} needs: the options of `connect`, and those of the ready-made views. */
+/** Props of {@link Engage}: the options of `connect` and of the built-in views. */
 export interface EngageProps extends PersonOptions {
-  /** For the views: `lang`, `path`, `other`. Read when a client is made. */
+  /** Options for the built-in views: `lang`, `path` and `other`. Read when a client is created. */
   views?: ShowOptions | undefined;
-  /** What is drawn inside has the client, as in an {@link EngageProvider}. */
+  /** Children can use the client, as inside an {@link EngageProvider}. */
   children?: ReactNode;
 }
 
-/** Shows the person who is signed in what is published, with the ready-made views of `@engage/client/ui`, which are loaded when it is on the page. */
+/**
+ * Connects and shows the signed-in user's engagements with the built-in views. Loads `@engage/client/ui` after
+ * mounting.
+ */
 export function Engage({ views, children, ...options }: EngageProps): ReactNode {
   // What waits for another page must not keep others waiting.
   const engage = useConnect({ maxInFlight: 256, ...options });
@@ -92,19 +96,19 @@ export function Engage({ views, children, ...options }: EngageProps): ReactNode 
   return createElement(EngageProvider, { engage, children });
 }
 
-/** Gives a client to all that is drawn inside. */
+/** Provides a client to the hooks in its children. */
 export function EngageProvider({ engage, children }: { readonly engage: Client; readonly children?: ReactNode }): ReactNode {
   return createElement(Context.Provider, { value: engage }, children);
 }
 
-/** The client of the nearest {@link EngageProvider}. */
+/** Returns the client of the nearest {@link EngageProvider}. */
 export function useEngage(): Client {
   const engage = useContext(Context);
   if (!engage) throw new Error("this component must be rendered inside an EngageProvider");
   return engage;
 }
 
-/** What the client is doing. */
+/** Returns the connection state. */
 export function useEngageState(): State {
   const engage = useEngage();
   const subscribe = useMemo(() => (changed: () => void) => engage.on("state", changed), [engage]);
@@ -115,7 +119,7 @@ export function useEngageState(): State {
   );
 }
 
-/** What is to be on the screen, in the order in which it was offered. Draws anew whenever something about one of them changes. */
+/** Returns the deliveries to show, in offer order. The component renders again whenever a delivery changes. */
 export function useDeliveries(): readonly Delivery[] {
   const engage = useEngage();
   const subscribe = useMemo(
@@ -132,21 +136,21 @@ export function useDeliveries(): readonly Delivery[] {
   );
 }
 
-/** The first of {@link useDeliveries}; for a client with `show: 1` the only one. It says that it is shown as soon as it is drawn. */
+/** Returns the first of {@link useDeliveries} (the only one with `show: 1`) and acks it as shown once rendered. */
 export function useDelivery(): Delivery | undefined {
   const delivery = useDeliveries()[0];
   useShown(delivery);
   return delivery;
 }
 
-/** Says that a delivery is shown, once, when the component that draws it is on the screen. */
+/** Acks a delivery as shown, once, after the component has rendered it. */
 export function useShown(delivery: Delivery | undefined): void {
   useEffect(() => {
     if (delivery?.state === "offered") void delivery.shown();
   }, [delivery]);
 }
 
-/** Calls back for each notice. */
+/** Calls `listener` for each notice. */
 export function useNotices(listener: (notice: Notice) => void): void {
   const engage = useEngage();
   const latest = useRef(listener);

@@ -5,289 +5,322 @@
 /** Starts a client. It connects by itself, and again after every loss, until {@link Engage.close}. */
 export type Connect = (options: Options) => Engage;
 
-/** How to connect, and as whom. Only `url` and one of `token` and `getToken` are needed. */
+/** Options for `connect`. Only `url` and one of `token` and `getToken` are required. */
 export interface Options {
-  /** The base address of a node, like `https://engage.example`; several are tried in turn. `http:` and `ws:` mean the same here, and so do `https:` and `wss:`. */
+  /**
+   * Base URL of a node, such as `https://engage.example`, or a list of URLs to try in turn. `ws:` is equivalent to
+   * `http:`, and `wss:` to `https:`.
+   */
   url: string | readonly string[];
-  /** The user's token. It can't be renewed: when the server refuses it, the client closes. Prefer `getToken`. */
+  /** A fixed user token. It cannot be renewed, so the client closes if the server rejects it. Prefer `getToken`. */
   token?: string | undefined;
   /**
-   * Gives a token: at the start, before the one in use expires, and after the server refused it. An empty answer means that nobody is signed in any more: the client
-   * closes. Where it throws, or gives something else than a token, it is asked again, with back-off.
+   * Returns a user token. Called at startup, before the current token expires, and after the server rejects it. An
+   * empty result means that the user is signed out, and closes the client. If the function throws or returns something
+   * other than a token, the client retries with backoff.
    */
   getToken?: ((why: TokenReason) => string | null | undefined | Promise<string | null | undefined>) | undefined;
-  /** The id of this installation. By default the token's, if it names one, or else one that is made once and kept in `storage`. */
+  /** Device ID. Defaults to the ID in the token, if any, or else to a generated ID that is kept in `storage`. */
   device?: string | undefined;
-  /** Most unsettled offers that this device holds at once, 1 to 256. The server's default is 16. */
+  /** Maximum number of unsettled offers that this device holds, from 1 to 256. The server's default is 16. */
   maxInFlight?: number | undefined;
-  /** How many deliveries are shown at once: the rest wait here, by priority, until one is off the screen ({@link Delivery.close}). By default there is no limit. */
+  /**
+   * Maximum number of deliveries on screen. Further deliveries wait, in priority order, until a slot is free (see
+   * {@link Delivery.close}). Unlimited by default.
+   */
   show?: number | undefined;
   /**
-   * Whether it belongs on the screen now: on this page, beside what is there. What it says no to waits, and keeps only others of its group waiting. It is asked again when something changes, and by
-   * {@link Engage.look}.
+   * Returns whether a delivery may be shown now. If false, the delivery waits, and blocks only deliveries in its own
+   * group. Called again when the client's state changes, and by {@link Engage.look}.
    */
   when?: ((delivery: Delivery) => boolean) | undefined;
-  /** Whether the person can see it. `"page"`, the default, follows the page's or the app's own state; where there is none, it is visible. */
+  /**
+   * Whether the app is visible to the user. The default, `"page"`, follows the visibility of the page or app, and
+   * counts as visible on platforms that have no such state.
+   */
   visible?: boolean | "page" | undefined;
-  /** Where acks without a confirm survive a reload. By default IndexedDB, else localStorage, else memory. */
+  /** Storage for unconfirmed acks. Defaults to the first available of IndexedDB, localStorage and memory. */
   storage?: Store | "memory" | undefined;
   /**
-   * Tabs of one browser act as one device, with one connection: the default, where there are Web Locks and BroadcastChannel. Without, each tab is a device of its own.
+   * Whether the tabs of a browser share one device and one connection. On by default if Web Locks and BroadcastChannel
+   * are available. Otherwise each tab is a separate device.
    */
   tabs?: boolean | undefined;
-  /** `"auto"`, the default, is a WebSocket, and server-sent events where WebSockets can't be had. */
+  /** The default, `"auto"`, uses a WebSocket and falls back to server-sent events. */
   transport?: "auto" | Transport | undefined;
-  /** What the client finds around it. Whatever is not given is taken from `globalThis`, where it is there. */
+  /** Overrides for platform APIs. Anything omitted is taken from `globalThis`, if available. */
   environment?: { [Name in keyof Environment]?: Environment[Name] | undefined } | undefined;
 }
 
-/** Why a token is asked for. */
+/** The reason why `getToken` is called. */
 export type TokenReason = "start" | "expiring" | "refused";
 
-/** How messages travel. */
+/** A WebSocket, or server-sent events (`"stream"`). */
 export type Transport = "websocket" | "stream";
 
-/** A connected client. */
+/** A client, as returned by `connect`. */
 export interface Engage {
-  /** What it is doing. */
+  /** The connection state. */
   readonly state: State;
-  /** The user, from the token. */
+  /** The user ID from the token. */
   readonly user: string | undefined;
-  /** The id of this device; empty until it is known. */
+  /** The device ID. Empty until it is known. */
   readonly device: string;
-  /** What this page shows, in the order in which it was offered. A new array whenever something about one of them changes. */
+  /** The deliveries on this page, in offer order. The array is replaced whenever a delivery changes. */
   readonly deliveries: readonly Delivery[];
-  /** How many acks and dismissals have no confirm yet. */
+  /** Number of unconfirmed acks and dismissals. */
   readonly pending: number;
-  /** Resolves when connected, and all that was waiting has been said; rejects when the client is closed. */
+  /** Resolves when the client is connected and has caught up with the server. Rejects if the client closes. */
   ready(): Promise<Welcome>;
-  /** Listens. Returns its own undo. Offers wait until somebody listens for them, and are told only while the client is open and can be seen. */
+  /**
+   * Adds a listener and returns a function that removes it. Offers are held until there is an `offer` listener, the
+   * connection is open and the page is visible.
+   */
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void;
-  /** Says whether the person can see it, from now on instead of the page. `"page"` gives that back. */
+  /** Overrides the page's visibility. Pass `"page"` to follow the page again. */
   setVisible(visible: boolean | "page"): void;
-  /** Whether the person can see it, as the page says, or the app. What nobody listens to is not seen. */
+  /** Whether the client counts as visible. Always false without an `offer` or `notice` listener. */
   isVisible(): boolean;
-  /** Asks `when` again about all that waits: after the app has gone to another page, say. */
+  /** Checks all waiting deliveries against `when` again. Call it after navigation, for example. */
   look(): void;
-  /** Drops the connection, if there is one, and connects again at once; also when the server has closed it for good. */
+  /** Drops the current connection and reconnects immediately, even if the server has closed the client. */
   reconnect(): void;
   /**
-   * Ends it. What waits for a confirm is kept for the next time; its promises are rejected with the code `closed`. Nothing that was on the screen is settled by it.
+   * Closes the client without settling any delivery. Unconfirmed acks are stored for the next start, and their promises
+   * reject with the code `closed`.
    */
   close(): Promise<void>;
 }
 
-/** What happens, by name. */
+/** Client events and their arguments. */
 export interface Events {
-  /** The client does something else now. */
+  /** The connection state changed. */
   state: State;
-  /** Something is to be shown. */
+  /** A delivery is ready to be shown. */
   offer: Delivery;
-  /** Something worthless late, to be shown at once or never. */
+  /** A notice arrived. Show it now or discard it. */
   notice: Notice;
-  /** It is to be taken off the screen. {@link Delivery.signal} was aborted just before. */
+  /** A delivery must be removed from the screen. {@link Delivery.signal} is already aborted. */
   withdraw: Withdrawal;
-  /** Another device went on with it: `delivery.nextStep` and `delivery.data` have changed. */
+  /** Another device made progress: `delivery.nextStep` and `delivery.data` have changed. */
   progress: Delivery;
-  /** The publisher changed its payload: draw `delivery.payload` anew. Its step and data stay. */
+  /** The publisher edited the payload. Render `delivery.payload` again. The step and data are unchanged. */
   update: Delivery;
-  /** Its time is up; a `withdraw` event comes as well. */
+  /** A delivery expired. A `withdraw` event follows. */
   expire: Delivery;
-  /** A new session window. */
+  /** A new session window opened. */
   window: Window;
-  /** The server's word on an ack or a dismissal, also on one of an earlier page. */
+  /** The server confirmed an ack or a dismissal, possibly from an earlier page load. */
   confirm: Confirmed;
-  /** An ack that was refused for good, a token that could not be had, storage that failed. */
+  /** An ack was permanently rejected, a token could not be obtained, or storage failed. */
   error: EngageError;
-  /** Something changed in {@link Engage.deliveries} or {@link Engage.pending}. For views that draw all of it anew. */
+  /** {@link Engage.deliveries} or {@link Engage.pending} changed. Useful for views that render the whole list. */
   change: undefined;
-  /** Every message, in and out, with tokens left out. For debugging. */
+  /** A protocol message was sent or received. Tokens are redacted. Intended for debugging. */
   message: Traffic;
 }
 
-/** What the client is doing. */
+/** The connection state. `code` is stable, and `reason` is a human-readable explanation. */
 export type State =
   | { readonly name: "connecting"; readonly url: string; readonly transport: Transport }
   | Welcome
   | {
       readonly name: "waiting";
-      /** For people, where there is more to say than the code. */
+      /** Human-readable explanation. */
       readonly reason: string;
-      /** A code of the contract, or `lost`, `timeout`, `no_token`, `hidden` (the page is in the back-forward cache, or on its way out). */
+      /** A protocol code, `lost`, `timeout`, `no_token`, or `hidden` (page unloading or in the back-forward cache). */
       readonly code: string;
-      /** When it connects again, ms since the epoch by this machine's clock; none while it waits for an event. */
+      /** Time of the next attempt, in ms since the epoch (local clock). Undefined while waiting for an event. */
       readonly retryAt: number | undefined;
       readonly retryInMs: number | undefined;
     }
   | {
       readonly name: "closed";
-      /** For people. */
+      /** Human-readable explanation. */
       readonly reason: string;
-      /** `closed` after {@link Engage.close}; otherwise why it doesn't connect again: `unauthorized`, `token_expired`, `forbidden`, `replaced`, `merged`: the
-       * person signed in and has another id, `bad_message`; `other_user`: a client is for one user. */
+      /**
+       * `closed` after {@link Engage.close}. Otherwise the cause: `unauthorized`, `token_expired`, `forbidden`,
+       * `replaced`, `bad_message`, `merged` (the user was merged into another ID) or `other_user` (the token belongs to
+       * a different user).
+       */
       readonly code: string;
     };
 
 /**
- * One engagement, to be shown on this device. Say so with {@link Delivery.shown}, and what was done in it with {@link Delivery.step}: each promise resolves when the server
- * has recorded it, never before. What is said without a connection is kept, and sent as soon as there is one.
+ * An engagement offered to this device. Call {@link Delivery.shown} when it appears and {@link Delivery.step} as the
+ * user progresses. Each promise resolves only after the server has recorded the ack. Acks made offline are stored and
+ * sent after reconnecting.
  */
 export interface Delivery<Payload = unknown, Data = unknown> {
-  /** The engagement's id. With `window` it names the delivery. */
+  /** The engagement ID. Together, `id` and `window` identify the delivery. */
   readonly id: string;
   readonly window: string;
   readonly scope: "user" | "device";
-  /** How often it was offered, to any device. */
+  /** Number of times the delivery has been offered, across all devices. */
   readonly offer: number;
-  /** The step to show next, from 1. After the last one: `steps + 1`. It goes on as soon as a step is said to be done, also without a connection. */
+  /** The next step to show, from 1 to `steps + 1` (finished). Advances as soon as a step is acked, even offline. */
   readonly nextStep: number;
-  /** How many steps are done by the server's word. */
+  /** Number of steps that the server has confirmed. */
   readonly confirmed: number;
   readonly steps: number;
-  /** What ends it: that it was shown, or that its last step is done. */
+  /** Whether the delivery settles when it is shown or when its last step is completed. */
   readonly settleOn: "shown" | "completed";
-  /** What was said last with a step, on any device; null if nothing was. */
+  /** The latest data sent with a step from any device, or null. */
   readonly data: Data | null;
-  /** What to show. It changes where the publisher edits it; then there is an `update` event. */
+  /** The content to show. If the publisher edits it, the value changes and an `update` event fires. */
   readonly payload: Payload;
-  /** The payload's revision, if it has one: higher after each edit. */
+  /** The payload's revision, if any. Increases with each edit. */
   readonly revision?: number;
   readonly priority: number;
-  /** Some of it was done before it came here: go on at `nextStep`. */
+  /** True if the delivery already had progress when it was offered. Continue at `nextStep`. */
   readonly resumed: boolean;
-  /** How long it had to live when it was offered. */
+  /** Remaining lifetime at the time of the offer. */
   readonly expiresInMs: number;
-  /** As far as the server has confirmed it. */
+  /** The latest state that the server has confirmed. */
   readonly state: DeliveryState;
-  /** Aborted when it is to be taken off the screen; `signal.reason` is the {@link WithdrawReason}. */
+  /** Aborted when the delivery must be removed from the screen. `signal.reason` is a {@link WithdrawReason}. */
   readonly signal: AbortSignal;
-  /** It is on the screen. */
+  /** Acks that the delivery is on screen. */
   shown(): Promise<Confirmed>;
-  /** Steps 1 to `step` are done; `data` (JSON, at most 4 KiB) replaces what was said before. The last step completes it. */
+  /** Acks steps 1 to `step`. The last step completes it. `data` (JSON, up to 4 KiB) replaces earlier data. */
   step(step: number, data?: Data): Promise<Confirmed>;
-  /** Keeps what was entered so far, while no other step is done: `data` goes with the survey to another tab or device. */
+  /** Saves partial input without completing a step, so that the user can continue in another tab or device. */
   draft(data: Data): Promise<Confirmed>;
-  /** All steps are done. */
+  /** Acks all steps. */
   complete(data?: Data): Promise<Confirmed>;
-  /** The person doesn't want it (now: it comes back, if the engagement has a `snooze`). `data` (JSON, at most 4 KiB) may say why; it replaces what was said before. */
+  /**
+   * Dismisses the delivery. If the engagement has a `snooze`, it is offered again later. `data` (JSON, up to 4 KiB) can
+   * carry a reason, and replaces earlier data.
+   */
   dismiss(data?: Data): Promise<Confirmed>;
-  /** Acks before anything is shown: show it only if the answer says so. For what must rather be missed than seen twice. */
+  /**
+   * Acks before showing. Show the delivery only if the result has `show: true`. Use this when missing an engagement is
+   * better than showing it twice.
+   */
   claim(): Promise<Claim>;
-  /** It is off the screen, and nothing more is to be said: makes room for the next one. `complete` and `dismiss` do so by themselves. */
+  /** Frees the delivery's slot on screen without sending an ack. `complete` and `dismiss` do this automatically. */
   close(): void;
   /**
-   * It is off the screen for now: makes room for the next one, and waits. It is offered here again, as a new delivery, when the person comes back to the page, and by {@link Engage.look}.
+   * Frees the delivery's slot on screen and puts it back in the queue. It is offered again, as a new `Delivery`, when
+   * the user returns to the page or the app calls {@link Engage.look}.
    */
   release(): void;
   /**
-   * Says whether it is on the screen, to the other tabs alone: they leave it here then. What an `offer` handler was given is, until this says no: then the window that is in use may have it.
+   * Reports to the other tabs whether the delivery is on screen. An offered delivery counts as on screen by default,
+   * and stays in its tab while that tab is visible. After `setVisible(false)`, it can move to the active tab.
    */
   setVisible(visible: boolean): void;
-  /** Listens to this delivery alone. Returns its own undo. */
+  /** Adds a listener for this delivery and returns a function that removes it. */
   on<Name extends keyof DeliveryEvents>(name: Name, listener: (event: DeliveryEvents[Name]) => void): () => void;
 }
 
-/** What happens to one delivery. */
+/** Events of a single delivery. */
 export interface DeliveryEvents {
-  /** To be taken off the screen. */
+  /** The delivery must be removed from the screen. */
   withdraw: WithdrawReason;
-  /** Another device went on with it. */
+  /** Another device made progress. */
   progress: undefined;
-  /** The publisher changed its payload. */
+  /** The publisher edited the payload. */
   update: undefined;
-  /** Its time is up; `withdraw` comes as well. */
+  /** The delivery expired. A `withdraw` event follows. */
   expire: undefined;
-  /** The server's word on an ack or a dismissal. */
+  /** The server confirmed an ack or a dismissal. */
   confirm: Confirmed;
 }
 
-/** How far a delivery is; the last five are settled. */
+/** The state of a delivery. The last five states are settled. */
 export type DeliveryState = "queued" | "offered" | "shown" | "in_progress" | "completed" | "dismissed" | "expired" | "withdrawn" | "dropped";
 
-/** Why a delivery leaves the screen: `moved` to another device or tab, the others as the server says; `closed`: this client ended. */
+/**
+ * The reason for removing a delivery from the screen: it `moved` to another device or tab, was settled on another
+ * device (`done_elsewhere`), was `withdrawn` by the publisher or `expired`, or this client `closed`.
+ */
 export type WithdrawReason = "moved" | "done_elsewhere" | "withdrawn" | "expired" | "closed";
 
-/** A delivery that is to be taken off the screen. */
+/** The argument of the client's `withdraw` event. */
 export interface Withdrawal {
   readonly delivery: Delivery;
   readonly reason: WithdrawReason;
 }
 
-/** The server's word: it is recorded by a majority. */
+/** The server's confirmation that a quorum has recorded an ack or a dismissal. */
 export interface Confirmed {
   readonly id: string;
   readonly window: string;
   readonly state: DeliveryState;
-  /** The highest step that is done. */
+  /** The highest completed step. */
   readonly step: number;
   readonly steps: number;
-  /** Whether this device's word settled it. */
+  /** Whether this device settled the delivery. */
   readonly yours: boolean;
-  /** Whether it is over. */
+  /** Whether the delivery is settled. */
   readonly settled: boolean;
-  /** Ledger time, ms since the epoch. */
+  /** Ledger time, in ms since the epoch. */
   readonly at: number;
 }
 
-/** The answer to {@link Delivery.claim}. */
+/** The result of {@link Delivery.claim}. */
 export interface Claim extends Confirmed {
-  /** Show it: no other device has, and none will. (For a delivery that ends only when it is completed: it is not settled, and this device holds it.) */
+  /**
+   * Whether to show the delivery. If true, no other device has shown it or will. With `settleOn: "completed"`, true
+   * means only that the delivery is unsettled and this device holds it.
+   */
   readonly show: boolean;
 }
 
-/** A message that is not repeated. */
+/** A fire-and-forget message. It is neither stored nor sent again. */
 export interface Notice<Payload = unknown> {
   readonly id: string;
   readonly payload: Payload;
-  /** Ledger time, ms since the epoch. */
+  /** Ledger time, in ms since the epoch. */
   readonly at: number;
-  /** Tells the publisher. Best effort: there is no confirm. */
+  /** Reports to the publisher that the notice was seen. Best effort: there is no confirm. */
   seen(): void;
 }
 
 /** A session window. */
 export interface Window {
   readonly id: string;
-  /** Server time, ms since the epoch. */
+  /** Server time, in ms since the epoch. */
   readonly openedAt: number;
   readonly closesAt: number;
 }
 
-/** The server's answer to a new connection. */
+/** The `open` state, with the details that the server sent when the connection was established. */
 export interface Welcome {
   readonly name: "open";
   readonly user: string;
   readonly device: string;
   /** The name of the node. */
   readonly node: string;
-  /** The connection's id, for the node's log. */
+  /** The connection ID, as it appears in the node's log. */
   readonly connection: string;
   readonly url: string;
   readonly transport: Transport;
-  /** The session window, as it was then. */
+  /** The session window at the time of connecting. */
   readonly window: Window;
-  /** Server time, ms since the epoch, as it was then. */
+  /** Server time at the time of connecting, in ms since the epoch. */
   readonly serverTime: number;
 }
 
-/** Something that went wrong, with a stable `code`. */
+/** An error with a stable `code`. */
 export interface EngageError extends Error {
   readonly name: "EngageError";
-  /** A code of the contract, or `closed`, `outbox_full` (256 acks wait for a confirm), `no_token`, `storage`. */
+  /** A protocol error code, `closed`, `outbox_full` (256 acks are unconfirmed), `no_token` or `storage`. */
   readonly code: string;
-  /** Whether it may work later. What is kept in the outbox is tried again without your doing. */
+  /** Whether a retry may succeed. Acks in the outbox are retried automatically. */
   readonly retry: boolean;
 }
 
-/** One message, as it went over the wire. */
+/** A protocol message, as sent or received. */
 export interface Traffic {
   readonly direction: "in" | "out";
   readonly message: Readonly<Record<string, unknown>>;
-  /** By this machine's clock, ms since the epoch. */
+  /** Local time, in ms since the epoch. */
   readonly at: number;
 }
 
-/** Where texts are kept: `localStorage`, React Native's `AsyncStorage`, or your own. */
+/** A key-value store for strings, such as `localStorage` or React Native's `AsyncStorage`. */
 export interface Store {
   getItem(key: string): string | null | undefined | Promise<string | null | undefined>;
   setItem(key: string, value: string): unknown;
@@ -337,27 +370,27 @@ export interface Target {
   removeEventListener(name: string, listener: (event: unknown) => void): unknown;
 }
 
-/** What the client finds around it; everything can be replaced, for tests and for platforms that are different. */
+/** The platform APIs that the client uses. Override them in tests or on other platforms. */
 export interface Environment {
   WebSocket: new (url: string, protocols: string[]) => SocketLike;
   fetch: typeof fetch;
-  /** Sends as the page goes; false: it was not taken. */
+  /** Sends a request while the page unloads. Returns false if the request was not queued. */
   sendBeacon: (url: string, body: string) => boolean;
   setTimeout: (run: () => void, ms: number) => unknown;
   clearTimeout: (timer: never) => void;
-  /** This machine's clock, ms since the epoch. */
+  /** Returns the local time, in ms since the epoch. */
   now: () => number;
-  /** From 0 to less than 1. */
+  /** Returns a random number in the range [0, 1). */
   random: () => number;
   indexedDB: IndexedDbLike;
   localStorage: Store;
-  /** What lives as long as the tab. */
+  /** Storage that lasts as long as the tab. */
   sessionStorage: Store;
   locks: LocksLike;
   BroadcastChannel: new (name: string) => ChannelLike;
-  /** Tells of `online`, `pagehide` and `pageshow`. */
+  /** Source of `online`, `pagehide` and `pageshow` events. */
   window: Target;
-  /** Tells of `visibilitychange`. */
+  /** Source of `visibilitychange` events. */
   document: Target & { readonly visibilityState: string; hasFocus?(): boolean };
   /** React Native's `AppState`. */
   appState: { readonly currentState: string; addEventListener(name: "change", listener: (state: string) => void): { remove(): void } };

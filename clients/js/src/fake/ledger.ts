@@ -7,7 +7,7 @@ import { type ConfirmMessage, type ErrorMessage, isSettled, type Key, keyOf, typ
 import { lifeOf } from "./life.ts";
 import { offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";
 
-/** What a publisher says; as in the HTTP API. */
+/** An engagement to publish. The fields match the HTTP API. */
 export interface Engagement {
   readonly id: string;
   readonly payload?: unknown;
@@ -16,11 +16,11 @@ export interface Engagement {
   readonly scope?: "user" | "device";
   readonly targets?: "active" | "all";
   readonly priority?: number;
-  /** A dismissal only puts it off, until {@link FakeLedger.wake}. */
+  /** If set, a dismissal snoozes the delivery until {@link FakeServer.wake}. */
   readonly snooze?: string;
-  /** How long it can be delivered, from its publish: `"2m"`, 1 s to 366 days, or `"forever"`, by which its id stays taken until {@link FakeServer.reset}. Default 24 h. */
+  /** Delivery window, such as `"2m"` (1 s to 366 days, default 24 h). `"forever"` reserves the ID until a reset. */
   readonly window?: string;
-  /** Ends it earlier, also on a screen. */
+  /** Expires the engagement earlier, even if it is on screen. */
   readonly ttl?: string;
 }
 
@@ -36,24 +36,24 @@ export interface Attached {
   replace(): void;
 }
 
-/** One delivery, as it stands. */
+/** The fake server's record of a delivery. */
 export interface Stored extends Key {
-  /** With the payload as it is now. */
+  /** The engagement, with its current payload. */
   engagement: Engagement;
-  /** How often the payload was changed. */
+  /** Number of payload edits. */
   revision: number;
   readonly steps: number;
   readonly settleOn: "shown" | "completed";
-  /** Of a delivery for one device. */
+  /** The device ID, if the delivery is device-scoped. */
   readonly device?: string;
   state: DeliveryState;
   step: number;
   data: unknown;
   offers: number;
   snoozed: boolean;
-  /** A device has said something about it. */
+  /** Whether a device has acked or dismissed the delivery. */
   seen: boolean;
-  /** Its time is over, and it goes on on the screen where it was. */
+  /** Whether the delivery is still on screen after its window ended. */
   late: boolean;
   settledBy?: string;
   readonly holders: Set<string>;

@@ -23,11 +23,11 @@ export interface Live extends Attached {
   token: string;
 }
 
-/** Options of a `FakeServer`. */
+/** Options for a `FakeServer`. */
 export interface FakeOptions {
-  /** What a welcome says of it. Default 25 s. */
+  /** The heartbeat interval announced in `welcome`. Defaults to 25 s. */
   heartbeatMs?: number;
-  /** The server's clock, ms since the epoch, by which tokens end. */
+  /** The clock used to check token expiry, in ms since the epoch. */
   now?: () => number;
 }
 

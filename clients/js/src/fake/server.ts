@@ -10,18 +10,18 @@ import { socketClass, streamFetch } from "./transports.ts";
 export type { Engagement, Stored } from "./ledger.ts";
 export type { FakeOptions } from "./node.ts";
 
-/** A connection that the fake server has. */
+/** An open connection to the fake server. */
 export interface Connection {
   readonly user: string;
   readonly device: string;
   readonly visible: boolean;
 }
 
-/** A server in memory. Make one for each test. */
+/** An in-memory server for tests. Create one per test. */
 export class FakeServer {
-  /** For `connect`. */
+  /** Pass this as `url` to `connect`. */
   readonly url = "http://engage.fake";
-  /** For `connect`: what leads here instead of into the network. */
+  /** Pass this as `environment` to `connect`. It routes the client's traffic to this server. */
   readonly environment: Pick<Environment, "WebSocket" | "fetch" | "sendBeacon">;
   private readonly node: FakeNode;
   private isUp = true;
@@ -45,97 +45,98 @@ export class FakeServer {
     };
   }
 
-  /** All that clients said, oldest first, the newest 10,000. */
+  /** The last 10,000 messages from clients, oldest first. */
   get received(): readonly Readonly<Record<string, unknown>>[] {
     return this.node.received;
   }
 
-  /** Whether it answers pings. */
+  /** Sets whether the server responds to pings. */
   answerPings(answers: boolean): void {
     this.node.isSilent = !answers;
   }
 
-  /** A token for a user. It is not signed: only this server takes it. */
+  /** Returns an unsigned user token that only the fake server accepts. */
   token(user: string, claims: { exp?: number; device?: string } = {}): string {
     const text = encodeURIComponent(JSON.stringify({ sub: user, ...claims }));
     const bytes = text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
     return `e30.${btoa(bytes).replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "")}.fake`;
   }
 
-  /** Takes a token for no good any more, and ends the connections that have it. */
+  /** Revokes a token and closes the connections that use it. */
   revoke(token: string): void {
     this.node.revoked.add(token);
     for (const [peer, live] of [...this.node.live]) if (live.token === token) this.node.refuse(peer, "unauthorized");
   }
 
-  /** Publishes to a user, as `POST /v1/users/{user}/engagements` does. */
+  /** Publishes to a user, like `POST /v1/users/{user}/engagements`. */
   publish(user: string, engagement: Engagement): "queued" | "duplicate" {
     return this.node.ledger(user).publish(engagement);
   }
 
-  /** Sends what is not kept: `mode: "fire_and_forget"`. Returns to how many devices. */
+  /** Sends a notice (`mode: "fire_and_forget"`). Returns the number of devices that it was sent to. */
   notice(user: string, id: string, payload: unknown = null): number {
     const all = this.node.ledger(user).attached;
     for (const device of all.values()) device.send({ type: "notice", id, payload, at: this.node.tick() });
     return all.size;
   }
 
-  /** Edits its payload, as a publish with a higher `revision` does: what is open has the new one where it is, and keeps its step and data. */
+  /** Edits the payload, like a publish with a higher `revision`. Open deliveries keep their step and data. */
   update(user: string, id: string, payload: unknown): void {
     this.node.ledger(user).update(id, payload);
   }
 
-  /** The publisher takes it back. */
+  /** Withdraws an engagement. */
   withdraw(user: string, id: string): void {
     this.node.ledger(user).end(id, "withdrawn");
   }
 
-  /** Its `ttl` is over: it ends at once, also on a screen. */
+  /** Simulates the end of the `ttl`. The engagement expires immediately, even if it is on screen. */
   expire(user: string, id: string): void {
     this.node.ledger(user).end(id, "expired");
   }
 
   /**
-   * The time is over that began at its publish. What was shown and is on a visible screen stays there until it settles, until its device is gone or {@link FakeServer.endLease}, or
-   * until this is called again. Everything else expires. The id can be published anew if nobody saw it, or if it had ended before; after a `window: "forever"` that takes a
-   * {@link FakeServer.reset}.
+   * Simulates the end of the engagement's window. A delivery that was shown and is on a visible screen stays open until
+   * it settles, its device disconnects, or the test calls {@link FakeServer.endLease} or this method again. All other
+   * deliveries expire. The ID can be published again if the engagement was unseen or already settled. With `window:
+   * "forever"`, that requires {@link FakeServer.reset}.
    */
   endTime(user: string, id: string): void {
     this.node.ledger(user).pass(id);
   }
 
-  /** It may be shown again, as `POST …/engagements/{id}/reset` says: what is open is withdrawn, and the next publish is new. */
+  /** Withdraws an engagement and allows its ID to be published again, like `POST …/engagements/{id}/reset`. */
   reset(user: string, id: string): void {
     this.node.ledger(user).reset(id);
   }
 
-  /** Forgets a user, as `DELETE /v1/users/{user}` does: connections are closed, and who comes back begins anew. */
+  /** Erases a user and closes their connections, like `DELETE /v1/users/{user}`. Clients reconnect as a new user. */
   forget(user: string): void {
     this.node.forget(user);
   }
 
-  /** The snooze of all that was snoozed is over. */
+  /** Ends the snooze of all of the user's snoozed deliveries. */
   wake(user: string): void {
     this.node.ledger(user).wake();
   }
 
-  /** Records the next acks, but never says so, not even when asked again on the same connection: what happens when an answer is lost on the wire. */
+  /** Records the next `count` acks but drops their confirms, even if an ack is resent on the same connection. */
   loseNextConfirm(count = 1): void {
     this.node.toLose += count;
   }
 
-  /** Refuses the next ack. With `retry`, the client is to try again. */
+  /** Rejects the next ack with `code`. If `retry` is true, the client retries. */
   refuseNext(code: string, retry = false): void {
     this.node.toRefuse.push({ code, retry });
   }
 
-  /** No answer is lost or refused any more. */
+  /** Cancels any remaining `loseNextConfirm` and `refuseNext`. */
   endLosses(): void {
     this.node.toLose = 0;
     this.node.toRefuse.length = 0;
   }
 
-  /** Connections break, of one device or of all, without a word. What they hold is kept for them. */
+  /** Abruptly drops the connections of one device, or of all devices. The devices keep their leases. */
   cut(device?: string): void {
     for (const [peer, live] of [...this.node.live]) {
       if (device !== undefined && live.device !== device) continue;
@@ -144,7 +145,7 @@ export class FakeServer {
     }
   }
 
-  /** Tells all clients to come back later, and closes. */
+  /** Sends `bye` to all clients, asking them to reconnect after `afterMs`, and closes their connections. */
   bye(code: string, closeCode: number, afterMs = 0): void {
     for (const [peer] of [...this.node.live]) {
       peer.deliver([{ type: "bye", code, reason: code, reconnect: true, after_ms: afterMs }]);
@@ -153,39 +154,39 @@ export class FakeServer {
     }
   }
 
-  /** Nobody can connect any more, until {@link FakeServer.start}. */
+  /** Drops all connections and rejects new ones until {@link FakeServer.start}. */
   stop(): void {
     this.isUp = false;
     this.cut();
   }
 
-  /** They can again. */
+  /** Accepts connections again. */
   start(): void {
     this.isUp = true;
   }
 
-  /** As a network that lets no WebSocket through. */
+  /** Simulates a network that blocks WebSockets. */
   blockWebSockets(isBlocked = true): void {
     this.hasSockets = !isBlocked;
   }
 
-  /** A device that was lost is not waited for any more, nor is one that is hidden for what it shows past its time. */
+  /** Ends a disconnected device's leases, or a hidden device's leases on deliveries whose window has ended. */
   endLease(user: string, device: string): void {
     this.node.ledger(user).release(device);
   }
 
-  /** The deliveries of a user, oldest first. */
+  /** Returns a user's deliveries, oldest first. */
   deliveries(user: string): readonly Readonly<Stored>[] {
     return this.node.ledger(user).deliveries;
   }
 
-  /** One of them; of one that was published anew, the first delivery of the last time. */
+  /** Returns an engagement's delivery. If there are several, returns the first delivery of the latest publish. */
   delivery(user: string, id: string): Readonly<Stored> | undefined {
     const all = this.node.ledger(user).deliveries.filter((one) => one.id === id);
     return all.find(({ window }) => window === all[all.length - 1]?.window);
   }
 
-  /** Who is connected. */
+  /** The open connections. */
   get connections(): readonly Connection[] {
     return [...this.node.live.values()].map(({ user, device, visible }) => ({ user, device, visible }));
   }
