@@ -1,10 +1,10 @@
 # docker build --build-arg ENGAGE_COMMIT="$(git rev-parse --short=12 HEAD)" -t engage:0.2.0 .
-# It holds no secrets, and starts only with yours: docs/install.md.
+# The image contains no secrets and does not start without yours. See docs/operating/install.md.
 FROM rust:1.90-bookworm AS build
 WORKDIR /engage
 COPY . .
 ARG ENGAGE_COMMIT=unknown
-# "yes" takes twice as long, and runs nodes while it builds; the program takes less CPU for it.
+# "yes" enables profile-guided optimisation. The build takes twice as long and runs nodes; the binary uses less CPU.
 ARG PROFILE_GUIDED=no
 RUN if [ "$PROFILE_GUIDED" = yes ]; then \
         rustup component add llvm-tools && program="$(packaging/pgo)"; \
@@ -15,7 +15,7 @@ RUN if [ "$PROFILE_GUIDED" = yes ]; then \
     && packaging/deb "$program" /package
 
 FROM debian:bookworm-slim
-# For webhooks and the keys of identity providers.
+# ca-certificates is needed for webhooks and for fetching an identity provider's keys.
 # hadolint ignore=DL3008
 RUN --mount=type=bind,from=build,source=/package,target=/package \
     useradd --system --uid 7400 --user-group --home-dir /var/lib/engage --create-home --shell /usr/sbin/nologin engage \
@@ -23,15 +23,15 @@ RUN --mount=type=bind,from=build,source=/package,target=/package \
     && apt-get install --yes --no-install-recommends ca-certificates /package/*.deb \
     && rm -rf /var/lib/apt/lists/* \
     && chmod 755 /etc/engage
-# Settings stand in a file: as variables they would win over any file of the operator's.
+# Defaults go in a file, because environment variables would override a file mounted by the operator.
 COPY --chmod=644 packaging/container.toml /etc/engage/engage.toml
 ENV ENGAGE_CONFIG=/etc/engage/engage.toml
 USER 7400:7400
 WORKDIR /var/lib/engage
 VOLUME /var/lib/engage
-# The port that nodes reach each other at (7401) is opened by settings of yours.
+# The cluster port (7401) listens on loopback until you set cluster.listen.
 EXPOSE 7400 7401
-# Whoever changes the port or has TLS there needs another one. Kubernetes has its own.
+# Override this check if you change the port or enable TLS. Kubernetes uses its own probes.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
     CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7400 && printf 'GET /healthz HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q ' 200 ' <&3"]
 ENTRYPOINT ["engage"]

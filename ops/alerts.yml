@@ -1,79 +1,81 @@
-# Prometheus rules for engage: one for each row of "What to watch" in docs/operations.md, which says more about each. Load them by `rule_files`; prometheus.yml beside this file has
-# the jobs that they read: `engage` (/metrics of each node), and `node` (the node exporter, on the same hosts), which only EngageMemoryNearAll needs.
+# Prometheus alert rules for Engage; see docs/operating/monitoring.md. Load them with `rule_files`. They read two jobs
+# from prometheus.yml: `engage` (each node's /metrics) and `node` (the node exporter, only for EngageMemoryNearAll).
 #
-# severity: critical wakes somebody, warning waits for the morning. The numbers behind "default:" belong to settings of the nodes; change both together.
-# A restart of a node that takes less than a minute, a join and a remove raise none of them: alerts_test.yml shows it.
+# Critical alerts should page someone. Warnings can wait for working hours. A "default:" comment marks a threshold that
+# depends on a node setting; change both together. A restart of under a minute, a join or a removal triggers no alert,
+# which alerts_test.yml verifies.
 
 groups:
   - name: engage
     rules:
-      # A promise was broken. The counter ends with its process, so a restart must not end the alert.
+      # The counter resets when the process restarts, so look back a day to keep the alert firing.
       - alert: EngageRedeliveryAfterAck
         expr: max_over_time(engage_redelivery_after_ack_total[1d]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} offered something again that was confirmed"
-          description: "{{ $value }} offers of what had settled. Keep the logs of all nodes, and open an issue."
+          summary: "{{ $labels.instance }} offered a settled delivery again"
+          description: "{{ $value }} offers violated the delivery guarantee. Keep the logs of all nodes and report a bug."
 
-      # Only of a node that was ready before: one that joins takes as long as its data needs.
+      # Applies only to nodes that were ready before, because joining can take a long time.
       - alert: EngageNodeNotReady
         expr: (engage_ready == 0 or up{job="engage"} == 0) and max_over_time(engage_ready[1d]) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          description: "GET /readyz on it names the reason. Don't restart it for that: see 'What happens when' in docs/operations.md."
+          description: "If the node is running, GET /readyz gives the reason. Restarting it does not restore a quorum. See docs/operating/troubleshooting.md."
 
-      # One that waits for others to make the cluster answers nobody yet, and so says nothing of itself.
+      # A node that is waiting for the other bootstrap nodes exports no metrics yet.
       - alert: EngageNodeNeverReady
         expr: (engage_ready == 0 or up{job="engage"} == 0) unless max_over_time(engage_ready[1d]) == 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not been ready yet, or not for a day"
-          description: "It waits for other nodes, still copies its replicas, or has ended: its log says which."
+          summary: "{{ $labels.instance }} has not been ready in the last day"
+          description: "The node is waiting for other nodes, is copying its replicas, or has stopped. Check its log."
 
-      # Each shard that was seen in the last hour must have its owner. Nodes are scraped one after the other, so that an owner may be missing for one scrape while it moves.
+      # Covers every shard seen in the last hour. Nodes are scraped at different times, so a moving shard may appear to
+      # have no owner for one scrape.
       - alert: EngageShardWithoutOwner
         expr: (sum by (job, shard) (engage_shard_owner) or 0 * sum by (job, shard) (last_over_time(engage_shard_owner[1h]))) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "shard {{ $labels.shard }} has no owner, and refuses writes"
-          description: "engage status shows its voters: bring a majority of them back."
+          summary: "Shard {{ $labels.shard }} has no owner and rejects writes"
+          description: "Run engage status to list the shard's voters, and bring a majority of them back."
 
-      # Whoever is restarted hands its shards over and gets some back. A rolling restart of three nodes, a join and a remove, all within ten minutes, were up to 7 terms for a shard.
+      # A rolling restart of three nodes, a join and a removal within ten minutes cause up to 7 elections per shard.
       - alert: EngageElectionsAgainAndAgain
         expr: max by (job, shard) (changes(engage_shard_term[10m])) > 10
         labels: {severity: warning}
         annotations:
-          summary: "shard {{ $labels.shard }} had {{ $value }} elections within ten minutes"
-          description: "A slow disk, a lossy link or a starved processor: see engage_log_sync_seconds and engage_link_round_trip_seconds."
+          summary: "Shard {{ $labels.shard }} had {{ $value }} elections in ten minutes"
+          description: "Check for a slow disk (engage_log_sync_seconds), a bad link (engage_link_round_trip_seconds) or high CPU load."
 
-      # default: cluster.lease is 10s, after which the owner may not speak any more.
+      # default: cluster.lease is 10s, after which the owner stops serving.
       - alert: EngageOwnerWithoutMajority
         expr: engage_shard_quorum_age_ms > 3000
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has not heard from a majority of shard {{ $labels.shard }} for {{ $value }} ms"
-          description: "Look at the links, and at the other nodes."
+          summary: "{{ $labels.instance }} has not reached a quorum of shard {{ $labels.shard }} for {{ $value }} ms"
+          description: "Check the network and the other nodes."
 
       - alert: EngageReplicaFallsBehind
         expr: deriv(engage_shard_lag_entries[5m]) > 0 and min_over_time(engage_shard_lag_entries[5m]) > 100
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} falls behind in shard {{ $labels.shard }}"
-          description: "It is of no use when the owner dies. Look at that node's disk and processor."
+          summary: "{{ $labels.node }} is falling behind on shard {{ $labels.shard }}"
+          description: "The replica cannot take over if the owner fails. Check that node's disk and CPU."
 
       - alert: EngageDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(engage_log_sync_seconds_bucket[5m]))) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "one in a hundred syncs to disk on {{ $labels.instance }} takes {{ $value | humanizeDuration }}"
-          description: "Every commit waits for one. Another disk, or longer timeouts between nodes."
+          summary: "p99 disk sync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Every commit waits for a sync. Use a faster disk, or raise cluster.heartbeat and the election timeouts."
 
       - alert: EngageLinkDown
         expr: engage_link_up == 0
@@ -81,31 +83,31 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.node }}"
-          description: "Look at the network, or whether that node runs. One that is gone for good is taken out by: engage remove {{ $labels.node }}"
+          description: "Check the network and that the node is running. If it is permanently gone, run: engage remove {{ $labels.node }}"
 
-      # A node that starts, or has just been removed, may be refused once or twice.
+      # A node that is starting or was just removed may be rejected once or twice.
       - alert: EngagePeersRefused
         expr: sum by (job, instance, reason) (increase(engage_link_refused_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses somebody who wants to be a peer: {{ $labels.reason }}"
-          description: "Who that is stands in its log."
+          summary: "{{ $labels.instance }} is rejecting connections on its cluster port: {{ $labels.reason }}"
+          description: "The node's log identifies the caller."
 
       - alert: EngageLeasesRunOut
         expr: sum by (job, instance) (increase(engage_leases_run_out_total[5m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "connections of {{ $labels.instance }} lost what they held"
-          description: "Owners could not be reached for cluster.lease. Look at links and majorities."
+          summary: "Leases expired for connections on {{ $labels.instance }}"
+          description: "Shard owners were unreachable for cluster.lease, so devices lost the deliveries they held. Check the network and run engage status."
 
       - alert: EngageLimitMet
         expr: sum by (job, limit) (increase(engage_limited_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "limit {{ $labels.limit }} is met again and again"
-          description: "Somebody calls too much, or the cluster is too small."
+          summary: "The {{ $labels.limit }} limit has been hit repeatedly for ten minutes"
+          description: "Slow the caller down, raise the limit or add nodes."
 
       # default: limits.connections is 100000
       - alert: EngageConnectionsNearLimit
@@ -113,8 +115,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} connections, and will soon refuse more"
-          description: "Add a node, or raise limits.connections together with the limit of open files."
+          summary: "{{ $labels.instance }} has {{ $value }} connections and is close to its limit"
+          description: "Add a node, or raise both limits.connections and the open file limit."
 
       # default: limits.ledger_bytes_per_shard is 512MiB
       - alert: EngageLedgerNearLimit
@@ -122,53 +124,53 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the users of shard {{ $labels.shard }} take {{ $value | humanize1024 }}B"
-          description: "Publishes will be answered 507. Fewer or shorter windows, or a higher bound."
+          summary: "The ledger of shard {{ $labels.shard }} uses {{ $value | humanize1024 }}B and is close to its limit"
+          description: "At the limit, publishes return 507. Use fewer or shorter windows, or raise limits.ledger_bytes_per_shard."
 
       - alert: EngageOutcomeReaderBehind
         expr: max by (job, reader) (engage_outcome_reader_held_percent) > 80
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "reader {{ $labels.reader }} is about to lose outcomes"
-          description: "Have it read on, raise outcomes.max_bytes, or end it."
+          summary: "Reader {{ $labels.reader }} is about to lose unread outcomes"
+          description: "Resume the reader, raise outcomes.max_bytes, or delete the reader."
 
-      # Between two tries there may be 75 minutes.
+      # Retries can be up to 75 minutes apart.
       - alert: EngageWebhookFails
         expr: |
           sum by (job) (increase(engage_webhook_failures_total[80m])) > 0
             and sum by (job) (increase(engage_webhook_failures_total[80m] offset 80m)) > 0
         labels: {severity: warning}
         annotations:
-          summary: "what a webhook sends does not arrive, for more than an hour"
-          description: "It gets all of it later, as long as outcomes are kept. GET /v1/webhooks says why."
+          summary: "Webhook deliveries have been failing for over an hour"
+          description: "GET /v1/webhooks shows the error. Delivery is retried for as long as the outcomes are retained."
 
       - alert: EngageClockOff
         expr: abs(engage_clock_offset_seconds) > 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "the clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          description: "See to it that ntp or chrony runs."
+          summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
+          description: "Check that NTP or chrony is running."
 
       - alert: EngageDiskNearlyFull
         expr: engage_disk_free_bytes / engage_disk_size_bytes < 0.15
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the disk is left on {{ $labels.instance }}"
-          description: "A node that can't write ends. Make room."
+          summary: "Only {{ $value | humanizePercentage }} of the disk is free on {{ $labels.instance }}"
+          description: "The node exits if it cannot write. Free up disk space."
 
-      # Whoever renews certificates by itself does so a month before, or at a third of their time.
+      # Automatic renewal normally happens earlier: a month before expiry, or with a third of the lifetime left.
       - alert: EngageCertificateEnds
         expr: engage_certificate_expiry_timestamp_seconds - time() < 10 * 86400
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the certificate of {{ $labels.instance }} ({{ $labels.kind }}) ends in {{ $value | humanizeDuration }}"
-          description: "Put a new one in its place: the node reads it by itself. Without it, clients (http) or the other nodes (cluster) don't connect any more."
+          summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Replace the file; the node reloads it automatically. After it expires, clients (http) or other nodes (cluster) cannot connect."
 
-  # What the host has, as its node exporter says. The hosts are told apart by the name before the port.
+  # Host metrics come from the node exporter and are matched by the host name in `instance`.
   - name: engage-hosts
     rules:
       - alert: EngageMemoryNearAll
@@ -179,5 +181,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "engage takes {{ $value | humanize1024 }}B on {{ $labels.host }}, which is nearly all of its memory"
-          description: "'Sizing' in docs/operations.md has what takes how much."
+          summary: "Engage uses {{ $value | humanize1024 }}B on {{ $labels.host }}, over 80% of the host's memory"
+          description: "See Sizing in docs/operating/performance.md."

@@ -3,15 +3,15 @@ rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
-  # Every cause has a node or a shard of its own, and raises one alert.
-  - name: each alert fires, but for those that need hours
+  # Each cause uses its own node or shard and raises one alert.
+  - name: short-term alerts fire
     interval: 5s
     input_series:
       - {series: 'engage_ready{job="engage",instance="stopped:7400"}', values: "1x220 0x20"}
-      # It ended, and says nothing any more.
+      # This node has exited and exports no metrics.
       - {series: 'engage_ready{job="engage",instance="ended:7400"}', values: "1x220 stale"}
       - {series: 'up{job="engage",instance="ended:7400"}', values: "1x220 0x20"}
-      # Shard 1 is led by nobody. Of shard 2 all nodes are gone.
+      # Shard 1 has no leader. All nodes of shard 2 are down.
       - {series: 'engage_shard_owner{job="engage",instance="a:7400",shard="1"}', values: "1x220 0x20"}
       - {series: 'engage_shard_owner{job="engage",instance="b:7400",shard="1"}', values: "0x240"}
       - {series: 'engage_shard_owner{job="engage",instance="c:7400",shard="2"}', values: "1x190 stale"}
@@ -35,7 +35,7 @@ tests:
       - {series: 'node_memory_MemTotal_bytes{job="node",instance="big:9100"}', values: "8000000000x240"}
       - {series: 'engage_disk_free_bytes{job="engage",instance="full:7400"}', values: "10x240"}
       - {series: 'engage_disk_size_bytes{job="engage",instance="full:7400"}', values: "100x240"}
-      # The time of a test begins at 0.
+      # Test time starts at 0.
       - {series: 'engage_certificate_expiry_timestamp_seconds{job="engage",instance="a:7400",kind="http"}', values: "700000x240"}
       - {series: 'engage_certificate_expiry_timestamp_seconds{job="engage",instance="a:7400",kind="cluster"}', values: "2000000x240"}
     promql_expr_test:
@@ -68,20 +68,20 @@ tests:
           - exp_labels: {severity: warning, job: engage, instance: "a:7400", node: cut}
             exp_annotations:
               summary: a:7400 has no link to cut
-              description: "Look at the network, or whether that node runs. One that is gone for good is taken out by: engage remove cut"
+              description: "Check the network and that the node is running. If it is permanently gone, run: engage remove cut"
 
-  - name: what takes hours fires too
+  - name: long-term alerts fire
     interval: 1m
     input_series:
-      # The process that did it was restarted since.
+      # The process has restarted since the redelivery.
       - {series: 'engage_redelivery_after_ack_total{job="engage",instance="redelivers:7400"}', values: "0x2 1x2 0x130"}
       - {series: 'engage_ready{job="engage",instance="new:7400"}', values: "0x140"}
-      # It waits for others, and nobody answers there.
+      # This node is waiting for its peers and cannot be scraped.
       - {series: 'up{job="engage",instance="waits:7400"}', values: "0x140"}
-      # The others came after 20 minutes, and now it copies its replicas.
+      # This node's peers arrived after 20 minutes, and it is now copying its replicas.
       - {series: 'up{job="engage",instance="copies:7400"}', values: "_x95 0x19 1x25"}
       - {series: 'engage_ready{job="engage",instance="copies:7400"}', values: "_x115 0x25"}
-      # It was ready a moment ago.
+      # This node was ready a moment ago.
       - {series: 'up{job="engage",instance="restarts:7400"}', values: "1x129 0x10"}
       - {series: 'engage_ready{job="engage",instance="restarts:7400"}', values: "1x129 stale"}
     promql_expr_test:
@@ -93,20 +93,20 @@ tests:
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="waits:7400"}'}
           - {value: 1, labels: '{alertname="EngageNodeNeverReady", instance="copies:7400"}'}
 
-  - name: a webhook whose receiver takes nothing is one alert, however far apart the tries are
+  - name: a failing webhook raises one continuous alert despite long retry intervals
     interval: 1m
     input_series:
       - {series: 'engage_webhook_failures_total{job="engage",instance="a:7400"}', values: "0x9 1x69 2x69 3x69 4x69 5x69 6x69"}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 80m, exp_samples: []}
-      # Since when it has been firing changes when it begins anew.
+      # ALERTS_FOR_STATE changes if the alert resolves and fires again.
       - expr: changes(ALERTS_FOR_STATE{alertname="EngageWebhookFails"}[4h])
         eval_time: 420m
         exp_samples: [{value: 0, labels: '{alertname="EngageWebhookFails", job="engage", severity="warning"}'}]
 
-  # As three real nodes showed it, with 40 s for each restart, and one shard in the place of all. From 0 s on n1 to n3 are restarted one after the other; n4 joins and takes 20 minutes
-  # to copy its replicas; then n2 is drained and removed, and knocks once more.
-  - name: a rolling restart, a join and a remove raise none
+  # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
+  # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.
+  - name: a rolling restart, a join and a removal raise no alert
     interval: 5s
     input_series:
       - {series: 'engage_ready{job="engage",instance="n1:7400"}', values: "1x5 0x7 1x600"}
@@ -114,7 +114,7 @@ tests:
       - {series: 'engage_ready{job="engage",instance="n3:7400"}', values: "1x31 0x7 1x600"}
       - {series: 'engage_ready{job="engage",instance="n4:7400"}', values: "_x50 0x240 1x350"}
       - {series: 'up{job="engage",instance="n1:7400"}', values: "1x7 0x5 1x600"}
-      # The owner: n1, n2, n3, n1, and n4 in the end. While it moves there is none for a scrape, or two.
+      # Ownership moves through n1, n2, n3, n1 and n4. During a move, one or two scrapes see no owner.
       - {series: 'engage_shard_owner{job="engage",instance="n1:7400",shard="0"}', values: "1x5 0x1 stale _x4 0x20 1x264 0x350"}
       - {series: 'engage_shard_owner{job="engage",instance="n2:7400",shard="0"}', values: "0x7 1x11 0x1 stale _x4 0x360 stale"}
       - {series: 'engage_shard_owner{job="engage",instance="n3:7400",shard="0"}', values: "0x18 1x13 0x1 stale _x4 0x600"}
@@ -122,7 +122,7 @@ tests:
       - {series: 'engage_shard_term{job="engage",instance="n3:7400",shard="0"}', values: "5x6 6x2 7x10 8x2 9x10 stale _x4 10x2 11x260 12x350"}
       - {series: 'engage_shard_quorum_age_ms{job="engage",instance="n1:7400",shard="0"}', values: "90x5 stale _x30 120x5 2100x1 90x250 stale"}
       - {series: 'engage_shard_lag_entries{job="engage",instance="n1:7400",shard="0",node="n3",node_id="3"}', values: "0x31 0+400x7 0x600"}
-      # What n4 lacks grows less.
+      # The lag of n4 shrinks.
       - {series: 'engage_shard_lag_entries{job="engage",instance="n1:7400",shard="0",node="n4",node_id="4"}', values: "_x50 240000-1000x240 0x5 stale"}
       - {series: 'engage_link_up{job="engage",instance="n1:7400",node="n2"}', values: "1x18 0x7 1x360 stale"}
       - {series: 'engage_link_up{job="engage",instance="n1:7400",node="n3"}', values: "1x31 0x7 1x600"}
@@ -132,9 +132,9 @@ tests:
       - {series: 'engage_limited_total{job="engage",instance="n1:7400",limit="user_queue"}', values: "0x640"}
       - {series: 'engage_redelivery_after_ack_total{job="engage",instance="n1:7400"}', values: "0x640"}
     promql_expr_test:
-      # Of all that was ever firing until then.
+      # No alert fired at any time.
       - {expr: 'count by (alertname) (last_over_time(ALERTS{alertstate="firing"}[1h]))', eval_time: 3200s, exp_samples: []}
-      # That they were looked at, and some of them held their breath.
+      # Several alerts were pending, which shows that the rules were evaluated.
       - expr: count(count by (alertname) (last_over_time(ALERTS{alertstate="pending"}[1h]))) > bool 3
         eval_time: 3200s
         exp_samples: [{value: 1, labels: "{}"}]

@@ -1,6 +1,6 @@
-# What ops/alerts.yml and ops/dashboard.json read. Put the names of your nodes in the place of n1 to n3, or service discovery in the place of static_configs.
-# Take a node out here when you remove it from the cluster: else it counts as one that is not ready.
-# The time between two scrapes is 5 s here; with more than 15 s, raise the `for:` of EngageShardWithoutOwner.
+# Scrape configuration for ops/alerts.yml and ops/dashboard.json. Replace n1 to n3 with your nodes, or use service
+# discovery. Delete a node's target when you remove it from the cluster, or it will be reported as not ready. With a
+# scrape interval above 15s, raise the `for:` of EngageShardWithoutOwner.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
@@ -12,7 +12,7 @@ scrape_configs:
     static_configs:
       - targets: ["n1:7400", "n2:7400", "n3:7400"]
 
-  # Memory of the hosts.
+  # Host memory, from the node exporter.
   - job_name: node
     static_configs:
       - targets: ["n1:9100", "n2:9100", "n3:9100"]

@@ -1,14 +1,16 @@
-# Three nodes that make a cluster by themselves: docs/install.md has the commands around this file. What you will want to change: the image, the storage, and the settings in the ConfigMap.
+# Three nodes that form a cluster automatically; see docs/operating/install.md. Adjust the image, the storage and the
+# settings in the ConfigMap.
 #
-# It needs a Secret `engage` with the keys `cluster`, `tokens` and `api-keys` (`name:key:role`, one a line). Nodes read all of them again when they change.
+# Requires a Secret named `engage` with the keys `cluster`, `tokens` and `api-keys` (one `name:key:role` per line).
+# Nodes reload them when they change.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: engage
   labels: {app.kubernetes.io/name: engage}
 data:
-  # Every key with its default stands in config/engage.toml. Those of one pod alone are in its environment below. A change counts from a pod's next start:
-  # kubectl rollout restart statefulset/engage
+  # config/engage.toml lists every key. Per-pod settings are in the environment below. To apply a change, run `kubectl
+  # rollout restart statefulset/engage`.
   engage.toml: |
     [node]
     data_dir = "/var/lib/engage/data"
@@ -23,7 +25,7 @@ data:
     [log]
     format = "json"
 ---
-# For publishers and clients: the pods that are ready. Put your Ingress or load balancer before it.
+# Routes publishers and clients to ready pods. Point your Ingress or load balancer at this Service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -34,7 +36,7 @@ spec:
   ports:
     - {name: http, port: 7400, targetPort: http}
 ---
-# For the nodes among themselves. They find each other before any of them can be ready.
+# Peer discovery. Nodes must find each other before any of them can become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -47,7 +49,7 @@ spec:
   ports:
     - {name: cluster, port: 7401, targetPort: cluster}
 ---
-# One at a time: of three, two must stay.
+# Evict one pod at a time to keep a quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -65,11 +67,12 @@ metadata:
   labels: {app.kubernetes.io/name: engage}
 spec:
   serviceName: engage-nodes
-  # What stands here holds at each `kubectl apply`, so change it here, and not by `kubectl scale`. More of them join by themselves. For fewer see "Kubernetes" in docs/operations.md.
+  # Change this here, because `kubectl apply` undoes `kubectl scale`. New pods join automatically. Before scaling down,
+  # read docs/operating/cluster.md.
   replicas: 3
-  # Each waits for the others.
+  # The first pods wait for each other, so they must start together.
   podManagementPolicy: Parallel
-  # Time to catch up, before a rolling update goes on to the next.
+  # Lets a pod catch up before a rolling update continues.
   minReadySeconds: 15
   selector:
     matchLabels: {app.kubernetes.io/name: engage}
@@ -77,8 +80,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: engage}
     spec:
-      # After SIGTERM a node serves on for http.shutdown_grace (5 s), until it is out of the Service: no preStop is needed. Then it sends its clients away within
-      # limits.drain_timeout (2.5 s). Raise this with them.
+      # Must cover http.shutdown_grace (5 s) and limits.drain_timeout (2.5 s). No preStop hook is needed, because the
+      # node keeps serving after SIGTERM while it is removed from the Service.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -103,7 +106,7 @@ spec:
       containers:
         - name: engage
           image: engage:0.2.0
-          # The same for every pod and every start.
+          # The same command works for every pod and every start.
           args: ["join", "--expect", "3", "engage-nodes:7401"]
           env:
             - {name: ENGAGE_CONFIG, value: /etc/engage/engage.toml}
@@ -114,7 +117,7 @@ spec:
           ports:
             - {name: http, containerPort: 7400}
             - {name: cluster, containerPort: 7401}
-          # Until the cluster is made, and while an old log is read, nobody answers. That may take an hour.
+          # The port is closed until the cluster has formed and the log has been replayed. Allow up to an hour.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 5
@@ -130,7 +133,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # "Sizing" in docs/operations.md has what takes how much.
+          # See Sizing in docs/operating/performance.md.
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 4Gi}
@@ -152,6 +155,6 @@ spec:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
-        # Local disks are best: each commit waits for one sync.
+        # Prefer local disks, because every commit waits for a sync.
         resources:
           requests: {storage: 20Gi}

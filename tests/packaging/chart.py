@@ -130,7 +130,7 @@ def what_would_do_harm_is_refused_by_its_name() -> None:
     refused: list[tuple[dict[str, Any], str, str]] = [
         ({"replicaCount": 5}, "engage", "replicaCount"),
         ({"replicas": 0}, "engage", "replicas"),
-        ({"settings": {"cluster": {"secret": "x" * 32}}}, "engage", "settings.cluster.secret would stand in a ConfigMap"),
+        ({"settings": {"cluster": {"secret": "x" * 32}}}, "engage", "settings.cluster.secret would be exposed in a ConfigMap"),
         ({"settings": {"http": {"listen": "0.0.0.0:80"}}}, "engage", "7400"),
         ({"settings": {"http": {"listen": "127.0.0.1:7400"}}}, "engage", "listen"),
         ({"settings": {"node": {"data_dir": "/data"}}}, "engage", "data_dir"),

@@ -18,7 +18,7 @@ from typing import Any
 import nodes
 
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10
-# As docs/CONTRACT.md has it: twice as long at most after each failure, and any part of that.
+# As docs/reference/client-protocol.md has it: twice as long at most after each failure, and any part of that.
 FIRST_WAIT, MOST_WAIT = 0.25, 30.0
 
 

@@ -43,7 +43,7 @@ def judge_files(machine: Machine) -> None:
     root = machine.root
     assert re.fullmatch(r"engage \S+ \(\S+\)\n", machine.engage("--version")), machine.engage("--version")
     run("bash", "-n", str(root / "usr/share/bash-completion/completions/engage"))
-    for path in ("usr/share/man/man1/engage.1.gz", "usr/share/man/man1/engage-join.1.gz", "usr/share/doc/engage/docs/operations.md", "usr/share/doc/engage/ops/alerts.yml"):
+    for path in ("usr/share/man/man1/engage.1.gz", "usr/share/man/man1/engage-join.1.gz", "usr/share/doc/engage/docs/operating/cluster.md", "usr/share/doc/engage/ops/alerts.yml"):
         assert (root / path).exists(), f"{path} is not in the package"
     config = machine.root / "etc/engage/engage.toml"
     assert "is valid" in machine.engage("check", "/etc/engage/engage.toml")

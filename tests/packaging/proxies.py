@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The settings for nginx and HAProxy in docs/operations.md, with publishers, WebSockets and event streams going through both while three nodes are restarted one after the other.
+"""The settings for nginx and HAProxy in docs/operating/proxies.md, with publishers, WebSockets and event streams going through both while three nodes are restarted one after the other.
 
     ENGAGE_BIN=target/debug/engage tests/packaging/proxies.py
 
@@ -36,7 +36,7 @@ CROWD = 150
 
 
 def documented(language: str) -> str:
-    blocks = re.findall(rf"```{language}\n(.*?)```", (nodes.ROOT / "docs/operations.md").read_text(), re.DOTALL)
+    blocks = re.findall(rf"```{language}\n(.*?)```", (nodes.ROOT / "docs/operating/proxies.md").read_text(), re.DOTALL)
     assert len(blocks) == 1, f"{len(blocks)} blocks of {language}"
     return str(blocks[0])
 
@@ -60,7 +60,7 @@ class Proxy(nodes.Program):
 
 
 class Publisher(threading.Thread):
-    """One that sends again what was not taken, as docs/CONTRACT.md has it."""
+    """One that sends again what was not taken, as docs/reference/http-api.md has it."""
 
     def __init__(self, port: int, user: str) -> None:
         super().__init__(daemon=True)

@@ -1,17 +1,17 @@
-//! The table of `docs/security.md` is what the tests say: every case by its name, with what it is answered with, in the order of the code. `UPDATE=1` writes it.
+//! Checks that `cases.md` lists every test with its expected result, in source order. `UPDATE=1` regenerates it.
 
 use std::path::{Path, PathBuf};
 
 /// The chapters of the table, by file, each with its heading.
 const CHAPTERS: &[(&str, &str)] = &[
-    ("origins", "Pages"),
-    ("tokens", "Tokens of clients"),
-    ("issuers", "Tokens, verified with public keys"),
-    ("keys", "Keys of the HTTP API"),
-    ("foreign", "Deliveries of others"),
-    ("rates", "Too fast"),
-    ("places", "Too many at once"),
-    ("sizes", "Too large"),
+    ("origins", "Origins"),
+    ("tokens", "Client tokens"),
+    ("issuers", "Tokens verified with public keys"),
+    ("keys", "API keys"),
+    ("foreign", "Other users' deliveries"),
+    ("rates", "Rate limits"),
+    ("places", "Concurrency limits"),
+    ("sizes", "Size limits"),
     ("links", "The cluster port"),
     ("cluster_tls", "TLS between nodes"),
     ("tls", "TLS on the HTTP port"),
@@ -54,7 +54,7 @@ fn table() -> (String, usize) {
         let cases = cases(&read(&root().join(format!("tests/security/{file}.rs"))));
         assert!(!cases.is_empty(), "{file} holds no case");
         count += cases.len();
-        table += &format!("\n### {heading}\n\n| case (`tests/security/{file}.rs`) | answer |\n|---|---|\n");
+        table += &format!("\n### {heading}\n\n| case (`tests/security/{file}.rs`) | result |\n|---|---|\n");
         for (name, answer) in cases {
             table += &format!("| {name} | {answer} |\n");
         }
@@ -64,7 +64,7 @@ fn table() -> (String, usize) {
 
 #[test]
 fn the_table_in_the_documents_is_that_of_the_tests() {
-    let path = root().join("docs/security.md");
+    let path = root().join("tests/security/cases.md");
     let document = read(&path);
     let (before, rest) = document.split_once(START).expect("the table's start is marked");
     let (written, after) = rest.split_once(END).expect("the table's end is marked");
@@ -74,13 +74,19 @@ fn the_table_in_the_documents_is_that_of_the_tests() {
         std::fs::write(&path, format!("{before}{START}\n{table}{END}{after}")).expect("the document can be written");
         return;
     }
-    assert!(written.trim() == table.trim(), "docs/security.md differs from the tests; hint: UPDATE=1 cargo test --test security table");
+    assert!(
+        written.trim() == table.trim(),
+        "tests/security/cases.md differs from the tests; hint: UPDATE=1 cargo test --test security table"
+    );
 }
 
 #[test]
 fn every_file_of_cases_has_its_chapter() {
     for entry in std::fs::read_dir(root().join("tests/security")).expect("the folder can be listed") {
         let path = entry.expect("an entry").path();
+        if path.ends_with("cases.md") {
+            continue;
+        }
         let stem = path.file_stem().and_then(|stem| stem.to_str()).expect("a name").to_owned();
         let is_known = OTHERS.contains(&stem.as_str()) || CHAPTERS.iter().any(|(file, _)| *file == stem);
         assert!(is_known, "{stem}.rs has no chapter in the table");

@@ -1,8 +1,8 @@
 apiVersion: v2
 name: engage
-description: "A delivery node for live engagements: surveys, tours, banners and prompts reach a person once."
+description: "Delivers surveys, tours and banners once per user, across devices and failovers."
 type: application
 version: 0.2.0
 appVersion: "0.2.0"
-# For minReadySeconds of a StatefulSet.
+# Required for minReadySeconds on a StatefulSet.
 kubeVersion: ">=1.25.0-0"

@@ -1,20 +1,23 @@
-# Nodes. They make one cluster by themselves, and further ones join it. Of two, neither may be away. For fewer see "Kubernetes" in docs/operations.md.
+# Number of nodes. They form a cluster automatically, and new ones join it. Three tolerate one failure; two tolerate
+# none. Before scaling down, read docs/operating/cluster.md.
 replicas: 3
 
 image:
-  # Yours, built from the Dockerfile.
+  # Your image, built from the Dockerfile.
   repository: engage
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
-  # Empty: as Kubernetes has it.
+  # Defaults to the Kubernetes default.
   pullPolicy: ""
 imagePullSecrets: []
 
-# A Secret of yours with the keys `cluster`, `tokens` and `api-keys`. Each of its keys is a file in /etc/engage/secrets. Empty: it is named as the StatefulSet is.
-# The chart makes none: one that was drawn anew at an upgrade would lock the nodes out of their cluster.
+# An existing Secret with the keys `cluster`, `tokens` and `api-keys`, mounted as files in /etc/engage/secrets. Defaults
+# to the StatefulSet's name. The chart does not generate it, because regenerating it during an upgrade would lock the
+# nodes out of their cluster.
 secretName: ""
 
-# Becomes engage.toml: any key of config/engage.toml but for secrets. null takes one of these away. A change restarts the pods, one after the other.
+# Rendered as engage.toml. Accepts any key of config/engage.toml except secrets. Use null to remove a default. A change
+# restarts the pods one at a time.
 settings:
   node:
     data_dir: /var/lib/engage/data
@@ -29,26 +32,27 @@ settings:
   log:
     format: json
 
-# The volume of each node; Kubernetes lets neither be changed by an upgrade. Local disks are best: each commit waits for one sync.
+# Each node's volume. Kubernetes does not allow an upgrade to change these values. Prefer local disks, because every
+# commit waits for a sync.
 storage:
   size: 20Gi
-  # Empty: the default class.
+  # Defaults to the cluster's default storage class.
   className: ""
 
-# For publishers and clients. Put your Ingress or load balancer before it.
+# The Service for publishers and clients. Point your Ingress or load balancer at it.
 service:
   type: ClusterIP
   annotations: {}
 
-# "Sizing" in docs/operations.md has what takes how much.
+# See Sizing in docs/operating/performance.md.
 resources:
   requests: {cpu: "1", memory: 1Gi}
   limits: {memory: 4Gi}
 
-# After SIGTERM a node serves on for http.shutdown_grace (5 s), and then sends its clients away within limits.drain_timeout (2.5 s). Raise this with them.
+# Must cover http.shutdown_grace (5 s), limits.drain_timeout (2.5 s) and a few seconds to hand over shards.
 terminationGracePeriodSeconds: 40
 
-# As in a pod. Volumes are for certificates, say, whose paths then stand in `settings`.
+# Standard pod settings. Use the extra volumes for files such as certificates, and put their paths in `settings`.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

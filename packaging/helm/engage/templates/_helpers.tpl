@@ -1,8 +1,8 @@
-{{/* The name of the StatefulSet, and the beginning of all others. Kubernetes adds 11 characters to it in a label of 63. */}}
+{{/* The StatefulSet's name and the prefix of all others. Kubernetes appends 11 characters in a 63-character label. */}}
 {{- define "engage.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-engage" .Release.Name) (contains "engage" .Release.Name) -}}
 {{- if or (gt (len $name) 52) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) -}}
-{{- fail (printf "%s can't name a Service and its pods; hint: choose a release name of up to 45 letters, digits and hyphens that begins with a letter" $name) -}}
+{{- fail (printf "%s is not a valid name for a Service and its pods; hint: choose a release name of up to 45 letters, digits and hyphens that begins with a letter" $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -11,7 +11,7 @@
 {{- .Values.secretName | default (include "engage.name" .) -}}
 {{- end -}}
 
-{{/* With the release, so that two clusters in one namespace don't take each other's pods for their own. */}}
+{{/* Includes the release, so that two clusters in one namespace do not select each other's pods. */}}
 {{- define "engage.selector" -}}
 app.kubernetes.io/name: engage
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -22,14 +22,14 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* engage.toml. Texts, numbers and lists of them are in TOML what they are in JSON; toToml would write 16 as 16.0. */}}
+{{/* Renders engage.toml. JSON strings, numbers and lists are valid TOML; toToml would write 16 as 16.0. */}}
 {{- define "engage.settings" -}}
 {{- range $section, $keys := .Values.settings }}
 [{{ $section }}]
 {{- range $key, $value := $keys }}
 {{- if not (kindIs "invalid" $value) }}
 {{- if has (printf "%s.%s" $section $key) (list "cluster.secret" "auth.jwt_secret" "auth.api_keys") }}
-{{- fail (printf "settings.%s.%s would stand in a ConfigMap; hint: put it into the Secret %s" $section $key (include "engage.secretName" $)) }}
+{{- fail (printf "settings.%s.%s would be exposed in a ConfigMap; hint: put it in the Secret %s" $section $key (include "engage.secretName" $)) }}
 {{- end }}
 {{ $key }} = {{ toJson $value }}
 {{- end }}

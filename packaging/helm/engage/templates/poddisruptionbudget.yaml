@@ -1,4 +1,4 @@
-# One at a time: of three, two must stay.
+# Evict one pod at a time to keep a quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

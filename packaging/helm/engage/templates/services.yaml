@@ -1,4 +1,4 @@
-# For publishers and clients: the pods that are ready.
+# Routes publishers and clients to ready pods.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
   ports:
     - {name: http, port: 7400, targetPort: http}
 ---
-# For the nodes among themselves. They find each other before any of them can be ready.
+# Peer discovery. Nodes must find each other before any of them can become ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,7 +4,7 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $expect = max $expect (index (first .spec.template.spec.containers).args 2) }}
 {{- if lt $replicas (sub .spec.replicas 1) }}
-{{- fail (printf "replicas = %d would take %d of %d pods away at once, and with them the majority of some shards; hint: one at a time, after `engage drain` and `engage remove`" $replicas (sub .spec.replicas $replicas) (int .spec.replicas)) }}
+{{- fail (printf "replicas = %d would remove %d of %d pods at once, and some shards could lose their quorum; hint: remove one pod at a time, after `engage drain` and `engage remove`" $replicas (sub .spec.replicas $replicas) (int .spec.replicas)) }}
 {{- end }}
 {{- end }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (not (empty .Values.settings.http.tls_cert)) }}
@@ -16,9 +16,9 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ $replicas }}
-  # Each waits for the others.
+  # The first pods wait for each other, so they must start together.
   podManagementPolicy: Parallel
-  # Time to catch up, before a rolling update goes on to the next.
+  # Lets a pod catch up before a rolling update continues.
   minReadySeconds: 15
   selector:
     matchLabels: {{- include "engage.selector" . | nindent 6 }}
@@ -26,7 +26,7 @@ spec:
     metadata:
       labels: {{- merge (include "engage.selector" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
-        # A pod reads its settings when it starts.
+        # Restarts the pods when the settings change, because they are read only at startup.
         checksum/settings: {{ include "engage.settings" . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
@@ -61,7 +61,8 @@ spec:
           {{- with .Values.image.pullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
-          # The same for every pod and every start. The number grows to three and never falls, so that from then on scaling restarts no pod.
+          # The same command works for every pod and every start. The expected count grows to three and never falls, so
+          # that further scaling restarts no pods.
           args: ["join", "--expect", "{{ $expect }}", "{{ $name }}-nodes:7401"]
           env:
             - {name: ENGAGE_CONFIG, value: /etc/engage/engage.toml}
@@ -75,7 +76,7 @@ spec:
           ports:
             - {name: http, containerPort: 7400}
             - {name: cluster, containerPort: 7401}
-          # Until the cluster is made, and while an old log is read, nobody answers. That may take an hour.
+          # The port is closed until the cluster has formed and the log has been replayed. Allow up to an hour.
           startupProbe:
             httpGet: {path: /healthz, port: http{{ $scheme }}}
             periodSeconds: 5
