@@ -162,7 +162,7 @@ test("who has changed pages while signed out, and signs in then as another one, 
 
 test("the policy of the manual is all that the tag needs", async () => {
   const user = `ann-${++users}`;
-  const manual = await readFile(new URL("../../docs/views.md", import.meta.url), "utf8");
+  const manual = await readFile(new URL("../../docs/guides/views.md", import.meta.url), "utf8");
   const policy = /`(script-src [^`]+)`/.exec(manual)[1].replaceAll("https://engage.example", node.url).replaceAll("wss://engage.example", node.url.replace("http", "ws"));
   await node.api.publish(user, { id: "hello", payload: { kind: "toast", title: "Hello, Ann" } });
   const tag = `<script type="module" src="${node.url}/engage-ui.js" data-token-url="/engage-token?user=${user}"></script>`;

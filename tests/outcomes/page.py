@@ -1,4 +1,4 @@
-"""The code blocks of docs/outcomes.md, by the name that stands behind their language."""
+"""The code blocks of docs/guides/outcomes.md, by the name that stands behind their language."""
 
 import json
 import pathlib
@@ -13,11 +13,11 @@ NODE_PORT, RECEIVER_PORT, HOOK = "7400", "8080", "webhooks/crm"
 
 def blocks() -> dict[str, str]:
     """All that have a name."""
-    page = (ROOT / "docs" / "outcomes.md").read_text()
+    page = (ROOT / "docs" / "guides" / "outcomes.md").read_text()
     found = {match["name"]: match["text"] for match in FENCED.finditer(page)}
     wanted = {"settings", "look", "consumer.py", "consumer.mjs", "run", "table", "hook", "receiver.py", "receiver.mjs", "test"}
     if set(found) != wanted:
-        raise SystemExit(f"docs/outcomes.md has other blocks than this test runs: {set(found) ^ wanted}")
+        raise SystemExit(f"docs/guides/outcomes.md has other blocks than this test runs: {set(found) ^ wanted}")
     return found
 
 
@@ -26,7 +26,7 @@ def put(text: str, **instead: object) -> str:
     for name, value in instead.items():
         said = {"node_port": NODE_PORT, "receiver_port": RECEIVER_PORT, "hook": HOOK}[name]
         if said not in text:
-            raise SystemExit(f"a block of docs/outcomes.md doesn't say {said} any more")
+            raise SystemExit(f"a block of docs/guides/outcomes.md doesn't say {said} any more")
         text = text.replace(said, str(value))
     return text
 

@@ -1,4 +1,4 @@
-//! README's walk, run as it stands there: every command is typed, and what it prints is compared with what README says it prints.
+//! Runs every command of docs/guides/tutorial.md and compares its output with the page.
 //!
 //! Between `<!-- walk -->` and `<!-- /walk -->`, each block that begins with "```console N" goes on in terminal N. `$ ` begins a command, `^C` is Ctrl-C, every
 //! other line is output; … stands for what differs from run to run, and alone on a line for any lines. A terminal doesn't wait for the others: where a
@@ -13,7 +13,7 @@ use crate::ports::reserve_port;
 use crate::source::root;
 use crate::terminal::Terminal;
 
-/// The addresses that README and the configurations of its three nodes show; the test takes free ones.
+/// The addresses that the tutorial and the configurations of its three nodes show; the test takes free ones.
 const ADDRESSES: [&str; 6] = ["127.0.0.1:7400", "127.0.0.1:7401", "127.0.0.1:7410", "127.0.0.1:7411", "127.0.0.1:7420", "127.0.0.1:7421"];
 
 /// A line of the walk.
@@ -25,16 +25,16 @@ enum Line {
 }
 
 #[test]
-fn the_walk_in_readme_prints_what_readme_says() {
-    let text = std::fs::read_to_string(root().join("README.md")).expect("there is a README");
+fn tutorial_output_matches_the_page() {
+    let text = std::fs::read_to_string(root().join("docs/guides/tutorial.md")).expect("the tutorial exists");
     let lines = read(&text);
     let commands = lines.iter().filter(|(_, line)| matches!(line, Line::Command(_))).count();
-    assert!(commands >= 5, "only {commands} commands were found in README's walk");
+    assert!(commands >= 5, "only {commands} commands were found in the tutorial");
 
     let folder = tempfile::tempdir().expect("there is room for a folder");
     let addresses = Addresses::free();
     let variables = prepare(folder.path(), &addresses);
-    // A node whose configuration is named by the environment tells its reader so; README's needs none.
+    // A node whose configuration is named by the environment tells its reader so; the tutorial's needs none.
     let hidden = format!(" --config {}", variables["ENGAGE_CONFIG"]);
     let mut terminals: BTreeMap<String, Terminal> = BTreeMap::new();
     for (terminal, line) in lines {
@@ -48,7 +48,7 @@ fn the_walk_in_readme_prints_what_readme_says() {
     terminals.values_mut().for_each(Terminal::end);
 }
 
-/// What stands for each of README's addresses.
+/// What stands for each of the tutorial's addresses.
 struct Addresses(Vec<(&'static str, String)>);
 
 impl Addresses {
@@ -63,7 +63,7 @@ impl Addresses {
     }
 }
 
-/// Puts into the folder what README has its reader put there, and makes it so that `engage` is found, and that a node without a configuration takes a free port.
+/// Puts into the folder what the tutorial has its reader put there, and makes it so that `engage` is found, and that a node without a configuration takes a free port.
 fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
     let binary = std::env::var_os("ENGAGE_BIN").map_or_else(|| PathBuf::from(env!("CARGO_BIN_EXE_engage")), |path| root().join(path));
     assert!(binary.exists(), "{} is not there", binary.display());
@@ -85,7 +85,7 @@ fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
 /// The lines of the walk, each with its terminal.
 fn read(text: &str) -> Vec<(String, Line)> {
     let walk = text.split_once("<!-- walk -->").and_then(|(_, rest)| rest.split_once("<!-- /walk -->"));
-    let (walk, _) = walk.expect("README has a walk between its two marks");
+    let (walk, _) = walk.expect("the tutorial has both walk markers");
     let mut lines: Vec<(String, Line)> = Vec::new();
     let mut terminal: Option<String> = None;
     for line in walk.lines() {

@@ -5,10 +5,10 @@ import { fileURLToPath } from "node:url";
 import { openBrowser } from "./browser.mjs";
 import { openPage, startPages } from "./ui-site.mjs";
 
-const DOCS = fileURLToPath(new URL("../../../docs/", import.meta.url));
+const GUIDES = fileURLToPath(new URL("../../../docs/guides/", import.meta.url));
 
 /** Each example of a payload, with its picture: `[{picture, payload}]`. */
-export const examples = [...readFileSync(`${DOCS}views.md`, "utf8").matchAll(/!\[[^\]]*\]\((.*?)\)\n\n```json\n([^]*?)```/g)].map(([, picture, json]) => ({ picture, payload: JSON.parse(json) }));
+export const examples = [...readFileSync(`${GUIDES}views.md`, "utf8").matchAll(/!\[[^\]]*\]\((.*?)\)\n\n```json\n([^]*?)```/g)].map(([, picture, json]) => ({ picture, payload: JSON.parse(json) }));
 
 const CSS = `
 body { margin: 0; font: 15px/1.5 Inter, "Liberation Sans", sans-serif; color: #2a2f3a; background: #f6f7fa }
@@ -30,8 +30,8 @@ async function takePictures() {
       offer(payload);
     }, payload);
     await page.getByRole("heading", { level: 2 }).waitFor();
-    await page.screenshot({ path: `${DOCS}${picture}`, ...(payload.kind === "banner" && { clip: { x: 0, y: 0, width: 800, height: 160 } }) });
-    console.log(`${picture}: ${statSync(`${DOCS}${picture}`).size} bytes`);
+    await page.screenshot({ path: `${GUIDES}${picture}`, ...(payload.kind === "banner" && { clip: { x: 0, y: 0, width: 800, height: 160 } }) });
+    console.log(`${picture}: ${statSync(`${GUIDES}${picture}`).size} bytes`);
   }
   await Promise.all([browser.close(), site.close()]);
 }
