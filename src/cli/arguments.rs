@@ -130,17 +130,6 @@ mod tests {
     }
 
     #[test]
-    fn readme_names_every_command() {
-        let readme = include_str!("../../README.md");
-        let table =
-            readme.split("\n## Commands\n").nth(1).and_then(|rest| rest.split("\n## ").next()).expect("the README has a Commands section");
-        let named: Vec<&str> = table.split('`').skip(1).step_by(2).flat_map(str::split_whitespace).collect();
-        let arguments = Arguments::command();
-        let missing: Vec<&str> = arguments.get_subcommands().map(clap::Command::get_name).filter(|name| !named.contains(name)).collect();
-        assert!(missing.is_empty(), "{missing:?}");
-    }
-
-    #[test]
     fn bench_help_describes_its_target() {
         let mut arguments = Arguments::command();
         let help = arguments.find_subcommand_mut("bench").expect("bench is a subcommand").render_long_help().to_string();

@@ -10,7 +10,7 @@ import { startNode } from "./lib/node.mjs";
 import { SocketTalk, StreamTalk, post } from "./lib/talk.mjs";
 import { token } from "./lib/tokens.mjs";
 
-const CONTRACT = new URL("../../docs/CONTRACT.md", import.meta.url);
+const CONTRACT = new URL("../../docs/reference/client-protocol.md", import.meta.url);
 
 /** Close codes that no client can bring about on demand; `tests/node/protocol/slow.rs` and the simulation do. */
 const NOT_ON_DEMAND = ["slow_consumer", "unavailable", "internal"];
@@ -42,7 +42,7 @@ test("the document is valid AsyncAPI 3.0", () => {
 });
 
 test("every message that the contract shows is as the document describes it", async () => {
-  const shown = (await readFile(CONTRACT, "utf8")).split("## 8. Client protocol")[1].split("## 9.")[0];
+  const shown = (await readFile(CONTRACT, "utf8")).split("\n## Messages\n")[1].split("\n## ")[0];
   const [fromClient, fromServer] = [...shown.matchAll(/^```\n([\s\S]*?)^```/gm)].map((block) => block[1]);
   for (const [direction, block] of [["client", fromClient], ["server", fromServer]]) {
     const types = block.trim().split("\n").map((line) => {

@@ -1,4 +1,4 @@
-//! The house rules that a machine can check: what functions take, who may import whom, banned words, the style of log lines, links in the docs; and README's walk, run as it
+//! The house rules that a machine can check: what functions take, who may import whom, banned words, the style of log lines, links in the docs; and the tutorial, run as it
 //! stands there. Plain text scanning, no parser: a rule that needs one belongs to a linter.
 
 #[path = "../support/ports.rs"]
@@ -10,6 +10,7 @@ mod words;
 mod logs;
 mod secrets;
 mod docs;
+mod reference;
 mod terminal;
 mod walk;
 mod mutants;

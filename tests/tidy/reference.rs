@@ -1,0 +1,203 @@
+//! Checks that the generated parts of `docs/reference/` are current. Each page has one generated block between two
+//! markers, and the text around it is written by hand. `UPDATE=1 cargo test --test tidy reference` rewrites the blocks.
+
+use std::fs;
+use std::process::Command;
+
+use engage::http::routes::{Access, ROUTES};
+use engage::http::spec::openapi;
+use engage::telemetry::write_gauge;
+use serde_json::Value;
+
+use crate::source::{Source, root};
+
+const START: &str = "<!-- generated:start -->\n";
+const END: &str = "<!-- generated:end -->\n";
+const WIDTH: usize = 120;
+/// An option that this many commands have in common is described only once.
+const SHARED_FROM: usize = 3;
+
+#[test]
+fn cli_page_is_current() {
+    let commands = commands_under("engage");
+    let mut shared: Vec<&Entry> = Vec::new();
+    for option in commands.iter().flat_map(|command| &command.options) {
+        let count = commands.iter().filter(|command| command.options.contains(option)).count();
+        // Commands refer to a shared option by its flag, so only one option per flag can be shared.
+        if count >= SHARED_FROM && shared.iter().all(|other| other.flag() != option.flag()) {
+            shared.push(option);
+        }
+    }
+    let mut block = "## Shared options\n\n".to_owned();
+    block.extend(shared.iter().map(|option| option.item()));
+    for command in &commands {
+        let (common, own): (Vec<&Entry>, Vec<&Entry>) = command.options.iter().partition(|option| shared.contains(option));
+        let flags: Vec<String> = common.iter().map(|option| format!("`{}`", option.flag())).collect();
+        let flags = if flags.is_empty() { String::new() } else { format!(" Shared: {}.", flags.join(", ")) };
+        block += &format!("\n## {}\n\n", command.name);
+        block += &wrap(&format!("{}.{flags}", command.about.trim_end_matches('.')), "");
+        if !own.is_empty() {
+            block.push('\n');
+            block.extend(own.iter().map(|option| option.item()));
+        }
+    }
+    check("cli.md", &block);
+}
+
+#[test]
+fn configuration_page_is_current() {
+    let file = Source::of("config/engage.toml").text;
+    let mut block = String::new();
+    let mut comment: Vec<&str> = Vec::new();
+    for line in file.lines().skip_while(|line| !line.starts_with('[')).filter(|line| !line.is_empty()) {
+        let text = line.trim_start_matches('#').trim();
+        let setting = text.split_once(" = ").filter(|(key, _)| key.chars().all(|c| c.is_ascii_lowercase() || c == '_'));
+        if line.starts_with('[') {
+            block += &format!("\n## {}\n\n", line.trim_matches(['[', ']']));
+        } else if let Some((key, value)) = setting {
+            assert!(!comment.is_empty(), "{key} has no description");
+            let default = if line.starts_with('#') { String::new() } else { format!(" (`{value}`)") };
+            block += &wrap(&format!("- `{key}`{default}: {}", escape(&comment.join(" "))), "  ");
+            comment.clear();
+        } else {
+            assert!(line.starts_with('#'), "neither a key nor a comment: {line}");
+            comment.push(text);
+        }
+    }
+    check("configuration.md", &block);
+}
+
+#[test]
+fn metrics_page_is_current() {
+    let source = Source::of("src/telemetry.rs").text;
+    let constants = source.lines().filter(|line| line.trim_start().starts_with("pub const"));
+    let mut names: Vec<&str> = constants.filter_map(|line| line.split('"').nth(1)).collect();
+    names.sort_unstable();
+    let mut block = String::new();
+    for name in names {
+        let mut exposition = String::new();
+        write_gauge(&mut exposition, name, [(String::new(), 0)]);
+        let prefix = format!("# HELP {name} ");
+        let help = exposition.lines().find_map(|line| line.strip_prefix(prefix.as_str())).unwrap_or_default();
+        assert!(!help.is_empty(), "{name} has no help text");
+        block += &wrap(&format!("- `{name}`: {}", escape(help)), "  ");
+    }
+    check("metrics.md", &block);
+}
+
+#[tokio::test]
+async fn route_table_is_current() {
+    let body = actix_web::body::to_bytes(openapi::serve().await.into_body()).await.expect("the body is in memory");
+    let document: Value = serde_json::from_slice(&body).expect("the document is JSON");
+    let mut rows: Vec<(&str, String)> = Vec::new();
+    for (path, item) in document["paths"].as_object().expect("the document has paths") {
+        for (method, operation) in item.as_object().expect("a path has operations") {
+            let method = method.to_uppercase();
+            let summary = operation["summary"].as_str().expect("every operation has a summary").replace('\n', " ");
+            let summary = escape(summary.trim_end_matches('.')).replace('|', "\\|");
+            let access = access(&method, path, operation);
+            rows.push((path.as_str(), format!("| `{method} {path}` | {access} | {summary} |\n")));
+        }
+    }
+    rows.sort();
+    let mut block = "| Route | Access | Purpose |\n|---|---|---|\n".to_owned();
+    block.extend(rows.into_iter().map(|(_, row)| row));
+    check("http-api.md", &block);
+}
+
+/// Returns the credential that a route requires: the roles of an API key, a user token, or none.
+fn access(method: &str, path: &str, operation: &Value) -> String {
+    let route = ROUTES.iter().find(|route| route.path == path && route.method.as_str() == method);
+    match route.map(|route| route.access) {
+        Some(Access::Roles(roles)) => roles.iter().map(|role| format!("{role:?}").to_lowercase()).collect::<Vec<_>>().join(", "),
+        _ if operation["security"].to_string().contains("token") => "token".to_owned(),
+        _ => "public".to_owned(),
+    }
+}
+
+/// The short help of a command that has no subcommands.
+struct Help {
+    name: String,
+    about: String,
+    options: Vec<Entry>,
+}
+
+/// An argument, option or subcommand in a help text.
+#[derive(PartialEq)]
+struct Entry {
+    syntax: String,
+    description: String,
+}
+
+impl Entry {
+    fn flag(&self) -> &str {
+        self.syntax.split(' ').next().unwrap_or_default()
+    }
+
+    fn item(&self) -> String {
+        wrap(&format!("- `{}`: {}", self.syntax, escape(&self.description)), "  ")
+    }
+}
+
+/// Returns the help of the command `name`, or of all its subcommands if it has any.
+fn commands_under(name: &str) -> Vec<Help> {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_engage"));
+    let output = command.args(name.split(' ').skip(1)).arg("-h").env_clear().output().expect("the binary runs");
+    assert!(output.status.success(), "{name} -h failed");
+    let help = String::from_utf8(output.stdout).expect("the help is UTF-8");
+    let (about, sections) = help.split_once("Usage:").expect("the help has a usage line");
+    let (mut subcommands, mut options): (Vec<Entry>, Vec<Entry>) = (Vec::new(), Vec::new());
+    for section in sections.split("\n\n").skip(1) {
+        let entries = if section.starts_with("Commands:") { &mut subcommands } else { &mut options };
+        for line in section.lines().filter(|line| line.starts_with("  ")) {
+            let (syntax, description) = line.trim().split_once("  ").unwrap_or((line.trim(), ""));
+            match entries.last_mut() {
+                // clap indents a description that has its own line further than any option.
+                Some(last) if line.starts_with("        ") => last.description += &format!(" {}", line.trim()),
+                _ => entries.push(Entry { syntax: syntax.to_owned(), description: description.trim().to_owned() }),
+            }
+        }
+    }
+    subcommands.retain(|entry| entry.syntax != "help");
+    options.retain(|entry| !entry.syntax.ends_with("--help") && !entry.syntax.ends_with("--version"));
+    let mut found = Vec::new();
+    if subcommands.is_empty() || !options.is_empty() {
+        found.push(Help { name: name.to_owned(), about: escape(about.trim()), options });
+    }
+    found.extend(subcommands.iter().flat_map(|entry| commands_under(&format!("{name} {}", entry.syntax))));
+    found
+}
+
+/// Escapes `<` outside code spans, where Markdown would treat it as the start of an HTML tag.
+fn escape(text: &str) -> String {
+    let parts = text.split('`').enumerate().map(|(index, part)| if index % 2 == 0 { part.replace('<', "\\<") } else { part.to_owned() });
+    parts.collect::<Vec<_>>().join("`")
+}
+
+/// Wraps a paragraph at [`WIDTH`] columns and starts each continuation line with `indent`.
+fn wrap(text: &str, indent: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < WIDTH => *line += &format!(" {word}"),
+            Some(_) => lines.push(format!("{indent}{word}")),
+            None => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n") + "\n"
+}
+
+/// Fails if the page's generated block differs from `block`. With `UPDATE=1`, rewrites the block instead.
+fn check(page: &str, block: &str) {
+    assert!(!block.trim().is_empty(), "nothing was generated for {page}");
+    let path = root().join("docs/reference").join(page);
+    let text = fs::read_to_string(&path).expect("the page exists");
+    let (before, rest) = text.split_once(START).expect("the page has a start marker");
+    let (_, after) = rest.split_once(END).expect("the page has an end marker");
+    let current = format!("{before}{START}\n{}\n\n{END}{after}", block.trim());
+    if std::env::var_os("UPDATE").is_some_and(|value| value == "1") {
+        fs::write(&path, current).expect("the page is writable");
+    } else {
+        assert!(text == current, "docs/reference/{page} is stale; hint: run `UPDATE=1 cargo test --test tidy reference`");
+    }
+}
