@@ -1,7 +1,7 @@
 //! Load on other servers, the same as `engage bench` puts on nodes: `benches/peers/run` starts them and calls this with their addresses and processes. Prints the figures as JSON.
 //!
 //! The generator costs little: one thread, raw sockets, protocols by hand, as much of each as the jobs need. It judges nobody: what a server promises, and what it doesn't, stands
-//! with its protocol and in docs/performance.md.
+//! with its protocol and in docs/operating/performance.md.
 //!
 //! `peers nats|mosquitto|mosquitto-web|socketio|etcd idle|deliver|recover|commit --door A:P … --pid N …`
 

@@ -46,10 +46,7 @@ pub enum CampaignError {
     /// The field cannot change because users may be viewing the engagement.
     #[error("`{}` cannot change in an existing campaign; hint: export its answers, DELETE it, and PUT it again", field_of(*.0))]
     Fixed(Fixed),
-    #[error(
-        "the limit of {} active campaigns is reached; hint: delete an unused one",
-        crate::ledger::campaign::registry::RUNNING_MAX
-    )]
+    #[error("the limit of {} active campaigns is reached; hint: delete an unused one", crate::ledger::campaign::registry::RUNNING_MAX)]
     Full,
     /// A new campaign would end before it starts.
     #[error("`ends_at` is in the past")]

@@ -63,7 +63,7 @@ impl Demo {
              1. Publish a survey and answer the first question on the phone.\n  \
              2. Kill the node that owns the user. The phone is not affected.\n  \
              3. Cut the phone's network. The laptop continues at the second question.\n  \
-             4. Drop an ack, kill a tab or restart the node. Nothing is shown twice.\n\n\
+             4. Drop a confirm, kill a tab or restart the node. Nothing is shown twice.\n\n\
              Other commands also work with these nodes: {} status --config {}\n",
             nodes.join(", "),
             program(),

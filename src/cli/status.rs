@@ -88,7 +88,7 @@ fn verdict(cluster: &Cluster, troubles: Vec<String>) -> String {
     let shards = output::count(cluster.shards.len() as u64, "shard");
     let leaderless = cluster.shards.iter().filter(|shard| shard.leader.is_none()).count();
     if leaderless > 0 {
-        wrong.push(format!("{leaderless} of {shards} have no leader and reject writes until a quorum is back"));
+        wrong.push(format!("no leader for {leaderless} of {shards}; their writes are rejected until a quorum is back"));
     }
     let behind: Vec<String> = cluster.shards.iter().filter(|shard| is_behind(shard)).map(|shard| shard.shard.to_string()).collect();
     if !behind.is_empty() {
@@ -193,7 +193,7 @@ mod tests {
         assert!(!all.contains("well") && !all.contains("bi "), "{all}");
         for part in [
             "not ready: n1",
-            "1 of 1 shard have no leader",
+            "no leader for 1 of 1 shard",
             "replicas are behind in shard 0",
             "the clock of n1 is 1h ahead of the others'",
             "etl is about to lose outcomes, 7 behind",

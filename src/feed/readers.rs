@@ -22,10 +22,7 @@ const AT_RISK_PERCENT: u64 = 80;
 pub enum NoteError {
     #[error(transparent)]
     Call(#[from] CallError),
-    #[error(
-        "the limit of {} readers and webhooks is reached; hint: delete an unused one",
-        crate::ledger::outcomes::readers::READERS_MAX
-    )]
+    #[error("the limit of {} readers and webhooks is reached; hint: delete an unused one", crate::ledger::outcomes::readers::READERS_MAX)]
     Full,
 }
 

@@ -63,11 +63,18 @@ impl Addresses {
         match url.scheme() {
             "https" => {}
             "http" if is_loopback && self.is_local => {}
-            "http" => return Err("must begin with https; http is allowed only for a loopback address when the node also listens on loopback".to_owned()),
+            "http" => {
+                return Err(
+                    "must begin with https; http is allowed only for a loopback address when the node also listens on loopback".to_owned()
+                );
+            }
             _ => return Err("must begin with https".to_owned()),
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err("must not contain a username or password, because admins can see it; hint: verify the signature to authenticate the sender".to_owned());
+            return Err(
+                "must not contain a username or password, because admins can see it; hint: verify the signature to authenticate the sender"
+                    .to_owned(),
+            );
         }
         address.map_or(Ok(()), |address| self.judge(address))?;
         Ok(url)

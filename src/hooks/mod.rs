@@ -487,7 +487,9 @@ impl ReadersWatch {
                 let (behind, held_percent) = (standing.behind, standing.held_percent);
                 warn!(
                     reader = name.as_str(),
-                    behind, held_percent, "reader is about to lose outcomes; hint: catch up, raise outcomes.max_bytes, or delete the reader"
+                    behind,
+                    held_percent,
+                    "reader is about to lose outcomes; hint: catch up, raise outcomes.max_bytes, or delete the reader"
                 );
             }
             shown.insert(name, warned_at);

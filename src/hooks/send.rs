@@ -143,7 +143,8 @@ impl Sender {
             let line = (self.hooks.parts.line)(cursor, outcome);
             bytes += line.len();
             lines.push(line);
-            write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)]).expect("writing to a string cannot fail");
+            write!(names, "\n{}-{}", cursor.shard(), cursor.positions()[usize::from(cursor.shard().0)])
+                .expect("writing to a string cannot fail");
             if bytes >= BODY_BYTES {
                 break;
             }

@@ -1,5 +1,5 @@
 //! What a stranger, a forger or a careless operator may try, tested from outside: real nodes, real sockets, real commands. Every test here is a case of the table in
-//! `docs/security.md`: its name reads as a sentence, and what it asserts is what the table says. A case that passes for everybody shows nothing, so each also shows
+//! `cases.md`: its name reads as a sentence, and what it asserts is what the table says. A case that passes for everybody shows nothing, so each also shows
 //! the same thing done rightly.
 
 #[path = "../support/mod.rs"]

@@ -12,7 +12,7 @@ pub fn binary() -> String {
     std::env::var("ENGAGE_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_engage").to_owned())
 }
 
-/// The variable that says which deliberate bug is at work in a build for the mutants (docs/testing.md); passed on to every process.
+/// The variable that says which deliberate bug is at work in a build for the mutants (docs/internals/testing.md); passed on to every process.
 pub fn mutant() -> Option<(&'static str, String)> {
     const VARIABLE: &str = "ENGAGE_MUTANT";
     std::env::var(VARIABLE).ok().map(|name| (VARIABLE, name))

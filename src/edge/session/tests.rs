@@ -166,271 +166,271 @@ fn again(attach: &Attach) -> (Vec<(String, u32)>, Option<String>, bool) {
 
 #[test]
 fn owner_change_before_welcome_repeats_hello() {
-    let mut scene = Scene::of(Attach { acks: vec![ack("a")], open: vec![key("b")], ..attach("phone", 1) });
-    scene.tend(Some(owner(ME, 1)));
-    let (_, first, said) = scene.asked();
+    let mut fixture = Fixture::of(Attach { acks: vec![ack("a")], open: vec![key("b")], ..attach("phone", 1) });
+    fixture.tend(Some(owner(ME, 1)));
+    let (_, first, said) = fixture.asked();
     assert_eq!((first.greeting.clone(), said.len()), (Greeting::Hello, 0));
-    assert!(scene.ack("c", 1).is_some());
-    assert!(scene.tend(Some(owner(OTHER, 2))).is_empty());
-    let (asked, second, said) = scene.asked();
+    assert!(fixture.ack("c", 1).is_some());
+    assert!(fixture.tend(Some(owner(OTHER, 2))).is_empty());
+    let (asked, second, said) = fixture.asked();
     assert_eq!((asked, &second, said), (owner(OTHER, 2), &first, vec![0]));
-    assert_eq!(scene.take(vec![welcome()]), ["welcome"]);
+    assert_eq!(fixture.take(vec![welcome()]), ["welcome"]);
 }
 
 #[test]
 fn owner_change_reports_held_state_silently() {
-    let mut scene = Scene::welcomed(&["x"]);
-    scene.take(vec![offered("a", 1), offered("b", 1), offered("c", 1), offered("d", 1), progress("a", 2)]);
-    scene.take(vec![withdraw("c", WithdrawReason::Moved)]);
-    scene.ack("b", 7);
-    assert_eq!(scene.take(vec![confirmed(0, "b", State::InProgress)]), ["confirm b 7"]);
-    scene.ack("d", 8);
-    assert_eq!(scene.take(vec![confirmed(1, "d", State::Completed)]), ["confirm d 8"]);
+    let mut fixture = Fixture::welcomed(&["x"]);
+    fixture.take(vec![offered("a", 1), offered("b", 1), offered("c", 1), offered("d", 1), progress("a", 2)]);
+    fixture.take(vec![withdraw("c", WithdrawReason::Moved)]);
+    fixture.ack("b", 7);
+    assert_eq!(fixture.take(vec![confirmed(0, "b", State::InProgress)]), ["confirm b 7"]);
+    fixture.ack("d", 8);
+    assert_eq!(fixture.take(vec![confirmed(1, "d", State::Completed)]), ["confirm d 8"]);
     let next = Window { id: window("w2"), ..window_of() };
-    scene.take(vec![Item::Do(Action::Window(next))]);
-    scene.say(DeviceMessage::Visible(Visibility::Hidden).into());
-    assert!(scene.tend(Some(owner(OTHER, 2))).is_empty());
-    let (_, attach, _) = scene.asked();
+    fixture.take(vec![Item::Do(Action::Window(next))]);
+    fixture.say(DeviceMessage::Visible(Visibility::Hidden).into());
+    assert!(fixture.tend(Some(owner(OTHER, 2))).is_empty());
+    let (_, attach, _) = fixture.asked();
     let held = [("x", 0), ("a", 2), ("b", 1)].map(|(name, step)| (name.to_owned(), step)).to_vec();
     assert_eq!(again(&attach), (held, Some("w2".to_owned()), true));
     assert_eq!(attach.visibility, Visibility::Hidden);
-    assert!(scene.take(vec![Item::Resumed]).is_empty());
-    assert!(scene.tend(Some(owner(OTHER, 2))).is_empty() && scene.to_owner.is_none());
+    assert!(fixture.take(vec![Item::Resumed]).is_empty());
+    assert!(fixture.tend(Some(owner(OTHER, 2))).is_empty() && fixture.to_owner.is_none());
 }
 
 #[test]
 fn stale_attempt_or_term_is_ignored() {
-    let mut scene = Scene::welcomed(&[]);
-    let first = scene.session.attempt();
-    assert!(scene.session.is_current(first) && scene.session.is_of_term(1) && !scene.session.is_of_term(2));
-    scene.tend(Some(owner(OTHER, 2)));
-    assert!(!scene.session.is_current(first));
-    let second = scene.session.attempt();
-    assert!(scene.session.is_current(second) && scene.session.is_of_term(2) && !scene.session.is_of_term(1));
-    scene.session.drift(scene.now);
-    assert!(!scene.session.is_current(second));
-    assert!(scene.take(vec![offered("a", 1)]).is_empty());
+    let mut fixture = Fixture::welcomed(&[]);
+    let first = fixture.session.attempt();
+    assert!(fixture.session.is_current(first) && fixture.session.is_of_term(1) && !fixture.session.is_of_term(2));
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert!(!fixture.session.is_current(first));
+    let second = fixture.session.attempt();
+    assert!(fixture.session.is_current(second) && fixture.session.is_of_term(2) && !fixture.session.is_of_term(1));
+    fixture.session.drift(fixture.now);
+    assert!(!fixture.session.is_current(second));
+    assert!(fixture.take(vec![offered("a", 1)]).is_empty());
 }
 
 #[test]
 fn new_link_to_same_owner_reattaches() {
-    let mut scene = Scene::welcomed(&[]);
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty() && scene.to_owner.is_none());
-    scene.tend(Some(Owner { link: 1, ..owner(ME, 1) }));
-    assert_eq!(scene.asked().0.link, 1);
+    let mut fixture = Fixture::welcomed(&[]);
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty() && fixture.to_owner.is_none());
+    fixture.tend(Some(Owner { link: 1, ..owner(ME, 1) }));
+    assert_eq!(fixture.asked().0.link, 1);
 }
 
 #[test]
 fn pending_ack_is_resent_and_confirmed_once() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1)]);
-    assert!(scene.ack("a", 7).is_some());
-    scene.tend(None);
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1)]);
+    assert!(fixture.ack("a", 7).is_some());
+    fixture.tend(None);
     // Without an owner, the ack waits.
-    assert!(scene.ack("b", 8).is_none());
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(scene.asked().2, [0, 1]);
-    assert_eq!(scene.take(vec![confirmed(0, "a", State::Completed), confirmed(1, "b", State::Shown)]), ["confirm a 7", "confirm b 8"]);
-    assert!(scene.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
+    assert!(fixture.ack("b", 8).is_none());
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(fixture.asked().2, [0, 1]);
+    assert_eq!(fixture.take(vec![confirmed(0, "a", State::Completed), confirmed(1, "b", State::Shown)]), ["confirm a 7", "confirm b 8"]);
+    assert!(fixture.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
     // The attach listed `a` before its ack was confirmed.
-    let taken_back = scene.take(vec![Item::Resumed, withdraw("a", WithdrawReason::DoneElsewhere), Item::Do(Action::CaughtUp)]);
+    let taken_back = fixture.take(vec![Item::Resumed, withdraw("a", WithdrawReason::DoneElsewhere), Item::Do(Action::CaughtUp)]);
     assert_eq!(taken_back, ["caught_up"]);
-    scene.tend(Some(owner(ME, 3)));
-    assert_eq!((scene.asked().2, again(&scene.asked().1).0), (Vec::new(), Vec::new()));
+    fixture.tend(Some(owner(ME, 3)));
+    assert_eq!((fixture.asked().2, again(&fixture.asked().1).0), (Vec::new(), Vec::new()));
 }
 
 #[test]
 fn offer_is_not_repeated_without_withdraw() {
-    let mut scene = Scene::welcomed(&[]);
-    assert_eq!(scene.take(vec![offered("a", 1), offered("a", 1)]), ["offer a"]);
-    scene.tend(Some(owner(OTHER, 2)));
-    assert!(scene.take(vec![Item::Resumed, offered("a", 1)]).is_empty());
-    assert_eq!(scene.take(vec![withdraw("a", WithdrawReason::Moved), offered("a", 2)]), ["withdraw a moved", "offer a"]);
+    let mut fixture = Fixture::welcomed(&[]);
+    assert_eq!(fixture.take(vec![offered("a", 1), offered("a", 1)]), ["offer a"]);
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert!(fixture.take(vec![Item::Resumed, offered("a", 1)]).is_empty());
+    assert_eq!(fixture.take(vec![withdraw("a", WithdrawReason::Moved), offered("a", 2)]), ["withdraw a moved", "offer a"]);
     // After a snooze, the delivery returns with the next offer number.
-    scene.say(DeviceMessage::dismiss(key("a"), None).into());
-    assert_eq!(scene.take(vec![confirmed(0, "a", State::Shown), offered("a", 3)]), ["confirm a", "offer a"]);
+    fixture.say(DeviceMessage::dismiss(key("a"), None).into());
+    assert_eq!(fixture.take(vec![confirmed(0, "a", State::Shown), offered("a", 3)]), ["confirm a", "offer a"]);
 }
 
 #[test]
 fn posted_acks_update_held_state() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1), offered("b", 1)]);
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1), offered("b", 1)]);
     let noted = |name: &str, step, hold| Item::Noted { key: key(name), step, hold };
-    assert!(scene.take(vec![noted("a", 3, Hold::Over), noted("b", 2, Hold::Kept)]).is_empty());
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(again(&scene.asked().1).0, [("b".to_owned(), 2)]);
+    assert!(fixture.take(vec![noted("a", 3, Hold::Over), noted("b", 2, Hold::Kept)]).is_empty());
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(again(&fixture.asked().1).0, [("b".to_owned(), 2)]);
 }
 
 #[test]
 fn held_deliveries_are_withdrawn_when_lease_expires() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1), offered("b", 1)]);
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1), offered("b", 1)]);
     for ms in [200, 5_000, 9_900] {
-        scene.at(ms);
-        assert!(scene.tend_with(None, 9_800).is_empty(), "later lease renewals do not extend the deadline");
-        assert!(scene.is_due_at((ms + 200).min(10_000)), "the next check is scheduled in time");
+        fixture.at(ms);
+        assert!(fixture.tend_with(None, 9_800).is_empty(), "later lease renewals do not extend the deadline");
+        assert!(fixture.is_due_at((ms + 200).min(10_000)), "the next check is scheduled in time");
     }
-    scene.at(10_000);
-    assert_eq!(scene.tend_with(None, 9_800), ["withdraw a moved", "withdraw b moved"]);
-    scene.at(20_000);
-    assert!(scene.tend(None).is_empty());
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(again(&scene.asked().1).0, []);
+    fixture.at(10_000);
+    assert_eq!(fixture.tend_with(None, 9_800), ["withdraw a moved", "withdraw b moved"]);
+    fixture.at(20_000);
+    assert!(fixture.tend(None).is_empty());
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(again(&fixture.asked().1).0, []);
     // The ledger still considers the device the holder, so the offer is sent again.
-    assert_eq!(scene.take(vec![Item::Resumed, offered("a", 1)]), ["offer a"]);
-    assert_eq!(scene.close_code, None);
+    assert_eq!(fixture.take(vec![Item::Resumed, offered("a", 1)]), ["offer a"]);
+    assert_eq!(fixture.close_code, None);
 }
 
 #[test]
 fn lease_expires_while_attach_is_pending() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1)]);
-    scene.tend(Some(owner(OTHER, 2)));
-    scene.at(LEASE_MS - 100);
-    assert!(scene.tend(Some(owner(OTHER, 2))).is_empty());
-    scene.at(LEASE_MS);
-    assert_eq!(scene.tend(Some(owner(OTHER, 2))), ["withdraw a moved"]);
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1)]);
+    fixture.tend(Some(owner(OTHER, 2)));
+    fixture.at(LEASE_MS - 100);
+    assert!(fixture.tend(Some(owner(OTHER, 2))).is_empty());
+    fixture.at(LEASE_MS);
+    assert_eq!(fixture.tend(Some(owner(OTHER, 2))), ["withdraw a moved"]);
     // The lease of an owner that never accepted the attach does not count, even after that owner is gone.
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1)]);
-    scene.tend(Some(owner(OTHER, 2)));
-    scene.at(LEASE_MS - 100);
-    assert!(scene.tend_with(None, LEASE_MS).is_empty());
-    scene.at(LEASE_MS);
-    assert_eq!(scene.tend_with(None, LEASE_MS), ["withdraw a moved"]);
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1)]);
+    fixture.tend(Some(owner(OTHER, 2)));
+    fixture.at(LEASE_MS - 100);
+    assert!(fixture.tend_with(None, LEASE_MS).is_empty());
+    fixture.at(LEASE_MS);
+    assert_eq!(fixture.tend_with(None, LEASE_MS), ["withdraw a moved"]);
 }
 
 #[test]
 fn ack_times_out_with_one_response() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1)]);
-    scene.at(1_000);
-    scene.ack("a", 7);
-    assert!(scene.is_due_at(6_000));
-    scene.at(5_999);
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty());
-    scene.at(6_000);
-    assert_eq!(scene.tend(Some(owner(ME, 1))), ["error a unavailable 7"]);
-    assert!(scene.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1)]);
+    fixture.at(1_000);
+    fixture.ack("a", 7);
+    assert!(fixture.is_due_at(6_000));
+    fixture.at(5_999);
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty());
+    fixture.at(6_000);
+    assert_eq!(fixture.tend(Some(owner(ME, 1))), ["error a unavailable 7"]);
+    assert!(fixture.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
     // The late confirm still updates the held state.
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(again(&scene.asked().1).0, []);
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(again(&fixture.asked().1).0, []);
 }
 
 #[test]
 fn hello_times_out() {
-    let mut scene = Scene::new(&["a"]);
-    scene.tend(None);
-    scene.at(3_000);
-    scene.tend(Some(owner(ME, 1)));
-    assert!(scene.is_due_at(5_000));
-    scene.at(5_000);
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty());
-    assert_eq!(scene.close_code, Some(1011));
-    let (asked, gone) = scene.session.close(Departure::Lost).expect("the owner may have attached the connection");
+    let mut fixture = Fixture::new(&["a"]);
+    fixture.tend(None);
+    fixture.at(3_000);
+    fixture.tend(Some(owner(ME, 1)));
+    assert!(fixture.is_due_at(5_000));
+    fixture.at(5_000);
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty());
+    assert_eq!(fixture.close_code, Some(1011));
+    let (asked, gone) = fixture.session.close(Departure::Lost).expect("the owner may have attached the connection");
     assert!(asked == owner(ME, 1) && matches!(gone, ToOwner::Gone { departure: Departure::Lost, .. }));
-    assert!(scene.session.close(Departure::Lost).is_none());
-    assert_eq!(scene.session.due(&scene.limits), None);
+    assert!(fixture.session.close(Departure::Lost).is_none());
+    assert_eq!(fixture.session.due(&fixture.limits), None);
 }
 
 #[test]
 fn excess_acks_are_rejected_with_their_key() {
-    let mut scene = Scene::welcomed(&[]);
+    let mut fixture = Fixture::welcomed(&[]);
     let acks = (0..5).map(|at| ClientRequest { said: DeviceMessage::Ack { ack: ack("a"), number: 0 }, reference: Some(at) });
-    let spoken = scene.session.say(acks.collect(), scene.now, 3);
+    let spoken = fixture.session.say(acks.collect(), fixture.now, 3);
     let refused: Vec<_> = spoken.refusals.iter().map(|refusal| (refusal.code, refusal.reference, refusal.id.as_deref())).collect();
     assert_eq!(refused, [(Code::RateLimited, Some(3), Some("a")), (Code::RateLimited, Some(4), Some("a"))]);
-    assert_eq!(scene.take(vec![Item::NotTaken { number: 1 }]), ["error a rate_limited 1"]);
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(scene.asked().2, [0, 2]);
+    assert_eq!(fixture.take(vec![Item::NotTaken { number: 1 }]), ["error a rate_limited 1"]);
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(fixture.asked().2, [0, 2]);
 }
 
 #[test]
 fn renewed_claims_reattach_once_and_silently() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.session.renew((Tags::default(), 7), scene.now);
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty());
-    assert_eq!(scene.asked().1.issued_at, 7);
-    assert!(scene.take(vec![Item::Resumed]).is_empty());
-    scene.session.renew((Tags::default(), 7), scene.now);
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty() && scene.to_owner.is_none());
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.session.renew((Tags::default(), 7), fixture.now);
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty());
+    assert_eq!(fixture.asked().1.issued_at, 7);
+    assert!(fixture.take(vec![Item::Resumed]).is_empty());
+    fixture.session.renew((Tags::default(), 7), fixture.now);
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty() && fixture.to_owner.is_none());
 }
 
 #[test]
 fn posted_token_reattaches_with_its_claims() {
-    let mut scene = Scene::welcomed(&[]);
+    let mut fixture = Fixture::welcomed(&[]);
     let token = NewToken { expires_at_ms: 9, tags: Tags::new([("plan", "pro")]).expect("the tags are valid"), issued_at: 7 };
-    assert!(scene.take(vec![Item::NewToken(token.clone())]).is_empty());
-    assert!(scene.tend(Some(owner(ME, 1))).is_empty());
-    let (_, attach, _) = scene.asked();
+    assert!(fixture.take(vec![Item::NewToken(token.clone())]).is_empty());
+    assert!(fixture.tend(Some(owner(ME, 1))).is_empty());
+    let (_, attach, _) = fixture.asked();
     assert_eq!((attach.tags, attach.issued_at), (token.tags, 7));
 }
 
 /// Otherwise the ledger would keep using the claims of the hello's token.
 #[test]
 fn renewal_before_welcome_reattaches_immediately() {
-    let mut scene = Scene::new(&["a"]);
-    scene.tend(Some(owner(ME, 1)));
-    let (_, first, _) = scene.asked();
-    scene.session.renew((Tags::default(), 7), scene.now);
-    scene.tend(Some(owner(ME, 1)));
-    let (_, second, _) = scene.asked();
+    let mut fixture = Fixture::new(&["a"]);
+    fixture.tend(Some(owner(ME, 1)));
+    let (_, first, _) = fixture.asked();
+    fixture.session.renew((Tags::default(), 7), fixture.now);
+    fixture.tend(Some(owner(ME, 1)));
+    let (_, second, _) = fixture.asked();
     assert_eq!(second, Attach { issued_at: 7, ..first });
-    assert_eq!(scene.take(vec![welcome()]), ["welcome"]);
+    assert_eq!(fixture.take(vec![welcome()]), ["welcome"]);
 }
 
 /// Otherwise the next attach would mark the device as visible again.
 #[test]
 fn posted_visibility_is_sent_to_next_owner() {
-    let mut scene = Scene::welcomed(&[]);
-    assert!(scene.take(vec![Item::Visible(Visibility::Hidden)]).is_empty());
-    scene.tend(Some(owner(OTHER, 2)));
-    assert_eq!(scene.asked().1.visibility, Visibility::Hidden);
+    let mut fixture = Fixture::welcomed(&[]);
+    assert!(fixture.take(vec![Item::Visible(Visibility::Hidden)]).is_empty());
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert_eq!(fixture.asked().1.visibility, Visibility::Hidden);
 }
 
 #[test]
 fn attach_retries_back_off() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.tend(Some(owner(OTHER, 2)));
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.tend(Some(owner(OTHER, 2)));
     let mut waits = Vec::new();
     for _ in 0..10 {
-        scene.take(vec![Item::NotNow]);
-        let due = scene.session.due(&scene.limits).expect("a retry is scheduled");
-        waits.push(due.saturating_duration_since(scene.now).as_millis());
-        scene.tend(Some(owner(OTHER, 2)));
-        assert!(scene.to_owner.is_none(), "the retry is delayed");
-        scene.now = due;
-        scene.tend(Some(owner(OTHER, 2)));
-        scene.asked();
+        fixture.take(vec![Item::NotNow]);
+        let due = fixture.session.due(&fixture.limits).expect("a retry is scheduled");
+        waits.push(due.saturating_duration_since(fixture.now).as_millis());
+        fixture.tend(Some(owner(OTHER, 2)));
+        assert!(fixture.to_owner.is_none(), "the retry is delayed");
+        fixture.now = due;
+        fixture.tend(Some(owner(OTHER, 2)));
+        fixture.asked();
     }
     assert!((10..=20).contains(&waits[0]) && waits.iter().all(|wait| *wait <= 1_000) && waits[9] >= 500, "{waits:?}");
     // A different owner gets the attach immediately.
-    scene.take(vec![Item::NotNow]);
-    scene.tend(Some(owner(ME, 3)));
-    assert_eq!(scene.asked().0, owner(ME, 3));
+    fixture.take(vec![Item::NotNow]);
+    fixture.tend(Some(owner(ME, 3)));
+    assert_eq!(fixture.asked().0, owner(ME, 3));
 }
 
 #[test]
 fn attach_is_retried_after_timeout() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.tend(Some(owner(OTHER, 2)));
-    scene.at(5_000);
-    scene.tend(Some(owner(OTHER, 2)));
-    assert!(scene.session.is_adrift());
-    scene.at(5_020);
-    scene.tend(Some(owner(OTHER, 2)));
-    scene.asked();
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.tend(Some(owner(OTHER, 2)));
+    fixture.at(5_000);
+    fixture.tend(Some(owner(OTHER, 2)));
+    assert!(fixture.session.is_adrift());
+    fixture.at(5_020);
+    fixture.tend(Some(owner(OTHER, 2)));
+    fixture.asked();
 }
 
 #[test]
 fn replaced_connection_closes_with_reason() {
     for last in [Item::Refused { why: AttachRefused::Replaced, acks: Vec::new() }, Item::Do(Action::Close(CloseReason::Replaced))] {
-        let mut scene = Scene::welcomed(&[]);
-        scene.tend(Some(owner(OTHER, 2)));
-        assert!(scene.take(vec![last, offered("a", 1)]).is_empty());
-        assert_eq!(scene.close_code, Some(4409));
-        assert!(scene.session.close(Departure::Closed).is_none(), "the owner already knows");
-        assert!(scene.ack("a", 1).is_none());
+        let mut fixture = Fixture::welcomed(&[]);
+        fixture.tend(Some(owner(OTHER, 2)));
+        assert!(fixture.take(vec![last, offered("a", 1)]).is_empty());
+        assert_eq!(fixture.close_code, Some(4409));
+        assert!(fixture.session.close(Departure::Closed).is_none(), "the owner already knows");
+        assert!(fixture.ack("a", 1).is_none());
     }
 }
 
@@ -438,23 +438,23 @@ fn replaced_connection_closes_with_reason() {
 #[test]
 fn merge_forwards_pending_acks() {
     for last in [Item::Refused { why: AttachRefused::Merged, acks: Vec::new() }, Item::Do(Action::Close(CloseReason::Merged))] {
-        let mut scene = Scene::welcomed(&[]);
-        scene.ack("a", 1);
-        scene.ack("b", 2);
-        assert_eq!(scene.take(vec![confirmed(0, "a", State::Shown), last]), ["confirm a 1"]);
-        assert_eq!(scene.close_code, Some(4409));
-        assert!(scene.ack("c", 3).is_none(), "the owner has detached the connection");
-        assert!(scene.session.has_late() && scene.session.close(Departure::Closed).is_none());
-        assert_eq!(scene.late(), ["b", "c"]);
-        assert!(!scene.session.has_late());
+        let mut fixture = Fixture::welcomed(&[]);
+        fixture.ack("a", 1);
+        fixture.ack("b", 2);
+        assert_eq!(fixture.take(vec![confirmed(0, "a", State::Shown), last]), ["confirm a 1"]);
+        assert_eq!(fixture.close_code, Some(4409));
+        assert!(fixture.ack("c", 3).is_none(), "the owner has detached the connection");
+        assert!(fixture.session.has_late() && fixture.session.close(Departure::Closed).is_none());
+        assert_eq!(fixture.late(), ["b", "c"]);
+        assert!(!fixture.session.has_late());
         // A late request outlives the request timeout, and is dropped one lease later.
-        scene.ack("d", 4);
-        scene.at(5_000);
-        assert!(scene.session.next_late(None, scene.now, &scene.limits).is_some());
-        scene.at(15_001);
-        assert!(scene.late().is_empty() && !scene.session.has_late());
+        fixture.ack("d", 4);
+        fixture.at(5_000);
+        assert!(fixture.session.next_late(None, fixture.now, &fixture.limits).is_some());
+        fixture.at(15_001);
+        assert!(fixture.late().is_empty() && !fixture.session.has_late());
     }
-    let mut replaced = Scene::welcomed(&[]);
+    let mut replaced = Fixture::welcomed(&[]);
     replaced.ack("a", 1);
     replaced.take(vec![Item::Do(Action::Close(CloseReason::Replaced))]);
     assert!(!replaced.session.has_late(), "a replaced client resends its own acks");
@@ -462,19 +462,19 @@ fn merge_forwards_pending_acks() {
 
 #[test]
 fn edge_estimates_ledger_time() {
-    let mut scene = Scene::welcomed(&[]);
-    scene.take(vec![offered("a", 1)]);
-    scene.at(10_000);
-    assert_eq!(scene.session.ledger_time(scene.now), LedgerTime(10_007));
+    let mut fixture = Fixture::welcomed(&[]);
+    fixture.take(vec![offered("a", 1)]);
+    fixture.at(10_000);
+    assert_eq!(fixture.session.ledger_time(fixture.now), LedgerTime(10_007));
 }
 
 /// Otherwise a delayed hello would permanently close the device's newer connection.
 #[test]
 fn attach_includes_hello_delay() {
-    let mut scene = Scene::of(Attach { waited: Millis(380), ..attach("phone", 1) });
-    scene.at(20);
-    scene.tend(Some(owner(ME, 1)));
-    assert_eq!(scene.asked().1.waited, Millis(400));
+    let mut fixture = Fixture::of(Attach { waited: Millis(380), ..attach("phone", 1) });
+    fixture.at(20);
+    fixture.tend(Some(owner(ME, 1)));
+    assert_eq!(fixture.asked().1.waited, Millis(400));
 }
 
 #[test]

@@ -52,7 +52,7 @@ async fn what_a_receiver_refuses_comes_again_before_what_follows() {
     assert_eq!(receiver.next().await, ["published"]);
     let failing = || async { Some(api.get(&path).await.ok(200)).filter(|hook| hook["state"] == "failing") };
     let failing = wait::until("the hook says that it fails", failing).await;
-    assert_eq!((&failing["tries"], &failing["error"]), (&json!(1), &json!("it answered 500")));
+    assert_eq!((&failing["tries"], &failing["error"]), (&json!(1), &json!("receiver responded with 500")));
     // It would wait for some seconds. Made again, it tries at once.
     put().await.ok(200);
     assert_eq!([receiver.next().await, receiver.next().await].concat(), ["published", "withdrawn"]);
@@ -83,7 +83,7 @@ async fn a_webhook_that_has_ended_keeps_its_secret_when_that_of_the_cluster_chan
     };
     std::fs::write(&file, format!("{new}\n{old}")).expect("it can be written");
     node.hang_up();
-    wait::until("its secret is encrypted anew", told("under those that the cluster has now", 1)).await;
+    wait::until("its secret is encrypted anew", told("re-encrypted with the current cluster secrets", 1)).await;
     std::fs::write(&file, new).expect("it can be written");
     node.hang_up();
     wait::until("the old one is gone", told("files reloaded", 2)).await;

@@ -37,8 +37,8 @@ const LINES: &[(&str, &str)] = &[
     ("removing node that no longer holds replicas", "node_removed"),
     ("replica placement updated", "replicas_placed"),
     ("node drained; clients disconnected", "node_drained"),
-    ("a change of a campaign is finished that somebody left half done", "campaign_finished"),
-    ("a merge of two ids is finished that somebody left half done", "merge_finished"),
+    ("completing interrupted campaign change", "campaign_finished"),
+    ("interrupted merge completed", "merge_finished"),
     ("this node was removed from its cluster; stopping", "node_told_to_stop"),
 ];
 
