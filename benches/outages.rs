@@ -1,4 +1,4 @@
-//! How long clients wait while a node of three stops or dies: `cargo bench --bench outages`.
+//! How long clients wait when a node or a device goes away: `cargo bench --bench outages`.
 //!
 //! Prints each time beside its limit and exits with 1 if a limit is exceeded. Run it on an idle machine.
 
@@ -23,7 +23,10 @@ use std::time::Duration;
 use engage::clock;
 use serde_json::json;
 
+use support::api::Api;
 use support::cluster::{Cluster, Plan};
+use support::device::Device;
+use support::node::{Node, Settings};
 
 /// Each node is stopped, and killed, this many times.
 const ROUNDS: usize = 3;
@@ -44,7 +47,11 @@ async fn main() -> ExitCode {
     let rolling = outages::rolling_restart(&mut Cluster::start(plan()).await).await;
     let killed = outages::kill_under_load(&mut Cluster::start(plan()).await).await;
 
+    let node = Node::start(Settings::new().with("cluster.lease", "2s"));
     let results = [
+        ("holder closes: offer to another device", move_delivery(&node, Departure::Close).await.as_millis(), 8_000),
+        ("holder vanishes: offer after the 2 s lease", move_delivery(&node, Departure::Vanish).await.as_millis(), 5_000),
+        ("publish: a waiting feed request returns", wake_feed_reader().await.as_millis(), 8_000),
         ("leader stops: slowest ack per shard, median", quantile_ms(&mut stops, 50), 100),
         ("leader stops: slowest ack per shard, max", quantile_ms(&mut stops, 100), 600),
         ("leader is killed: first confirm, p95", quantile_ms(&mut kills, 95), 1_500),
@@ -74,6 +81,43 @@ async fn reject_without_quorum(mut cluster: Cluster) -> Duration {
     cluster.member_mut(2).kill();
     let start = clock::monotonic();
     cluster.admin().publish("user", &json!({"id": "late", "payload": 1})).await.problem(503, "unavailable");
+    clock::monotonic() - start
+}
+
+enum Departure {
+    Close,
+    Vanish,
+}
+
+/// Returns the time from the departure of a delivery's holder to the offer on the user's other device.
+async fn move_delivery(node: &Node, departure: Departure) -> Duration {
+    let user = support::fresh("user");
+    let mut laptop = Device::connect_idle(node, &user, "laptop").await;
+    let mut phone = Device::connect_idle(node, &user, "phone").await;
+    Api::publisher(node).queue_plain(&user, "tour").await;
+    phone.expect("offer").await;
+    let start = clock::monotonic();
+    match departure {
+        Departure::Close => drop(phone.close().await),
+        Departure::Vanish => phone.vanish(),
+    }
+    laptop.expect("offer").await;
+    clock::monotonic() - start
+}
+
+/// Returns the time from a publish to the response of a long poll on the empty outcome feed.
+async fn wake_feed_reader() -> Duration {
+    let node = Node::start(Settings::new());
+    let api = Api::admin(&node);
+    let publish = async {
+        // Lets the long poll start waiting.
+        support::wait::pass(Duration::from_millis(500)).await;
+        let start = clock::monotonic();
+        api.queue_plain("user", "tip").await;
+        start
+    };
+    let (page, start) = tokio::join!(api.get("/v1/outcomes?wait=25s"), publish);
+    assert!(!page.lines().is_empty(), "the long poll returned no outcome");
     clock::monotonic() - start
 }
 

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::BenchError;
-use super::inside::{InProcessCluster, ask};
+use super::in_process::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
 use super::resources;

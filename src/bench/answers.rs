@@ -14,7 +14,7 @@ use rand::{RngExt, SeedableRng};
 
 use super::BenchError;
 use super::absent::{Answer, CONCURRENCY, device, mib, not_taken, resident, taken};
-use super::inside::{InProcessCluster, ask};
+use super::in_process::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options};
 use super::report::Report;
 use super::resources::cpu_seconds;

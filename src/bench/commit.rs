@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 
 use super::BenchError;
-use super::inside::{InProcessCluster, ask};
+use super::in_process::{InProcessCluster, ask};
 use super::options::{LoadTarget, Options, Own};
 use super::report::Report;
 use super::resources;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
-use super::crew::Shared;
+use super::workers::Shared;
 use crate::clock;
 
 /// Maximum sleep between checks for the end of the run.

@@ -8,13 +8,13 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::BenchError;
-use super::crew::{Outage, Slowest, Workers};
 use super::deliver;
-use super::ground::TargetNodes;
 use super::options::Options;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
+use super::target_nodes::TargetNodes;
 use super::waits::Waits;
+use super::workers::{Outage, Slowest, Workers};
 use crate::client::Api;
 use crate::clock;
 

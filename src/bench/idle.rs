@@ -8,14 +8,14 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::BenchError;
-use super::crew::{Directive, Shared, WorkerShare, Workers};
-use super::crowd::WorkerContext;
-use super::ground::TargetNodes;
 use super::options::Options;
-use super::person::SimulatedUser;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
+use super::simulated_user::SimulatedUser;
 use super::tally::Tally;
+use super::target_nodes::TargetNodes;
+use super::worker_context::WorkerContext;
+use super::workers::{Directive, Shared, WorkerShare, Workers};
 use crate::clock;
 
 /// These connections are opened before the baseline is taken, to exclude one-time allocations.

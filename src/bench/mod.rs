@@ -13,7 +13,7 @@
 
 pub mod options;
 mod error;
-mod ground;
+mod target_nodes;
 #[doc(hidden)]
 pub mod resources;
 mod socket;
@@ -27,9 +27,9 @@ mod body;
 pub mod waits;
 #[doc(hidden)]
 pub mod tally;
-mod person;
-mod crowd;
-mod crew;
+mod simulated_user;
+mod worker_context;
+mod workers;
 mod dispatch;
 mod recover;
 mod failover;
@@ -40,7 +40,7 @@ mod growth;
 mod syncs;
 mod deliver;
 mod commit;
-mod inside;
+mod in_process;
 mod report;
 mod plot;
 mod run;

@@ -11,15 +11,15 @@ use tokio::task::JoinSet;
 
 use super::BenchError;
 use super::body;
-use super::crew::{Directive, Shared, WorkerShare, Workers};
-use super::crowd::WorkerContext;
-use super::ground::TargetNodes;
 use super::options::Options;
 use super::report::Report;
 use super::run::{Show, Stage, user_name};
 use super::server_message;
 use super::socket::Socket;
 use super::tally::Tally;
+use super::target_nodes::TargetNodes;
+use super::worker_context::WorkerContext;
+use super::workers::{Directive, Shared, WorkerShare, Workers};
 use crate::backoff::Backoff;
 use crate::clock;
 

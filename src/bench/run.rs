@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use super::ground::TargetNodes;
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
+use super::target_nodes::TargetNodes;
 use super::{BenchError, absent, answers, commit, deliver, failover, growth, idle, plot, recover};
 use crate::clock;
 use crate::fleet;

@@ -70,7 +70,7 @@ struct Put {
     /// Target users whose token has this tag; can be repeated. Every key must match one of its values
     #[arg(long, group = "audience", value_name = "KEY=VALUE", value_parser = tag)]
     tag: Vec<(String, String)>,
-    /// Number of steps [default: 1]
+    /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
     #[arg(long, value_parser = value_parser!(u8).range(1..=100))]
     steps: Option<u8>,
     /// Deliver once per user in each window of this length, such as 7d [default: once ever]

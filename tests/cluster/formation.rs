@@ -30,7 +30,7 @@ async fn says(members: &[Member], part: &str) {
 async fn founders_that_were_started_differently_say_what_differs() {
     let other_secret = "another-secret-of-founders-0123456789-abcdef";
     for (key, value, expect, part) in [
-        ("cluster.secret", other_secret, "2", "refused"),
+        ("cluster.secret", other_secret, "2", "could not prove the cluster secret"),
         ("cluster.shards", "5", "2", "cluster.shards is 4 here and 5 on n2"),
         ("cluster.shards", "4", "1", "the same --expect"),
     ] {
@@ -51,7 +51,7 @@ async fn a_founder_that_waits_for_want_of_the_right_secret_reads_it_when_it_is_t
     let mut members = [founder("n1", "cluster.secret_file", file_name), founder("n2", "cluster.shards", "4")];
     let names = members.each_ref().map(Member::cluster_address);
     members.iter_mut().for_each(|member| member.start(&["join", "--expect", "2", &names[0], &names[1]]));
-    says(&members[..1], "refused").await;
+    says(&members[..1], "could not prove the cluster secret").await;
     std::fs::write(&file, SECRET).expect("it can be written");
     let process = i32::try_from(members[0].process_id().expect("it runs")).expect("a process id fits");
     kill_process(Pid::from_raw(process).expect("a process id is not 0"), Signal::HUP).expect("it lives");

@@ -55,7 +55,7 @@ async fn a_node_that_is_stopped_before_it_serves_ends_at_once_and_says_so() {
     member.ask_to_stop();
     let (status, _) = member.wait_for_exit();
     assert_eq!(status.code(), Some(1), "a signal without a listener would have ended it, or, as process 1 of a container, nothing");
-    assert!(member.log_tail(1).contains("SIGTERM came before the node served"), "{}", member.log());
+    assert!(member.log_tail(1).contains("received SIGTERM during startup"), "{}", member.log());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

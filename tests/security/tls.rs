@@ -156,6 +156,6 @@ async fn a_backup_of_several_nodes_takes_the_key_to_each_by_tls() {
     for node in &nodes {
         let (file, url) = (home.path().join(&node.name), format!("https://{}", node.address().0));
         let ran = runner::run(&["backup", text(&file), "--url", &url, "--key", ADMIN_KEY], &[("SSL_CERT_FILE", text(&files.ca))]);
-        expected.by_command(&ran, &["whole"]);
+        expected.by_command(&ran, &["verified"]);
     }
 }

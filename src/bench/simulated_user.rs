@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
 use super::body;
-use super::crowd::WorkerContext;
 use super::recover::{FIRST_WAIT, LONGEST_WAIT};
 use super::server_message::{self, ServerMessage};
 use super::socket::Socket;
+use super::worker_context::WorkerContext;
 use crate::backoff::Backoff;
 use crate::clock;
 

@@ -11,11 +11,11 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::LocalSet;
 
 use super::BenchError;
-use super::crowd::WorkerContext;
-use super::ground::TargetNodes;
 use super::options::Options;
 use super::run::{Show, Stage};
 use super::tally::Tally;
+use super::target_nodes::TargetNodes;
+use super::worker_context::WorkerContext;
 use crate::clock;
 use crate::config::Secret;
 

@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::body;
-use super::crew::{Directive, Shared};
 use super::inbox::{Inbox, Taken};
 use super::publisher::Publisher;
 use super::tally::Tally;
 use super::waits::Waits;
+use super::workers::{Directive, Shared};
 use crate::client::Claims;
 use crate::clock;
 
