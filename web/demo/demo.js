@@ -67,7 +67,8 @@ async function follow({ forgotten_at: forgottenAt }) {
     const { status, body } = await api.outcomes(after);
     if (status === 200 && body.length > 0) {
       after = body.at(-1).cursor;
-      const ours = body.filter(({ at }) => at > forgottenAt);
+      // Ledger time can be ahead of the demo's clock, so also skip outcomes whose user was erased.
+      const ours = body.filter(({ at, user }) => at > forgottenAt && user !== null);
       if (ours.length > 0) tell("outcomes", ours);
     }
     // The nodes wait for the next by themselves; where none answers, somebody has to.
