@@ -13,6 +13,7 @@ export class Life {
   /** The person is done with it. */
   isOver = false;
   wasHidden = false;
+  #isVisible = true;
   #isDead = false;
   #person;
   #history;
@@ -29,6 +30,12 @@ export class Life {
     this.engage = connect({ ...options, tabs: false, storage: person.store, environment: this.#environment() });
     this.engage.on("message", ({ direction, message }) => (direction === "out" ? this.#out(message) : this.#in(message)));
     this.engage.on("offer", (delivery) => this.#offered(delivery));
+  }
+
+  setVisible(isVisible) {
+    this.#isVisible = isVisible;
+    this.wasHidden ||= !isVisible;
+    this.engage.setVisible(isVisible);
   }
 
   /** Ends it as the app would. */
@@ -108,7 +115,6 @@ export class Life {
 
   #out(message) {
     const session = this.#session;
-    if (message.visible === false) this.wasHidden = true;
     if (message.type === "hello") return this.#hello(message);
     if (session === null) return;
     if (message.type === "ack") this.#note("ack", { session, key: this.#key(message), step: message.step, data: message.data ?? null, reference: message.ref });
@@ -123,7 +129,7 @@ export class Life {
     const node = this.#nodeAt(this.engage.state.url);
     // What waits there for a look, the person was not shown.
     const shown = new Set(this.engage.deliveries.map(nameOf));
-    const seen = open.filter((key) => shown.has(nameOf(key))).map((key) => this.#key(key));
+    const seen = open.filter((key) => shown.has(nameOf(key)) || this.#offers.get(nameOf(key))?.isRecorded).map((key) => this.#key(key));
     this.#note("hello", { session, user: this.#person.user, device, node, visible, max_in_flight, open: seen, transport: this.engage.state.transport });
     const said = new Map(this.#person.said);
     for (const { step, data, ...key } of acks) {
@@ -146,7 +152,9 @@ export class Life {
       case "window":
         return this.#note("window", { session, window: message.window });
       case "offer":
-        return this.#offers.set(nameOf(message), message);
+        // A hidden page may show it much later, even on another connection, where its ledger time would be out of order.
+        this.#offers.set(nameOf(message), { ...message, isRecorded: !this.#isVisible });
+        return this.#isVisible || this.#recordOffer(message);
       case "withdraw":
         return this.#note("withdraw", { session, key, reason: message.reason, at: message.at });
       case "confirm":
@@ -169,8 +177,13 @@ export class Life {
 
   /** The person sees it. */
   #offered(delivery) {
-    const { offer, step, at, data, payload } = this.#offers.get(nameOf(delivery));
-    this.#note("offer", { session: this.#session, key: this.#key(delivery), offer, step, at, data, payload });
+    const message = this.#offers.get(nameOf(delivery));
+    if (!message.isRecorded) this.#recordOffer(message);
+  }
+
+  #recordOffer(message) {
+    const { offer, step, at, data, payload } = message;
+    this.#note("offer", { session: this.#session, key: this.#key(message), offer, step, at, data, payload });
   }
 
   #ends(leave) {

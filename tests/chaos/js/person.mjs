@@ -64,7 +64,7 @@ class Person {
     }
     // A withdraw may be in flight to a page that was hidden. The checker can only verify G5 if the page reads it.
     if (life.wasHidden) {
-      life.engage.setVisible(true);
+      life.setVisible(true);
       await pass(plan.run.request_timeout_ms);
     }
     await this.#leave(life);
@@ -83,10 +83,10 @@ class Person {
   /** Now and then it is put away or taken up; what was left lying is done when everybody is to be attentive. */
   #lookUp(life) {
     if (this.#isLively) {
-      if (this.#chooses(0.05)) life.engage.setVisible(this.#chooses(0.5));
+      if (this.#chooses(0.05)) life.setVisible(this.#chooses(0.5));
       return;
     }
-    life.engage.setVisible(true);
+    life.setVisible(true);
     for (const delivery of life.engage.deliveries) if (!delivery.pending) this.#act(life, delivery);
   }
 

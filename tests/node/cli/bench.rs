@@ -55,7 +55,7 @@ fn figure(report: &Value, key: &str) -> f64 {
 fn deliveries_are_counted_and_their_waits_told_and_drawn() {
     let plot = tempfile::NamedTempFile::new().expect("a temporary file");
     let path = plot.path().to_str().expect("a path of UTF-8");
-    let report = expect_figures(&["deliver", "--nodes", "3", "--users", "20", "--plot", path], |report| {
+    let report = expect_figures(&["deliver", "--nodes", "3", "--shards", "3", "--users", "20", "--plot", path], |report| {
         figure(report, "deliveries_per_second") > 1.0 && figure(report, "publish_to_confirm_p50_ms") > 0.0
     });
     assert!(figure(&report, "publish_to_confirm_p50_ms") <= figure(&report, "publish_to_confirm_max_ms"));
