@@ -67,12 +67,8 @@ async fn main() -> ExitCode {
     if results.iter().all(|(_, took_ms, limit_ms)| took_ms <= limit_ms) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Three nodes with the default Raft timeouts, which the tests lengthen.
 fn plan() -> Plan {
-    Plan::of(3)
-        .with("cluster.heartbeat", "100ms")
-        .with("cluster.election_timeout_min", "300ms")
-        .with("cluster.election_timeout_max", "500ms")
+    Plan::of(3).with_default_election_timeouts()
 }
 
 /// Kills two of three nodes, and returns how long the third takes to reject a publish.

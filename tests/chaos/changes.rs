@@ -24,7 +24,7 @@ pub async fn amid_faults(name: &'static str, span: Duration) {
         Ok(stage) => stage,
         Err(why) => return skipped(name, &why),
     };
-    let mut cluster = Cluster::start(Plan::of(3).seated(stage.seats())).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().seated(stage.seats())).await;
     let load = Load::start(name, &cluster, CROWD);
     load.in_full_swing().await;
     let mut storm = Storm::over(&mut cluster, &load, &stage);

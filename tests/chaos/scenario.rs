@@ -112,7 +112,7 @@ pub async fn storm(name: &'static str, menu: &[Blow], size: Size, span: Duration
     };
     let seats = stage.seats();
     stage.set_clocks_apart();
-    let mut cluster = Cluster::start(Plan::of(3).seated(seats)).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_default_election_timeouts().seated(seats)).await;
     let load = Load::start(name, &cluster, size);
     load.in_full_swing().await;
     let mut storm = Storm::over(&mut cluster, &load, &stage);

@@ -129,10 +129,12 @@ async fn an_isolated_old_leader_offers_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cuts_both_ways_and_one_way_under_load_break_no_promise() {
-    let mut cluster = Cluster::start(Plan::of(3).with_network()).await;
+    let mut cluster = Cluster::start(Plan::of(3).with_network().with_default_election_timeouts()).await;
     let load = Load::start("cuts", &cluster, Size::CROWD);
     load.in_full_swing().await;
     for Cut { what, blamed, ways } in CUTS {
+        // After a cut, leadership first moves back to the healed node.
+        cluster.spread().await;
         println!("cuts: {what}");
         blamed.iter().for_each(|place| load.fault(&cluster.name(*place), Fault::Cut));
         ways.iter().for_each(|(from, to)| cluster.network().set(*from, *to, Way::Cut));
