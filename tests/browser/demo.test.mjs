@@ -36,7 +36,8 @@ async function open(options = {}) {
 
 /** Brings all nodes back, and waits until they serve. */
 async function mendCluster({ page }) {
-  for (const node of await page.locator('.node[data-state="down"] .link').all()) await node.click();
+  const ids = await page.locator('.node[data-state="down"]').evaluateAll((nodes) => nodes.map((node) => node.id));
+  for (const id of ids) await page.locator(`#${id}[data-state="down"] .link`).click();
   await until("all nodes serve", async () => (await page.locator('.node[data-state="up"]').count()) === 3);
 }
 
