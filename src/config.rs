@@ -27,7 +27,9 @@ pub use error::{ConfigError, Problem};
 pub use network::{Network, NetworkError};
 pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
-pub use sections::{AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Storage, Traces, Webhooks, Window};
+pub use sections::{
+    AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Webhooks, Window,
+};
 pub use units::{Size, Span, UnitError};
 
 /// The environment variable that names the configuration file when `--config` is not given.
@@ -43,6 +45,8 @@ pub struct Config {
     pub auth: Auth,
     pub window: Window,
     pub outcomes: Outcomes,
+    pub responses: Responses,
+    pub privacy: Privacy,
     pub webhooks: Webhooks,
     pub buffer: Buffer,
     pub limits: Limits,
@@ -100,6 +104,16 @@ impl Config {
     pub fn cluster_address(&self, port: u16) -> String {
         let address = || SocketAddr::new(self.cluster.listen.ip(), port).to_string();
         self.cluster.advertise.clone().unwrap_or_else(address)
+    }
+
+    /// Returns the size limit of the response store that applies to this node's storage mode.
+    #[must_use]
+    pub fn responses_max_bytes(&self) -> u64 {
+        let Responses { max_bytes, max_bytes_in_memory } = self.responses;
+        match self.node.storage {
+            Storage::Disk => max_bytes.bytes(),
+            Storage::Memory => max_bytes.min(max_bytes_in_memory).bytes(),
+        }
     }
 
     /// Validates each value and the relations between values. Secrets that a loopback-only node can generate may be

@@ -1,7 +1,7 @@
 //! Checks relations between configuration values and produces warnings. `check` and `ranges` validate single values.
 
 use super::error::Problem;
-use super::{Auth, Config, Outcomes, Secret, Span, Storage};
+use super::{Auth, Config, Outcomes, Responses, Secret, Span, Storage};
 use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::protocol::origin::Origin;
 
@@ -133,6 +133,12 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     // The default also exceeds the limit, but the operator did not choose it.
     if config.node.storage == Storage::Memory && wanted > most && wanted != Outcomes::default().max_bytes {
         advice.push(format!("outcomes.max_bytes = {wanted} exceeds the in-memory limit of {most}; hint: set storage = \"disk\""));
+    }
+    let Responses { max_bytes, max_bytes_in_memory } = config.responses;
+    if config.node.storage == Storage::Memory && max_bytes > max_bytes_in_memory && max_bytes != Responses::default().max_bytes {
+        advice.push(format!(
+            "responses.max_bytes = {max_bytes} exceeds responses.max_bytes_in_memory = {max_bytes_in_memory}, which applies instead; hint: raise that key too, or set storage = \"disk\""
+        ));
     }
     if config.http.allowed_origins.iter().any(|origin| origin == Origin::FILE) {
         advice.push("http.allowed_origins contains file://, which also admits sandboxed frames of any site that have a user's token, because browsers send the origin null for both; hint: serve the app's pages from their own scheme or host".to_owned());

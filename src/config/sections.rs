@@ -205,6 +205,33 @@ impl Default for Outcomes {
     }
 }
 
+/// `[responses]`. See [`Config::responses_max_bytes`](super::Config::responses_max_bytes) for the limit that applies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Responses {
+    pub max_bytes: Size,
+    pub max_bytes_in_memory: Size,
+}
+
+impl Default for Responses {
+    fn default() -> Self {
+        Responses { max_bytes: Size::from_mib(4 * 1024), max_bytes_in_memory: Size::from_mib(256) }
+    }
+}
+
+/// `[privacy]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Privacy {
+    pub erase_within: Span,
+}
+
+impl Default for Privacy {
+    fn default() -> Self {
+        Privacy { erase_within: Span::from_secs(24 * 3_600) }
+    }
+}
+
 /// `[webhooks]`
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

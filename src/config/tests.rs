@@ -425,3 +425,37 @@ fn outcome_limit_above_memory_cap_produces_advice() {
     assert_eq!((advice(""), advice("max_bytes = \"64MiB\"")), (String::new(), String::new()));
     assert!(SHIPPED.contains(&format!("in memory, up to {}", Outcomes::IN_MEMORY_MAX)));
 }
+
+#[test]
+fn response_limit_depends_on_storage() {
+    let limit = |storage: &str, responses: &str| {
+        load(&format!("[responses]\n{responses}"), &[("ENGAGE_NODE__STORAGE", storage)]).unwrap().responses_max_bytes()
+    };
+    assert_eq!((limit("disk", ""), limit("memory", "")), (4 << 30, 256 << 20));
+    let (small, small_in_memory) = ("max_bytes = \"1KiB\"", "max_bytes_in_memory = \"1KiB\"");
+    assert_eq!((limit("disk", small), limit("memory", small)), (1 << 10, 1 << 10));
+    assert_eq!((limit("disk", small_in_memory), limit("memory", small_in_memory)), (4 << 30, 1 << 10));
+}
+
+#[test]
+fn response_limit_above_memory_limit_produces_advice() {
+    let advice = |storage: &str, max_bytes: &str| {
+        load("", &[("ENGAGE_NODE__STORAGE", storage), ("ENGAGE_RESPONSES__MAX_BYTES", max_bytes)]).unwrap().advice().join("\n")
+    };
+    assert!(advice("memory", "1GiB").contains("responses.max_bytes = 1GiB exceeds responses.max_bytes_in_memory = 256MiB"));
+    assert_eq!([advice("memory", "4GiB"), advice("memory", "256MiB"), advice("disk", "1GiB")], ["", "", ""]);
+}
+
+#[test]
+fn response_and_privacy_ranges_are_enforced() {
+    for key in ["max_bytes", "max_bytes_in_memory"] {
+        assert_says(&format!("[responses]\n{key} = \"1023B\""), &NONE, &[&format!("responses.{key} (engage.toml)"), "from 1KiB"]);
+    }
+    for outside in ["9999ms", "31d"] {
+        assert_says("", &[("ENGAGE_PRIVACY__ERASE_WITHIN", outside)], &["privacy.erase_within", "from 10s to 30d"]);
+    }
+    for inside in ["10s", "30d"] {
+        let config = load("", &[("ENGAGE_PRIVACY__ERASE_WITHIN", inside)]).unwrap();
+        assert_eq!(config.privacy.erase_within.to_string(), inside);
+    }
+}
