@@ -135,6 +135,38 @@ groups:
           summary: "Reader {{ $labels.reader }} is about to lose unread outcomes"
           description: "Resume the reader, raise outcomes.max_bytes, or delete the reader."
 
+      - alert: EngageOutcomesEvicted
+        expr: sum by (job) (increase(engage_outcomes_evicted_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Outcomes were evicted before outcomes.keep in the last hour"
+          description: "Readers and webhooks that fall behind lose outcomes. Responses are not affected. Raise outcomes.max_bytes or shorten outcomes.keep."
+
+      # Only the owner of shard 0 reports the size. Looking back a minute keeps the alerts firing while that shard moves.
+      - alert: EngageResponseStoreNearlyFull
+        expr: max by (job) (max_over_time(engage_responses_bytes[1m]) / engage_responses_max_bytes) >= 0.8 < 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The response store is {{ $value | humanizePercentage }} full"
+          description: "At the limit, campaigns that collect responses are not offered to more users. Raise responses.max_bytes, or export and delete old campaigns, which frees their space after outcomes.keep."
+
+      - alert: EngageResponseStoreFull
+        expr: max by (job) (max_over_time(engage_responses_bytes[1m]) / engage_responses_max_bytes) >= 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The response store is full, so campaigns that collect responses are not offered to more users"
+          description: "No response is lost. Raise responses.max_bytes on every node, and responses.max_bytes_in_memory with in-memory storage."
+
+      # A node that returns after a long outage needs a few minutes to catch up with its erasures.
+      - alert: EngageErasureOverdue
+        expr: engage_erasure_pending_seconds > engage_erase_within_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} still has data of a user who was erased {{ $value | humanizeDuration }} ago"
+          description: "The node has missed privacy.erase_within. Check its log for failed snapshots, and its free disk space."
+
       # Retries can be up to 75 minutes apart.
       - alert: EngageWebhookFails
         expr: |

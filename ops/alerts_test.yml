@@ -104,6 +104,51 @@ tests:
         eval_time: 420m
         exp_samples: [{value: 0, labels: '{alertname="EngageWebhookFails", job="engage", severity="warning"}'}]
 
+  # The store is at 79%, 80%, 100% and 50% for 20 minutes each. Shard 0 moves from a to b after 30 minutes, and one
+  # scrape sees no owner.
+  - name: the response store raises a warning at 80% and a critical alert when full
+    interval: 15s
+    input_series:
+      - {series: 'engage_responses_bytes{job="engage",instance="a:7400"}', values: "790x79 800x39 0x200"}
+      - {series: 'engage_responses_bytes{job="engage",instance="b:7400"}', values: "0x120 800x38 1000x79 500x80"}
+      - {series: 'engage_responses_max_bytes{job="engage",instance="a:7400"}', values: "1000x320"}
+      - {series: 'engage_responses_max_bytes{job="engage",instance="b:7400"}', values: "1000x320"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 19m, exp_samples: []}
+      - expr: count by (alertname, alertstate, severity) (ALERTS)
+        eval_time: 31m
+        exp_samples: [{value: 1, labels: '{alertname="EngageResponseStoreNearlyFull", alertstate="firing", severity="warning"}'}]
+      - expr: count by (alertname, alertstate, severity) (ALERTS)
+        eval_time: 41m
+        exp_samples: [{value: 1, labels: '{alertname="EngageResponseStoreFull", alertstate="firing", severity="critical"}'}]
+      - {expr: ALERTS, eval_time: 62m, exp_samples: []}
+
+  - name: evicted outcomes raise an alert for an hour
+    interval: 1m
+    input_series:
+      - {series: 'engage_outcomes_evicted_total{job="engage",instance="a:7400"}', values: "0x9 500x70"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 9m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{value: 1, labels: '{alertname="EngageOutcomesEvicted"}'}]
+      - {expr: ALERTS, eval_time: 75m, exp_samples: []}
+
+  - name: only an erasure that stays overdue raises an alert
+    interval: 1m
+    input_series:
+      - {series: 'engage_erasure_pending_seconds{job="engage",instance="stuck:7400"}', values: "0+60x30"}
+      - {series: 'engage_erasure_pending_seconds{job="engage",instance="punctual:7400"}', values: "0+60x10 0+60x10 0x10"}
+      # This node returns after a day and catches up in three minutes.
+      - {series: 'engage_erasure_pending_seconds{job="engage",instance="returns:7400"}', values: "_x10 86400+60x2 0x20"}
+      - {series: 'engage_erase_within_seconds{job="engage",instance="stuck:7400"}', values: "600x30"}
+      - {series: 'engage_erase_within_seconds{job="engage",instance="punctual:7400"}', values: "600x30"}
+      - {series: 'engage_erase_within_seconds{job="engage",instance="returns:7400"}', values: "_x10 600x20"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples: [{value: 1, labels: '{alertname="EngageErasureOverdue", instance="stuck:7400"}'}]
+
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.
   - name: a rolling restart, a join and a removal raise no alert

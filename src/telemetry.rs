@@ -77,6 +77,17 @@ pub mod names {
     /// Percentage of the outcome storage limit used by outcomes that a reader still needs, on its fullest shard. At 80 or more,
     /// the reader is close to losing outcomes. {reader}
     pub const OUTCOME_READER_HELD_PERCENT: &str = "engage_outcome_reader_held_percent";
+    /// Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed.
+    pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
+    /// Size of the stored responses of all shards, in bytes. The owner of shard 0 reports it, and other nodes report 0.
+    pub const RESPONSES_BYTES: &str = "engage_responses_bytes";
+    /// Size limit of the response store for all shards together, in bytes.
+    pub const RESPONSES_MAX_BYTES: &str = "engage_responses_max_bytes";
+    /// Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is
+    /// none.
+    pub const ERASURE_PENDING_SECONDS: &str = "engage_erasure_pending_seconds";
+    /// Time limit for removing an erased user's data from all files (privacy.erase_within), in seconds.
+    pub const ERASE_WITHIN_SECONDS: &str = "engage_erase_within_seconds";
     /// Number of users in each shard that this node owns. {shard}
     pub const USERS: &str = "engage_users";
     /// Number of unsettled deliveries in each shard that this node owns. {shard}

@@ -38,6 +38,17 @@ pub(super) const HELP: &[(&str, &str)] = &[
         names::OUTCOMES_TOTAL,
         "Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts each outcome.",
     ),
+    (names::OUTCOMES_EVICTED_TOTAL, "Number of outcomes that a size limit evicted from the outcome feed before outcomes.keep had passed."),
+    (
+        names::RESPONSES_BYTES,
+        "Size of the stored responses of all shards, in bytes. The owner of shard 0 reports it, and other nodes report 0.",
+    ),
+    (names::RESPONSES_MAX_BYTES, "Size limit of the response store for all shards together, in bytes."),
+    (
+        names::ERASURE_PENDING_SECONDS,
+        "Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is none.",
+    ),
+    (names::ERASE_WITHIN_SECONDS, "Time limit for removing an erased user's data from all files (privacy.erase_within), in seconds."),
     (names::USERS, "Number of users in each shard that this node owns."),
     (names::BUFFERED_DELIVERIES, "Number of unsettled deliveries in each shard that this node owns."),
     (names::BUFFERED_BYTES, "Size of the unsettled deliveries in each shard that this node owns, in bytes."),
@@ -102,7 +113,10 @@ pub(super) enum Kind {
 pub(super) fn kind_of(name: &str) -> Kind {
     match name {
         names::ENTRY_COMMANDS => Kind::Histogram,
-        names::CLOCK_OFFSET_SECONDS | names::CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS => Kind::Gauge,
+        names::CLOCK_OFFSET_SECONDS
+        | names::CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS
+        | names::ERASURE_PENDING_SECONDS
+        | names::ERASE_WITHIN_SECONDS => Kind::Gauge,
         _ if name.ends_with("_total") => Kind::Counter,
         _ if name.ends_with("_seconds") => Kind::Histogram,
         _ => Kind::Gauge,
