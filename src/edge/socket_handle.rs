@@ -7,6 +7,7 @@ use std::io;
 use std::net::Shutdown;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
 
 #[cfg(target_os = "linux")]
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -53,6 +54,14 @@ impl SocketHandle {
     pub fn shut(&self) {
         // This fails if the peer closed first, which is fine.
         let _ = self.socket.shutdown(Shutdown::Both);
+    }
+
+    /// Makes the socket send a reset and discard unsent data when its last handle is dropped.
+    ///
+    /// # Errors
+    /// The OS error.
+    pub fn reset_on_close(&self) -> io::Result<()> {
+        self.socket.set_linger(Some(Duration::ZERO))
     }
 
     /// Whether the peer has closed its side, even if earlier data is still unread.

@@ -1,6 +1,6 @@
 //! The API route table: each path and method with its required role. Access is checked here, before any handler runs.
 
-use actix_web::body::{EitherBody, MessageBody};
+use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
 use actix_web::middleware::{Compress, Next, from_fn};
@@ -10,7 +10,9 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas};
 use super::api::{bulk, campaign_answers, campaigns, merge, outcomes, publish, readers, user_search, users, webhooks};
+use super::middleware::auth::Grant;
 use super::middleware::limits::Permit;
+use super::middleware::revocation::serve_until_revoked;
 use super::problem::{self, Problem};
 use super::request::input::Run;
 use super::spec::{asyncapi, openapi};
@@ -148,24 +150,28 @@ async fn admit<B: MessageBody + 'static>(
     entry: &'static ApiRoute,
     request: ServiceRequest,
     next: Next<B>,
-) -> Result<ServiceResponse<EitherBody<B>>, Error> {
+) -> Result<ServiceResponse<BoxBody>, Error> {
     match check_request(entry, &request) {
-        Ok(_permit) => next.call(request).await.map(ServiceResponse::map_into_left_body),
-        Err(problem) => Ok(request.into_response(problem.error_response()).map_into_right_body()),
+        Ok((_permit, Some(grant))) => serve_until_revoked(grant, request, next).await,
+        Ok((_permit, None)) => next.call(request).await.map(ServiceResponse::map_into_boxed_body),
+        Err(problem) => Ok(request.into_response(problem.error_response())),
     }
 }
 
-/// Acquires a request permit, authenticates and authorizes the caller, and rejects unsupported dry runs.
-fn check_request(entry: &ApiRoute, request: &ServiceRequest) -> Result<Permit, Problem> {
+/// Acquires a request permit, authenticates and authorizes the caller, and rejects unsupported dry runs. A read that
+/// needs a key also gets a [`Grant`].
+fn check_request(entry: &ApiRoute, request: &ServiceRequest) -> Result<(Permit, Option<Grant>), Problem> {
     let api = request.app_data::<web::Data<Api>>().ok_or_else(|| Problem::new(Code::Internal, "the API state is not configured"))?;
     let permit = api.limits.requests.enter()?;
+    let mut grant = None;
     if let Access::Roles(roles) = entry.access {
         let caller = api.keys.caller(request.headers())?;
         caller.require(roles)?;
         request.extensions_mut().insert(caller);
+        grant = (entry.method == Method::GET).then(|| api.keys.grant(request.headers(), roles));
     }
     if entry.always_writes() {
         Run::refuse_dry(request.request())?;
     }
-    Ok(permit)
+    Ok((permit, grant))
 }

@@ -1,14 +1,20 @@
 //! Keys of the HTTP API and their roles, on every route that `/openapi.json` knows.
 
+use std::io::ErrorKind;
+
 use reqwest::Method;
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 
 use crate::answer::answered;
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
+use crate::raw::{Raw, head};
 use crate::support::api::{Answer, Api};
 use crate::support::fresh;
 use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::token::token;
+use crate::support::wait::within;
 
 /// Who may call what: the roles besides admin. A route that is not here fails the case.
 const TABLE: &[(&str, &str, &[&str])] = &[
@@ -151,4 +157,61 @@ async fn an_api_key_is_no_token_of_a_client() {
     expected.over_http(&api.post("/v1/messages", &json!({"device": "d1", "messages": []})).await);
     let body = json!({"token": ADMIN_KEY, "device": "d1", "messages": []});
     expected.over_http(&Api::with_key(common(), None).post("/v1/messages", &body).await);
+}
+
+#[tokio::test]
+async fn a_revoked_key_loses_its_open_streams_and_long_polls() {
+    let (unknown, forbidden, reset) = (answered("401 unauthorized"), answered("403 forbidden"), answered("connection reset"));
+    let secret = |name: &str| format!("0123456789abcdef-{name}");
+    let line = |name: &str, role: &str| format!("{name}:{}:{role}\n", secret(name));
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("keys");
+    let before = ["removed", "rotated", "demoted", "kept"].map(|name| line(name, "read"));
+    std::fs::write(&file, before.concat()).expect("the keys are written");
+    let node = dedicated(&[("auth.api_keys_file", file.to_str().expect("UTF-8"))]);
+
+    // The node has one worker, so these polls are waiting by the time that the streams below have opened.
+    let mut polls = Vec::new();
+    for (name, expected, detail) in [("removed", &unknown, "removed"), ("rotated", &unknown, "replaced"), ("demoted", &forbidden, "role")] {
+        let mut poll = Raw::connect(&node).await;
+        poll.send(head("GET /v1/outcomes?wait=60s", &secret(name)) + "\r\n").await;
+        polls.push((poll, expected, detail));
+    }
+    let open = async |name: &str| {
+        let request = Api::with_key(&node, Some(&secret(name))).request(Method::GET, "/v1/outcomes").header("accept", "text/event-stream");
+        let stream = request.send().await.expect("the stream opens");
+        assert_eq!(stream.status(), 200, "{name}");
+        stream
+    };
+    let revoked = [open("removed").await, open("rotated").await, open("demoted").await];
+    let mut kept = open("kept").await;
+    let mut unchunked = TcpStream::connect(node.address()).await.expect("a connection");
+    let request = format!("GET /v1/outcomes HTTP/1.0\r\nAuthorization: Bearer {}\r\nAccept: text/event-stream\r\n\r\n", secret("removed"));
+    unchunked.write_all(request.as_bytes()).await.expect("the request is sent");
+    let mut status = [0; 12];
+    within("the HTTP/1.0 stream opens", unchunked.read_exact(&mut status)).await.expect("a status line");
+    assert_eq!(&status, b"HTTP/1.0 200");
+
+    let after = [line("kept", "admin"), format!("rotated:{}:read\n", secret("new")), line("demoted", "publish")];
+    std::fs::write(&file, after.concat()).expect("the keys are written");
+    node.hang_up();
+
+    // No outcome exists yet, so all of these requests are idle when they end.
+    for (mut poll, expected, detail) in polls {
+        let answer = poll.answer().await;
+        expected.over_http(&answer);
+        assert!(answer.text.contains(detail), "{answer:?}");
+    }
+    for stream in revoked {
+        within("the stream ends", stream.bytes()).await.expect_err("an aborted stream does not look complete");
+    }
+    let ended = within("the HTTP/1.0 stream ends", unchunked.read_to_end(&mut Vec::new())).await;
+    assert_eq!(ended.expect_err(reset.words()).kind(), ErrorKind::ConnectionReset);
+
+    Api::publisher(&node).queue_plain("ann", "after-reload").await;
+    let mut events = String::new();
+    while !events.contains("after-reload") {
+        let chunk = within("an event", kept.chunk()).await.expect("the stream is intact").expect("the stream is open");
+        events.push_str(&String::from_utf8_lossy(&chunk));
+    }
 }

@@ -9,6 +9,8 @@ use sha2::{Digest as _, Sha256};
 use std::future::{Ready, ready};
 use std::sync::Arc;
 use subtle::{ConditionallySelectable, ConstantTimeEq};
+use tokio::sync::watch;
+use tracing::info;
 
 use crate::config::{ApiKey, Role};
 use crate::protocol::code::Code;
@@ -18,24 +20,32 @@ use crate::http::problem::Problem;
 
 /// The configured API keys.
 #[derive(Clone, Debug, Default)]
-pub struct ApiKeys(Arc<ArcSwap<Vec<ApiKey>>>);
+pub struct ApiKeys(Arc<KeySet>);
+
+#[derive(Debug, Default)]
+struct KeySet {
+    keys: ArcSwap<Vec<ApiKey>>,
+    /// Notified after the keys are replaced.
+    replaced: watch::Sender<()>,
+}
 
 impl ApiKeys {
     /// Creates the key set. A key with an empty secret never matches.
     #[must_use]
     pub fn new(keys: Vec<ApiKey>) -> ApiKeys {
-        ApiKeys(Arc::new(ArcSwap::from_pointee(keys)))
+        ApiKeys(Arc::new(KeySet { keys: ArcSwap::from_pointee(keys), replaced: watch::Sender::new(()) }))
     }
 
-    /// Replaces all keys.
+    /// Replaces all keys. Reads in progress end unless the new keys also allow them.
     pub fn replace(&self, keys: Vec<ApiKey>) {
-        self.0.store(Arc::new(keys));
+        self.0.keys.store(Arc::new(keys));
+        self.0.replaced.send_replace(());
     }
 
     /// Returns the number of keys.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.0.load().len()
+        self.0.keys.load().len()
     }
 
     /// Identifies the caller from the `Authorization` header.
@@ -51,9 +61,14 @@ impl ApiKeys {
         self.find(presented).ok_or_else(|| refuse("unknown API key"))
     }
 
+    /// Captures the key of an authorized request, so that it can be checked again after a reload.
+    pub(crate) fn grant(&self, headers: &HeaderMap, roles: &'static [Role]) -> Grant {
+        Grant { keys: self.clone(), secret: bearer(headers).unwrap_or_default().to_vec(), roles }
+    }
+
     /// Compares against every key in constant time, so that timing does not reveal which key matched.
     fn find(&self, presented: &[u8]) -> Option<Caller> {
-        let (keys, digest) = (self.0.load(), <[u8; 32]>::from(Sha256::digest(presented)));
+        let (keys, digest) = (self.0.keys.load(), <[u8; 32]>::from(Sha256::digest(presented)));
         let mut found = u32::MAX;
         for (index, key) in (0u32..).zip(keys.iter()) {
             let is_it = match key.digest() {
@@ -65,6 +80,36 @@ impl ApiKeys {
         let index = usize::try_from(found).ok()?;
         let key = keys.get(index).filter(|key| !key.key.expose().is_empty())?;
         Some(Caller { name: key.name.clone(), role: key.role, key_index: index })
+    }
+}
+
+/// The authorization of a request in progress. It depends on the key's secret and role, but not on its name.
+pub(crate) struct Grant {
+    keys: ApiKeys,
+    secret: Vec<u8>,
+    roles: &'static [Role],
+}
+
+impl Grant {
+    /// Waits until the configured keys no longer allow the request, and returns the reason.
+    pub(crate) async fn revoked(&self) -> Problem {
+        // Subscribe before the first check, so that no reload is missed in between.
+        let mut replaced = self.keys.0.replaced.subscribe();
+        loop {
+            if let Err(problem) = self.check() {
+                info!(reason = problem.detail(), "ending a request whose API key was revoked");
+                return problem;
+            }
+            replaced.changed().await.expect("the grant keeps the sender alive");
+        }
+    }
+
+    fn check(&self) -> Result<(), Problem> {
+        let Some(caller) = self.keys.find(&self.secret) else {
+            counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
+            return Err(Problem::new(Code::Unauthorized, "the API key was removed or replaced during the request"));
+        };
+        caller.require(self.roles)
     }
 }
 

@@ -1,8 +1,8 @@
 //! Request handling shared by all routes.
 //!
 //! The server wraps every request in `measure` (metrics and traces), `deadline` (body timeout) and [`exchange`]
-//! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`] and [`auth`], and client
-//! routes apply [`origin`].
+//! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`], [`auth`] and
+//! `revocation`, and client routes apply [`origin`].
 
 pub(super) mod access;
 pub mod auth;
@@ -12,5 +12,6 @@ pub mod limits;
 pub(super) mod measure;
 pub mod origin;
 pub(super) mod request_id;
+pub(super) mod revocation;
 pub mod sender;
 pub(super) mod warnings;
