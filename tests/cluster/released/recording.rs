@@ -52,6 +52,16 @@ async fn replay(name: &str) {
     println!("{name}: {} lines in {:?}", lines.lines().count(), clock::monotonic() - start);
 }
 
+/// Interleaves the users' outcomes as in the recording. The feed orders outcomes only per user, so the users of one bulk
+/// publish can appear in any order.
+fn in_order_of(recorded: &Value, mut lines: Vec<Value>) -> Vec<Value> {
+    let mut ordered = Vec::new();
+    for expected in recorded.as_array().into_iter().flatten() {
+        ordered.extend(lines.iter().position(|line| line["user"] == expected["user"]).map(|index| lines.remove(index)));
+    }
+    [ordered, lines].concat()
+}
+
 /// The program, with its connections.
 struct Program {
     address: Address,
@@ -172,7 +182,7 @@ impl Program {
                 (outcome["user"], outcome["device"]) = (Value::Null, Value::Null);
             }
         }
-        let lines: Vec<Value> = answer.text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+        let lines = in_order_of(&kept["lines"], answer.text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect());
         let found = json!({
             "status": answer.status,
             "type": answer.header("content-type"),
