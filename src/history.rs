@@ -9,7 +9,8 @@
 //! # Rules
 //!
 //! [`facts`] indexes a history in one pass. Each rule then visits its own entries once and uses binary search or hash
-//! lookups, so a full check takes O(n log n).
+//! lookups, so a full check takes O(n log n). Only G11 compares all acks of a delivery with each other, once per
+//! export.
 //!
 //! | Module | Rule names |
 //! |---|---|
@@ -25,6 +26,7 @@
 //! | [`undisturbed`] | `G8` |
 //! | [`acks_first`] | `G9` |
 //! | [`withdrawn`] | `G10` |
+//! | [`responses`] | `G11` |
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
@@ -32,12 +34,13 @@
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
-//! Merged user IDs count as one user. See [`merged`].
+//! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11.
 //!
 //! A publish or ack that got no response, or a 503, may or may not have taken effect. No rule assumes either result.
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/odd.rs` guards against false positives.
+//! `tests/responses.rs` has both kinds of cases for G11.
 
 pub mod rules;
 #[cfg(test)]
@@ -64,6 +67,7 @@ pub use violation::{Violation, about};
 
 use facts::Facts;
 use record::Entry;
+use rules::{erased, responses};
 
 /// The result of checking a history.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -114,15 +118,18 @@ const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[buffer::violations, 
 /// Checks a history against all rules.
 #[must_use]
 pub fn judge(entries: &[Entry]) -> Verdict {
-    let as_one = merged::as_one(entries);
-    let facts = Facts::of(as_one.as_deref().unwrap_or(entries));
-    let as_noted = as_one.as_ref().map(|_| Facts::of(entries));
+    let without_erased = erased::without_erased(entries);
+    let remaining = without_erased.as_deref().unwrap_or(entries);
+    let as_one = merged::as_one(remaining);
+    let facts = Facts::of(as_one.as_deref().unwrap_or(remaining));
+    let as_noted = as_one.as_ref().map(|_| Facts::of(remaining));
     let (mut violations, moves) = one_holder::violations(&facts);
     let (unbalanced, balance) = conservation::violations(&facts);
     violations.extend(unbalanced);
     violations.extend(facts.oddities.iter().cloned());
     violations.extend(RULES_OF_IDS.iter().flat_map(|rule| rule(as_noted.as_ref().unwrap_or(&facts))));
     violations.extend(RULES.iter().flat_map(|rule| rule(&facts)));
+    violations.extend(responses::violations(entries));
     violations.sort_by(|one, other| (one.t, one.rule).cmp(&(other.t, other.rule)));
     let mut counts = BTreeMap::new();
     entries.iter().for_each(|entry| *counts.entry(entry.what.kind()).or_default() += 1);

@@ -161,6 +161,11 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Merge { .. }
         | Event::Hooked { .. }
         | Event::Received { .. }
+        | Event::Export { .. }
+        | Event::Response { .. }
+        | Event::Exported { .. }
+        | Event::Erase { .. }
+        | Event::Erased { .. }
         | Event::Replica { .. } => {
             return Ok(());
         }

@@ -308,6 +308,24 @@ pub enum Event {
         applied_index: u64,
         state_hash: String,
     },
+    Export {
+        id: String,
+    },
+    Response {
+        key: Key,
+        state: String,
+        step: u64,
+        data: Value,
+    },
+    Exported {
+        id: String,
+    },
+    Erase {
+        user: String,
+    },
+    Erased {
+        user: String,
+    },
 }
 
 impl Event {
@@ -344,6 +362,11 @@ impl Event {
             Event::Hooked { .. } => "hooked",
             Event::Received { .. } => "received",
             Event::Replica { .. } => "replica",
+            Event::Export { .. } => "export",
+            Event::Response { .. } => "response",
+            Event::Exported { .. } => "exported",
+            Event::Erase { .. } => "erase",
+            Event::Erased { .. } => "erased",
         }
     }
 
@@ -357,6 +380,7 @@ impl Event {
             | Event::Ack { key, .. }
             | Event::Confirm { key, .. }
             | Event::Outcome { key, .. }
+            | Event::Response { key, .. }
             | Event::Last { key, .. } => Some(key),
             _ => None,
         }

@@ -75,11 +75,15 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         | Event::Ended { session, .. } => seen_by.contains(session),
         _ => false,
     };
-    let is_of_campaign = |what: &Event| matches!(what, Event::Campaign { id, .. } | Event::Counted { id, .. } if *id == key.id);
+    let is_of_campaign_or_user = |what: &Event| match what {
+        Event::Campaign { id, .. } | Event::Counted { id, .. } | Event::Export { id } | Event::Exported { id } => *id == key.id,
+        Event::Erase { user } | Event::Erased { user } => *user == key.user,
+        _ => false,
+    };
     let is_meant = |entry: &&Entry| {
         let what = &entry.what;
         is_fault(what)
-            || is_of_campaign(what)
+            || is_of_campaign_or_user(what)
             || is_of_key(what)
             || call_of(what).is_some_and(|call| calls.contains(&call))
             || is_of_line(what)

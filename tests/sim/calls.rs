@@ -63,6 +63,23 @@ impl Caller {
         None
     }
 
+    /// Retries an idempotent request until it succeeds. Returns false, and fails the run, if the request is rejected or
+    /// time runs out.
+    pub async fn insist(&mut self, request: &Request) -> bool {
+        let Request { method, path, .. } = request;
+        loop {
+            match self.read(request).await {
+                Some(answer) if (200..300).contains(&answer.status) => return true,
+                Some(Answer { status, body }) => {
+                    self.crowd.trouble(format!("{method} {path} returned {status} {}", String::from_utf8_lossy(&body)))
+                }
+                None if self.crowd.has_failed() => self.crowd.trouble(format!("{method} {path} did not succeed in time")),
+                None => continue,
+            }
+            return false;
+        }
+    }
+
     /// Makes one try, at any node but where it has just failed.
     pub async fn once(&mut self, request: &Request) -> Result<Answer, Lost> {
         let node = self.pick_node();
@@ -81,6 +98,17 @@ impl Caller {
         self.avoid = (!is_good).then_some(node);
         answer
     }
+}
+
+/// Builds a GET request.
+pub fn get(path: &str) -> Request {
+    Request { method: "GET", path: path.to_owned(), body: None }
+}
+
+/// Parses a body of JSON Lines.
+pub fn lines_of(body: &[u8]) -> Vec<Value> {
+    let text = String::from_utf8_lossy(body);
+    text.lines().map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("a line is not JSON: {error}: {line}"))).collect()
 }
 
 /// A body of JSON.

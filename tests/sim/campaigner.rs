@@ -1,4 +1,5 @@
-//! Who makes campaigns for everybody: edits them, pauses them, takes some back. What was left alone has reached each person by the end of the run.
+//! Creates campaigns for everyone, edits and pauses them, and ends or deletes some. A campaign that is still running
+//! must have reached every user by the end of the run.
 
 use engage::history::record::What;
 use rand::rngs::StdRng;
@@ -11,6 +12,7 @@ use crate::coverage;
 use crate::crowd::{Crowd, pass_ms};
 use crate::outside::{Answer, Request};
 
+const ID_PREFIX: &str = "campaign-";
 const CAMPAIGNS_MAX: u32 = 2;
 const CHANGES_MAX: u32 = 4;
 /// Between two things that are done about a campaign.
@@ -34,7 +36,7 @@ pub fn live(crowd: &Crowd, seed: u64) -> JoinHandle<()> {
     let mut campaigner = Campaigner { crowd: crowd.clone(), caller, random, may_come_late: false };
     tokio::task::spawn_local(async move {
         for number in 1..=campaigner.random.random_range(0..=CAMPAIGNS_MAX) {
-            campaigner.run(&format!("campaign-{number}")).await;
+            campaigner.run(&format!("{ID_PREFIX}{number}")).await;
         }
     })
 }
@@ -47,6 +49,16 @@ pub fn path_of(id: &str) -> String {
 /// Pauses a campaign, or lets it go on.
 pub fn pause(id: &str, is_paused: bool) -> Request {
     Request { method: "PATCH", path: path_of(id), body: Some(json!({"paused": is_paused})) }
+}
+
+/// Ends a campaign and keeps its results.
+pub fn end(id: &str) -> Request {
+    Request { method: "PATCH", path: path_of(id), body: Some(json!({"ended": true})) }
+}
+
+/// Returns whether an engagement ID belongs to one of these campaigns.
+pub fn is_campaign(id: &str) -> bool {
+    id.starts_with(ID_PREFIX)
 }
 
 impl Campaigner {
@@ -69,6 +81,10 @@ impl Campaigner {
             let body = json!({"audience": "everyone", "engagement": {"payload": payload, "steps": steps}});
             let put = Request { method: "PUT", path: path_of(id), body: Some(body) };
             self.ask(put, if edit == 0 { "campaign_made" } else { "campaign_edited" }).await;
+        }
+        if self.random.random_bool(0.3) {
+            pass_ms(self.random.random_range(PAUSE_MS)).await;
+            self.ask(end(id), "campaign_ended").await;
         }
         // A PUT that comes after it would make another campaign of that id.
         if !self.may_come_late && self.random.random_bool(0.3) {

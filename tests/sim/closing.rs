@@ -9,12 +9,12 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use serde_json::Value;
 
-use crate::calls::{Caller, json_of};
+use crate::calls::{Caller, get, json_of, lines_of};
 use crate::campaigner;
 use crate::coverage;
 use crate::crowd::{Crowd, Phase, is_for_each_device, pass_ms};
-use crate::outside::Request;
-use crate::overhear::text;
+use crate::export;
+use crate::overhear::{number, text};
 use crate::receiver;
 
 /// Within so long (virtual time) after the last fault, every call is answered.
@@ -36,8 +36,16 @@ pub struct Left {
     pub troubles: Vec<String>,
 }
 
+/// The optional checks at the end of a run.
+#[derive(Clone, Copy, Debug)]
+pub struct Checks {
+    /// Read the outcome feed. The checker needs all of it, so this is off if the feed may have evicted outcomes.
+    pub feed: bool,
+    pub webhook: bool,
+}
+
 /// Brings the run to its end, when all faults are over; `publishers` are waited for, and what they still call.
-pub async fn close(crowd: &Crowd, publishers: Vec<tokio::task::JoinHandle<()>>, seed: u64, has_webhook: bool) -> Left {
+pub async fn close(crowd: &Crowd, publishers: Vec<tokio::task::JoinHandle<()>>, seed: u64, checks: Checks) -> Left {
     crowd.enter(Phase::Attentive);
     crowd.fail_from(crowd.now_us() + ANSWERED_MS * 1_000);
     for publisher in publishers {
@@ -47,11 +55,16 @@ pub async fn close(crowd: &Crowd, publishers: Vec<tokio::task::JoinHandle<()>>, 
     let mut closing =
         Closing { crowd: crowd.clone(), caller, open: BTreeSet::new(), settled: BTreeSet::new(), campaigns: BTreeSet::new(), place: 0 };
     let unsettled = closing.all_settle().await;
-    closing.read_feed().await;
+    if checks.feed {
+        closing.read_feed().await;
+    }
     closing.count_campaigns().await;
+    for id in &closing.campaigns {
+        export::require(crowd, &mut closing.caller, id).await;
+    }
     // What anybody did now would be in no feed that was read.
     crowd.enter(Phase::Over);
-    if has_webhook {
+    if checks.webhook {
         closing.webhook_has_all().await;
     }
     Left { unsettled, troubles: crowd.troubles() }
@@ -125,8 +138,18 @@ impl Closing {
     async fn campaigns_under_way(&mut self) -> Vec<String> {
         let mut left = Vec::new();
         for id in self.campaigns.clone() {
-            let state = self.caller.read(&get(&campaigner::path_of(&id))).await.map(|answer| json_of(&answer)["state"].clone());
+            let campaign = self.caller.read(&get(&campaigner::path_of(&id))).await.map(|answer| json_of(&answer));
+            let state = campaign.as_ref().map(|campaign| campaign["state"].clone());
             let is_over = state.as_ref().is_some_and(|state| state == "ended");
+            if !is_over && campaign.is_some_and(|campaign| campaign["blocked_by"] == "storage") {
+                // The campaign must resume if the store has space again. Otherwise it would stay blocked forever.
+                if self.is_store_at_limit().await {
+                    coverage::count("blocked_campaign_ended");
+                    self.caller.read(&campaigner::end(&id)).await;
+                }
+                left.push(format!("campaign {id} is blocked by the response store"));
+                continue;
+            }
             if !is_over && state.as_ref().is_none_or(|state| state != "running") {
                 // A pause that came late.
                 self.caller.read(&campaigner::pause(&id, false)).await;
@@ -147,6 +170,12 @@ impl Closing {
             }
         }
         left
+    }
+
+    async fn is_store_at_limit(&mut self) -> bool {
+        let Some(answer) = self.caller.read(&get("/v1/campaigns")).await else { return false };
+        let storage = &json_of(&answer)["storage"];
+        number(storage, "bytes") >= number(storage, "max_bytes")
     }
 
     /// Notes what each campaign has come to.
@@ -229,8 +258,9 @@ impl Closing {
     }
 
     fn note_outcome(&self, line: &Value) {
+        let Some(user) = line["user"].as_str() else { return coverage::count("anonymous_outcome") };
         // A notice has no window.
-        let Some(key) = Key::of(text(line, "user"), line) else { return coverage::count("notice_outcome") };
+        let Some(key) = Key::of(user, line) else { return coverage::count("notice_outcome") };
         let device = line["device"].as_str().filter(|_| is_for_each_device(&key.id));
         let key = device.map_or(key.clone(), |device| key.on(device));
         let outcome = text(line, "outcome").to_owned();
@@ -256,15 +286,6 @@ fn states_of(key: &Key, body: &Value) -> Vec<(Key, String)> {
         }
     });
     states.collect()
-}
-
-fn get(path: &str) -> Request {
-    Request { method: "GET", path: path.to_owned(), body: None }
-}
-
-fn lines_of(body: &[u8]) -> Vec<Value> {
-    let text = String::from_utf8_lossy(body);
-    text.lines().map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("a line is not JSON: {error}: {line}"))).collect()
 }
 
 /// As a part of a query.

@@ -6,6 +6,7 @@ use rand::RngExt;
 use serde_json::{Value, json};
 use std::time::Duration;
 
+use crate::campaigner::is_campaign;
 use crate::coverage;
 use crate::crowd::Phase;
 use crate::device::Device;
@@ -22,6 +23,8 @@ const PATIENCE_MS: std::ops::Range<u64> = 6_000..20_000;
 const AGAIN_MS: std::ops::Range<u64> = 100..1_500;
 /// So long does somebody who is attentive think.
 const ATTENTIVE_MS: std::ops::Range<u64> = 10..150;
+/// The chance that a user corrects the previous answer to a campaign instead of continuing.
+const CORRECTS: f64 = 0.3;
 
 /// How a connection ended, as far as what comes next depends on it.
 #[derive(Default)]
@@ -298,9 +301,13 @@ impl<'a> Connection<'a> {
             self.device.memory.screen.entry(key.clone()).and_modify(|shown| shown.due_us = NEVER);
             return;
         }
-        let step = self.choose_step(step, steps, is_seen);
-        let data = if step.is_some() { json!({"step": step, "by": self.device.name, "n": self.session}) } else { Value::Null };
+        let is_correction = step > 1 && is_campaign(&key.id) && self.device.likes(CORRECTS);
+        coverage::add("answer_corrected", u64::from(is_correction));
+        let step = if is_correction { Some(step - 1) } else { self.choose_step(step, steps, is_seen) };
         let reference = self.device.memory.next_reference();
+        // The data is unique, so that the checker can tell which ack a response came from.
+        let has_data = step.is_some() || self.device.chooses(0.5);
+        let data = if has_data { json!({"step": step, "by": self.device.name, "n": reference}) } else { Value::Null };
         let sent_us = self.device.crowd.now_us();
         let pending = Pending { key: key.clone(), step, data, reference, session: self.session, sent_us, again_us: None };
         let stutters = self.device.crowd.population().manners.stutters;

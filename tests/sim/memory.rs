@@ -47,7 +47,7 @@ impl Pending {
         let Key { id, window, .. } = &self.key;
         match self.step {
             Some(step) => json!({"type": "ack", "id": id, "window": window, "step": step, "data": self.data}),
-            None => json!({"type": "dismiss", "id": id, "window": window}),
+            None => json!({"type": "dismiss", "id": id, "window": window, "data": self.data}),
         }
     }
 

@@ -99,7 +99,7 @@ enum FromClient {
 
 /// The HTTP handlers, whatever their type.
 trait Handler {
-    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Answer>;
+    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Answer>>;
 }
 
 impl<S, B> Handler for Rc<S>
@@ -107,7 +107,7 @@ where
     S: Service<actix_http::Request, Response = ServiceResponse<B>, Error = actix_web::Error> + 'static,
     B: body::MessageBody + 'static,
 {
-    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Answer> {
+    fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Answer>> {
         let service = Rc::clone(self);
         Box::pin(async move {
             let method = request.method.parse().expect("a method of HTTP");
@@ -120,20 +120,19 @@ where
                 None => call,
             };
             match service.call(call.to_request()).await {
-                Ok(response) => {
-                    let status = response.status().as_u16();
-                    let body = body::to_bytes(response.into_body()).await.map(|bytes| bytes.to_vec()).unwrap_or_default();
-                    Answer { status, body }
-                }
+                Ok(response) => answer_of(response.status().as_u16(), response.into_body()).await,
                 Err(error) => {
                     let response = error.error_response();
-                    let status = response.status().as_u16();
-                    let body = body::to_bytes(response.into_body()).await.map(|bytes| bytes.to_vec()).unwrap_or_default();
-                    Answer { status, body }
+                    answer_of(response.status().as_u16(), response.into_body()).await
                 }
             }
         })
     }
+}
+
+/// Reads a whole response. Returns `None` if the stream fails, because a real server then aborts the connection.
+async fn answer_of(status: u16, body: impl body::MessageBody) -> Option<Answer> {
+    Some(Answer { status, body: body::to_bytes(body).await.ok()?.to_vec() })
 }
 
 /// Asks a member to be taken in.
@@ -320,7 +319,7 @@ impl Node {
         tokio::task::spawn_local(async move {
             // Before it serves, nobody listens.
             let answer = match app {
-                Some(app) => Some(app.handle(request).await),
+                Some(app) => app.handle(request).await,
                 None => None,
             };
             node.net.send_loose((node.address, OUTSIDE), Letter::Answer { id, answer });

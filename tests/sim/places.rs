@@ -28,6 +28,7 @@ use crate::node::{self, Birth, Ended, Status};
 use crate::outside::{ADMIN_KEY, Heard, JWT_SECRET, Outside};
 use crate::plan::Plan;
 use crate::plan::cluster::{ClusterPlan, NodePlan, Storage};
+use crate::plan::responses::ResponsePlan;
 use crate::post::{Address, Letter, OUTSIDE};
 
 /// What all wall clocks would show at the start, were they right.
@@ -47,6 +48,7 @@ pub struct Places {
     outside: Outside,
     history: Recorder,
     cluster: ClusterPlan,
+    responses: ResponsePlan,
     root: TempDir,
     places: Vec<Place>,
     /// Processes on copies of disks, by the place of the original.
@@ -95,6 +97,7 @@ impl Places {
             outside,
             history,
             cluster: plan.cluster.clone(),
+            responses: plan.responses,
             root,
             places: Vec::new(),
             twins: BTreeMap::new(),
@@ -489,6 +492,9 @@ impl Places {
         config.buffer.max_deliveries = cluster.buffer_deliveries;
         config.buffer.max_bytes = Size::from_bytes(cluster.buffer_bytes);
         config.buffer.overflow = cluster.overflow;
+        config.outcomes.max_bytes = self.responses.feed_bytes.map_or(config.outcomes.max_bytes, Size::from_bytes);
+        config.responses.max_bytes = self.responses.store_bytes.map_or(config.responses.max_bytes, Size::from_bytes);
+        config.privacy.erase_within = self.responses.erase_within_ms.map_or(config.privacy.erase_within, Span::from_ms);
         config.limits.drain_spread = Span::from_ms(500);
         config.limits.drain_timeout = Span::from_ms(1_500);
         config

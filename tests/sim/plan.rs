@@ -5,6 +5,7 @@
 
 pub mod cluster;
 pub mod fault;
+pub mod responses;
 pub mod schedule;
 pub mod rules;
 
@@ -15,6 +16,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use cluster::ClusterPlan;
 use fault::{Kind, Timed};
+use responses::ResponsePlan;
 
 use crate::population::Population;
 
@@ -27,6 +29,7 @@ pub struct Plan {
     pub seed: u64,
     pub cluster: ClusterPlan,
     pub population: Population,
+    pub responses: ResponsePlan,
     /// How long faults are made, in virtual time. When it is over all of them end, and everything that was accepted must settle.
     pub safety_ms: u64,
     /// In the order of time. `node` in a fault is a place: see [`fault::Place`].
@@ -43,7 +46,8 @@ impl Plan {
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
         let faults = schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults));
         let population = populate(seed, &cluster);
-        let plan = Plan { seed, cluster, population, safety_ms, faults };
+        let responses = responses::draw(&mut stream(seed, "responses"), seed);
+        let plan = Plan { seed, cluster, population, responses, safety_ms, faults };
         if let Err(broken) = rules::hold(&plan) {
             panic!("invariant: a plan keeps the rules: seed {seed}: {broken}");
         }

@@ -98,6 +98,7 @@ fn ten_thousand_plans_leave_nothing_out() {
         overlaps += u64::from(plan.faults.windows(2).any(|pair| pair[0].ends_ms() > pair[1].at_ms));
         nodes.insert(plan.cluster.nodes.len());
         shards.insert(plan.cluster.shards);
+        assert!(plan.responses.feed_bytes.is_none() || !seed.is_multiple_of(2), "seed {seed} has a webhook and a small feed");
         empty += u64::from(plan.faults.is_empty());
         assert!((2..=6).contains(&plan.population.users) && (1..=3).contains(&plan.population.devices_max), "{seed}");
         assert!((20_000..=60_000).contains(&plan.safety_ms) && plan.cluster.lease_ms > 2 * plan.cluster.election_max_ms, "{seed}");

@@ -33,8 +33,10 @@ pub fn plant(planted: Planted, entries: &mut Vec<Entry>) {
 
 /// Takes the first confirm that settled a key, and a hello of the same user after it.
 fn offer_again(entries: &mut Vec<Entry>) -> bool {
+    // Visitors and respondents settle deliveries without an offer.
+    let was_offered = |key| entries.iter().any(|entry| matches!(entry.what, What::Offer { .. }) && entry.what.key() == Some(key));
     let settling = entries.iter().enumerate().find_map(|(index, entry)| match &entry.what {
-        What::Confirm { key, state, .. } if is_settled(state) => Some((index, key.clone())),
+        What::Confirm { key, state, .. } if is_settled(state) && was_offered(key) => Some((index, key.clone())),
         _ => None,
     });
     let Some((confirmed, key)) = settling else { return false };

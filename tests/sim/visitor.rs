@@ -2,7 +2,7 @@
 //! holds no connection.
 
 use engage::history::key::Key;
-use engage::history::record::{Leave, Publish, Scope, Session, Targets, Transport, What};
+use engage::history::record::{Publish, Scope, Targets, What};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -11,7 +11,8 @@ use tokio::task::JoinHandle;
 use crate::calls::{Caller, is_for_now, json_of};
 use crate::coverage;
 use crate::crowd::{Crowd, pass_ms};
-use crate::outside::{Answer, Lost, Request, token};
+use crate::outside::{Answer, Lost, Request};
+use crate::posted::PostedAck;
 
 const VISITORS_MAX: u32 = 2;
 const ENGAGEMENTS_MAX: u32 = 3;
@@ -109,45 +110,15 @@ impl Visitor {
 
     /// Does all of an engagement, under the old id.
     async fn finish(&mut self, key: &Key) {
-        let ack = json!({"type": "ack", "id": key.id, "window": key.window, "step": 1, "ref": 1});
-        let body = json!({"token": token(&self.name), "device": self.device(), "messages": [ack]});
-        let request = Request { method: "POST", path: "/v1/messages".to_owned(), body: Some(body) };
+        let ack = PostedAck { key: key.clone(), step: Some(1), data: Value::Null };
+        let request = ack.request();
         loop {
-            let response = self.post_ack(key, &request).await;
+            let response = ack.post(&self.crowd, &mut self.caller).await;
             let is_confirmed = response.as_ref().is_ok_and(|response| response.status == 200 && json_of(response)[0]["type"] == "confirm");
             if is_confirmed || !self.wait_to_retry(&request, &response).await {
                 return;
             }
         }
-    }
-
-    fn device(&self) -> String {
-        format!("browser-of-{}", self.name)
-    }
-
-    /// Posts an ack once and records the attempt as a session on the node that receives it.
-    ///
-    /// G8 covers only clients of nodes without a fault, so the checker needs the node of each attempt. Errors are
-    /// recorded too: otherwise a retry would hide a healthy node that rejects the ack.
-    async fn post_ack(&mut self, key: &Key, request: &Request) -> Result<Answer, Lost> {
-        let (session, node) = (self.crowd.history().next_session(), self.caller.pick_node());
-        self.crowd.note(What::Hello {
-            session,
-            user: self.name.clone(),
-            device: self.device(),
-            node: self.crowd.outside().name(node),
-            visible: true,
-            max_in_flight: 1,
-            open: Vec::new(),
-            transport: Transport::Stream,
-        });
-        self.crowd.note(What::Ack { session, key: key.clone(), step: Some(1), data: Value::Null, reference: Some(1) });
-        let response = self.caller.once_at(node, request).await;
-        if let Ok(response) = &response {
-            self.crowd.note(ack_result(session, key, response));
-        }
-        self.crowd.note(What::End { session, leave: Leave::Lost });
-        response
     }
 
     async fn merge(&mut self) {
@@ -185,19 +156,6 @@ impl Visitor {
         pass_ms(self.random.random_range(AGAIN_MS)).await;
         true
     }
-}
-
-/// Converts the response to a posted ack into a history entry.
-fn ack_result(session: Session, key: &Key, response: &Answer) -> What {
-    let body = json_of(response);
-    let message = if response.status == 200 { &body[0] } else { &body };
-    let text = |field: &str| message[field].as_str().unwrap_or_default().to_owned();
-    if message["type"] != "confirm" {
-        let retry = is_for_now(response.status) || message["retry"] == true;
-        return What::Error { session, code: text("code"), retry, reference: Some(1) };
-    }
-    let (step, at) = (message["step"].as_u64().unwrap_or(0), message["at"].as_u64().unwrap_or(0));
-    What::Confirm { session, key: key.clone(), step, state: text("state"), yours: message["yours"] == true, at, reference: Some(1) }
 }
 
 fn refusal(request: &Request, answer: &Answer) -> String {

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaigner;
 use crate::child;
-use crate::closing::{self, Left};
+use crate::closing::{self, Checks, Left};
 use crate::coverage;
 use crate::crowd::Crowd;
 use crate::faults::Agenda;
@@ -28,10 +28,12 @@ use crate::outside::Outside;
 use crate::person;
 use crate::places::Places;
 use crate::plan::Plan;
+use crate::plan::responses::ResponsePlan;
 use crate::planted::{self, Planted};
 use crate::post::OUTSIDE;
 use crate::publisher;
 use crate::receiver;
+use crate::survey;
 use crate::trace;
 use crate::visitor;
 
@@ -128,7 +130,7 @@ impl World {
         let crowd = Crowd::new(outside.clone(), history.clone(), plan.population.clone());
         let signals = Rc::new(Signals::default());
         let people = {
-            let (outside, signals, seed) = (outside.clone(), Rc::clone(&signals), plan.seed);
+            let (outside, signals, seed, responses) = (outside.clone(), Rc::clone(&signals), plan.seed, plan.responses);
             Host::start(OUTSIDE, ("outside", crate::places::WALL_MS), |mut letters| async move {
                 let reads = outside.clone();
                 tokio::task::spawn_local(async move {
@@ -136,7 +138,7 @@ impl World {
                         reads.take(letter);
                     }
                 });
-                populate(crowd, signals, seed).await;
+                populate(crowd, signals, seed, responses).await;
             })
         };
         let places = Places::new(&plan, net.clone(), outside.clone(), history.clone());
@@ -237,7 +239,7 @@ impl World {
 }
 
 /// Brings people and publishers to life, and waits for the end.
-async fn populate(crowd: Crowd, signals: Rc<Signals>, seed: u64) {
+async fn populate(crowd: Crowd, signals: Rc<Signals>, seed: u64, responses: ResponsePlan) {
     let _people = person::live(&crowd, seed ^ 0x7065_6f70);
     // Its messages and their commits take as long as all else of a run.
     let has_webhook = seed.is_multiple_of(2);
@@ -247,9 +249,13 @@ async fn populate(crowd: Crowd, signals: Rc<Signals>, seed: u64) {
     let mut publishers = publisher::live(&crowd, seed ^ 0x7075_626c);
     publishers.push(campaigner::live(&crowd, seed ^ 0x6361_6d70));
     publishers.push(visitor::live(&crowd, seed ^ 0x7669_7369));
+    if responses.has_survey {
+        publishers.push(survey::start(&crowd, seed ^ 0x7375_7276));
+    }
     while !signals.is_calm.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    let left = closing::close(&crowd, publishers, seed ^ 0x636c_6f73, has_webhook).await;
+    let checks = Checks { feed: responses.feed_bytes.is_none(), webhook: has_webhook };
+    let left = closing::close(&crowd, publishers, seed ^ 0x636c_6f73, checks).await;
     *signals.left.borrow_mut() = Some(left);
 }

@@ -4,28 +4,45 @@ use std::collections::HashMap;
 
 use crate::history::record::{Entry, Event, Publish};
 
+/// Maps each ID that takes part in a merge to the user's final ID.
+pub(crate) struct FinalIds<'a>(HashMap<&'a str, &'a str>);
+
+impl<'a> FinalIds<'a> {
+    pub fn new(entries: &'a [Entry]) -> FinalIds<'a> {
+        let merges = entries.iter().filter_map(|entry| match &entry.what {
+            Event::Merge { user, from } if user != from => Some((from.as_str(), user.as_str())),
+            _ => None,
+        });
+        let later: HashMap<&str, &str> = merges.collect();
+        // A chain is at most as long as the number of merges.
+        let last = |id: &'a str| std::iter::successors(Some(id), |id| later.get(id).copied()).take(later.len() + 1).last().unwrap_or(id);
+        FinalIds(later.iter().flat_map(|(from, user)| [*from, *user]).map(|id| (id, last(id))).collect())
+    }
+
+    /// Returns the final ID of a user.
+    pub fn of<'s>(&self, id: &'s str) -> &'s str
+    where
+        'a: 's,
+    {
+        self.0.get(id).copied().unwrap_or(id)
+    }
+
+    /// Returns whether the ID is the source or the target of a merge.
+    pub fn is_merged(&self, id: &str) -> bool {
+        self.0.contains_key(id)
+    }
+}
+
 /// Returns the entries with final user IDs, or `None` if the history has no merges.
 #[must_use]
 pub fn as_one(entries: &[Entry]) -> Option<Vec<Entry>> {
-    let merges = entries.iter().filter_map(|entry| match &entry.what {
-        Event::Merge { user, from } if user != from => Some((from.as_str(), user.as_str())),
-        _ => None,
-    });
-    let later: HashMap<&str, &str> = merges.collect();
-    if later.is_empty() {
+    let ids = FinalIds::new(entries);
+    if ids.0.is_empty() {
         return None;
     }
-    let last = |user: &str| {
-        let mut now = user;
-        // A chain is at most as long as the number of merges.
-        for _ in 0..later.len() {
-            now = later.get(now).copied().unwrap_or(now);
-        }
-        now.to_owned()
-    };
     let renamed = |entry: &Entry| {
         let mut entry = entry.clone();
-        users(&mut entry.what).into_iter().for_each(|user| *user = last(user));
+        users(&mut entry.what).into_iter().for_each(|user| *user = ids.of(user).to_owned());
         entry
     };
     Some(entries.iter().map(renamed).collect())
@@ -44,6 +61,7 @@ fn users(what: &mut Event) -> Vec<&mut String> {
         | Event::Ack { key, .. }
         | Event::Confirm { key, .. }
         | Event::Outcome { key, .. }
+        | Event::Response { key, .. }
         | Event::Last { key, .. } => vec![&mut key.user],
         _ => Vec::new(),
     }

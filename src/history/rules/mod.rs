@@ -1,7 +1,7 @@
 //! The checker's rules.
 //!
-//! Each module checks one guarantee or a few related properties, and has a `violations` function that takes the indexed
-//! history. [`crate::history`] maps rule names to modules. [`merged`] is a preprocessing step.
+//! Each module checks one guarantee or a few related properties, and has a `violations` function that takes the
+//! history. [`crate::history`] maps rule names to modules. [`merged`] and `erased` are preprocessing steps.
 
 pub mod never_again;
 pub mod nothing_lost;
@@ -22,3 +22,5 @@ pub mod replicas;
 pub mod hooked;
 pub mod merged;
 pub mod campaigns;
+pub mod responses;
+pub(super) mod erased;

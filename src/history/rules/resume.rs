@@ -25,6 +25,8 @@ struct KeyProgress<'a> {
     acked: u64,
     /// The data sent with acks of each step.
     data: BTreeMap<u64, HashSet<&'a Value>>,
+    /// The data sent with dismisses. A snoozed delivery resumes with it at any step.
+    dismiss_data: HashSet<&'a Value>,
     /// The highest offered step at each ledger time.
     offered_at: BTreeMap<u64, u64>,
     /// The connections that received an offer.
@@ -65,9 +67,15 @@ impl Judge<'_, '_> {
     }
 
     fn acked(&mut self, place: usize) {
-        if let Event::Ack { step: Some(step), data, .. } = &self.facts.entries[place].what {
-            self.known.acked = self.known.acked.max(*step);
-            self.known.data.entry(*step).or_default().insert(data);
+        match &self.facts.entries[place].what {
+            Event::Ack { step: Some(step), data, .. } => {
+                self.known.acked = self.known.acked.max(*step);
+                self.known.data.entry(*step).or_default().insert(data);
+            }
+            Event::Ack { step: None, data, .. } if !data.is_null() => {
+                self.known.dismiss_data.insert(data);
+            }
+            _ => {}
         }
     }
 
@@ -80,6 +88,7 @@ impl Judge<'_, '_> {
         let acked = known.acked;
         let is_first = known.offered_to.insert(*session);
         let is_theirs = match known.data.get(&step.saturating_sub(1)) {
+            _ if known.dismiss_data.contains(data) => true,
             Some(sent) if *step > 1 => sent.contains(data),
             _ => *step > 1 || data.is_null() || known.data.contains_key(&0),
         };

@@ -4,4 +4,5 @@ mod documented;
 mod large;
 mod odd;
 mod planted;
+mod responses;
 pub(super) mod samples;

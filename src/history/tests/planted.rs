@@ -8,9 +8,10 @@ use super::samples::{Sample, key, payload};
 use crate::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 25] = [
+pub const NAMES: [&str; 26] = [
     "G1",
     "G10",
+    "G11",
     "G2",
     "G3",
     "G4",
@@ -78,6 +79,7 @@ fn settling() -> Vec<Planted> {
         ("settled, and then in progress", "unsettled", Sample::settled().confirm(1, 2, "in_progress")),
         ("settled state changed", "unsettled", Sample::settled().confirm(1, 2, "expired")),
         ("offered to a hello after it was withdrawn", "G10", Sample::held().taken_back(2, "withdrawn").hello(2).offer(2, 1)),
+        ("confirmed, and not in the export", "G11", Sample::settled().export(&[])),
         ("withdrawal reports queued", "G10", Sample::held().taken_back(2, "queued")),
         ("withdrawal reports withdrawn but the feed has completed", "G10", Sample::whole().taken_back(2, "withdrawn")),
     ]

@@ -240,6 +240,13 @@ impl Sample {
         self
     }
 
+    /// Records a complete export of the default engagement. Each response is a key, a state, a step and data.
+    pub fn export(self, responses: &[(Key, &str, u64, Value)]) -> Sample {
+        let started = self.then(Event::Export { id: "x".to_owned() });
+        let lines = responses.iter().cloned().map(|(key, state, step, data)| Event::Response { key, state: state.to_owned(), step, data });
+        lines.fold(started, Sample::then).then(Event::Exported { id: "x".to_owned() })
+    }
+
     pub fn hooked(self) -> Sample {
         self.then(Event::Hooked { hook: "crm".to_owned() })
     }

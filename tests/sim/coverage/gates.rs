@@ -72,6 +72,17 @@ pub const PATHS: &[(&str, u64)] = &[
     ("campaign_taken_back", 3),
     ("campaign_finished", 1),
     ("update", 10),
+    ("campaign_ended", 3),
+    // Responses survive faults and a small feed, and erasures remove them.
+    ("response_checked", 100),
+    ("response_in_progress", 5),
+    ("response_dismissed", 1),
+    ("answer_corrected", 5),
+    ("respondent_merged", 5),
+    ("user_erased", 20),
+    ("outcomes_evicted", 1),
+    ("response_store_full", 1),
+    ("snapshot_with_responses", 1),
     // Visitors sign in, and a merge that a node left half done is finished.
     ("merged", 20),
     ("merged_ack_late", 3),

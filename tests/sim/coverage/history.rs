@@ -80,6 +80,11 @@ impl<'a> Seen<'a> {
                 self.count("lost_without_close");
             }
             What::Ended { code: Some(code), .. } => self.count(&format!("closed_{code}")),
+            What::Response { state, .. } => {
+                self.count("response_checked");
+                self.count(&format!("response_{state}"));
+            }
+            What::Erased { .. } => self.count("user_erased"),
             What::Outcome { outcome, reason, .. } => {
                 let reason = reason.as_ref().map(|reason| format!("_{reason}")).unwrap_or_default();
                 self.count(&format!("outcome_{outcome}{reason}"));

@@ -18,6 +18,7 @@ use crate::trace;
 const OWNED: &str = "shard_owned";
 const OWNED_AGAIN: &str = "shard_owned_again";
 const DISOWNED: &str = "shard_disowned";
+const INSTALLED: &str = "snapshot_installed";
 
 /// Lines of the log, and the counters that they raise.
 const LINES: &[(&str, &str)] = &[
@@ -38,6 +39,11 @@ const LINES: &[(&str, &str)] = &[
     ("replica placement updated", "replicas_placed"),
     ("node drained; clients disconnected", "node_drained"),
     ("completing interrupted campaign change", "campaign_finished"),
+    ("snapshot installed", INSTALLED),
+    (
+        "response store is full; campaigns that collect responses are blocked; hint: export and delete old campaigns, or raise responses.max_bytes",
+        "response_store_full",
+    ),
     ("interrupted merge completed", "merge_finished"),
     ("this node was removed from its cluster; stopping", "node_told_to_stop"),
 ];
@@ -74,6 +80,7 @@ impl<S: Subscriber> Layer<S> for Counting {
             }
             // It ceases to own only now what another owned already.
             DISOWNED if line.term < *newest => count("stale_owner"),
+            INSTALLED if line.responses > 0 => count("snapshot_with_responses"),
             _ => {}
         }
     }
@@ -86,6 +93,7 @@ struct Line {
     counter: Option<&'static str>,
     shard: u64,
     term: u64,
+    responses: u64,
 }
 
 impl Visit for Line {
@@ -94,6 +102,7 @@ impl Visit for Line {
         match field.name() {
             "shard" => self.shard = value,
             "term" => self.term = value,
+            "responses" => self.responses = value,
             _ => {}
         }
     }

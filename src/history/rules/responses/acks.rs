@@ -1,0 +1,125 @@
+//! Matches confirms with their acks, and derives which data a confirm guarantees.
+//!
+//! A confirm does not prove that its ack was applied: the ledger also confirms an ack of a lower step, or of a settled
+//! delivery. An ack without a confirm may be applied at any later time, or never.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde_json::Value;
+
+use crate::history::order::{Moment, Order};
+use crate::history::record::{Entry, Event, Key, Session, is_settled};
+use crate::history::rules::merged::FinalIds;
+
+/// The deliveries of one engagement that an ack may apply to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Subject<'a> {
+    /// The final ID.
+    pub user: &'a str,
+    /// `None` stands for all windows of a merged user.
+    pub window: Option<&'a str>,
+}
+
+impl<'a> Subject<'a> {
+    pub fn of(key: &'a Key, ids: &FinalIds<'a>) -> Subject<'a> {
+        Subject { user: ids.of(&key.user), window: (!ids.is_merged(&key.user)).then_some(key.window.as_str()) }
+    }
+}
+
+/// An ack or a dismiss.
+pub(super) struct Ack<'a> {
+    pub key: &'a Key,
+    device: Option<&'a str>,
+    /// `None` for a dismiss.
+    step: Option<u64>,
+    pub data: &'a Value,
+    pub sent: Moment,
+    confirmed: Option<Moment>,
+}
+
+pub(super) struct Confirm<'a> {
+    pub key: &'a Key,
+    device: Option<&'a str>,
+    pub step: u64,
+    pub state: &'a str,
+    yours: bool,
+    pub received: Moment,
+    /// The index of the ack that this confirms, or `None` if it could be one of several.
+    ack: Option<usize>,
+}
+
+/// The acks and confirms of one [`Subject`], in order.
+#[derive(Default)]
+pub(super) struct Exchange<'a> {
+    pub acks: Vec<Ack<'a>>,
+    pub confirms: Vec<Confirm<'a>>,
+}
+
+/// Returns the exchanges of each engagement ID.
+pub(super) fn exchanges<'a>(
+    entries: &'a [Entry],
+    order: Order,
+    ids: &FinalIds<'a>,
+) -> HashMap<&'a str, BTreeMap<Subject<'a>, Exchange<'a>>> {
+    let mut all: HashMap<&str, BTreeMap<Subject<'_>, Exchange<'_>>> = HashMap::new();
+    let mut devices: HashMap<Session, &str> = HashMap::new();
+    let mut unconfirmed: HashMap<(Session, &Key, Option<i64>), Vec<usize>> = HashMap::new();
+    for (place, entry) in entries.iter().enumerate() {
+        let moment = order.moment(entries, place);
+        match &entry.what {
+            Event::Hello { session, device, .. } => {
+                devices.insert(*session, device);
+            }
+            Event::Ack { session, key, step, data, reference } => {
+                let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
+                unconfirmed.entry((*session, key, *reference)).or_default().push(exchange.acks.len());
+                exchange.acks.push(Ack { key, device: devices.get(session).copied(), step: *step, data, sent: moment, confirmed: None });
+            }
+            Event::Confirm { session, key, step, state, yours, reference, .. } => {
+                let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
+                let ack = unconfirmed.get_mut(&(*session, key, *reference)).filter(|acks| acks.len() == 1).and_then(Vec::pop);
+                if let Some(index) = ack {
+                    exchange.acks[index].confirmed = Some(moment);
+                }
+                let device = devices.get(session).copied();
+                exchange.confirms.push(Confirm { key, device, step: *step, state, yours: *yours, received: moment, ack });
+            }
+            _ => {}
+        }
+    }
+    all
+}
+
+impl<'a> Exchange<'a> {
+    /// Returns the data that a confirm guarantees, and the acks whose data the response may have from then on. Returns
+    /// `None` if the confirm does not prove that any data was stored.
+    pub fn guaranteed_by(&self, confirm: &Confirm<'_>, order: Order) -> Option<(&'a Value, Vec<&Ack<'a>>)> {
+        if is_settled(confirm.state) {
+            return self.settling_acks(confirm, order);
+        }
+        let applied = &self.acks[confirm.ack?];
+        if applied.data.is_null() || applied.step.is_some_and(|step| step != confirm.step) {
+            return None;
+        }
+        // An ack of a lower step was either overwritten or ignored.
+        let is_superseded = |ack: &Ack<'_>| {
+            ack.step.is_some_and(|step| step < confirm.step)
+                || ack.confirmed.is_some_and(|confirmed| order.is_before(confirmed, applied.sent))
+        };
+        Some((applied.data, self.acks.iter().filter(|ack| !is_superseded(ack)).collect()))
+    }
+
+    /// `yours` names the device that settled the delivery, but not the ack. That ack's data is final, if it had any.
+    fn settling_acks(&self, confirm: &Confirm<'_>, order: Order) -> Option<(&'a Value, Vec<&Ack<'a>>)> {
+        let step = match confirm.state {
+            "completed" if confirm.yours => Some(confirm.step),
+            "dismissed" if confirm.yours => None,
+            _ => return None,
+        };
+        let may_have_settled =
+            |ack: &Ack<'_>| ack.device == confirm.device && ack.step == step && !order.is_before(confirm.received, ack.sent);
+        let candidates: Vec<&Ack<'a>> = self.acks.iter().filter(|ack| may_have_settled(ack)).collect();
+        let data = candidates.first()?.data;
+        candidates.iter().all(|ack| !ack.data.is_null()).then_some((data, candidates))
+    }
+}
