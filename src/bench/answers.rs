@@ -1,5 +1,8 @@
-//! The `answers` job: sends a survey to many users, some of whom answer, and measures the cost of storing and reading
-//! the outcomes.
+//! The `answers` job: measures the cost of storing and reading survey results. It has two parts, each with new nodes.
+//!
+//! 1. `response_store` measures a large response store.
+//! 2. This file publishes a survey directly to many users, some of whom answer, and measures the cost of storing and
+//!    reading the outcomes. It also reads a small campaign's responses before and after that unrelated traffic.
 //!
 //! As in `absent`, the nodes run in this process and receive commands directly. Each user has unique IDs and answers.
 
@@ -8,17 +11,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rand::distr::{Alphanumeric, SampleString};
+use rand::SeedableRng;
 use rand::rngs::StdRng;
-use rand::{RngExt, SeedableRng};
 
 use super::BenchError;
 use super::absent::{Answer, CONCURRENCY, device, mib, not_taken, resident, taken};
 use super::in_process::{InProcessCluster, ask};
-use super::options::{LoadTarget, Options};
+use super::options::{LoadTarget, Options, Own};
 use super::report::Report;
 use super::resources::cpu_seconds;
+use super::response_store::{self, snapshot_interval};
 use super::run::{Show, Stage};
+use super::survey::{self, SEED, Survey};
 use crate::clock;
 use crate::ledger::Command;
 use crate::ledger::model::command::{Ack, By};
@@ -27,21 +31,40 @@ use crate::ledger::model::ids::{EngagementId, ShardId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, PublishReply, Reply};
 use crate::ports::Read;
 
-/// Default outcome retention, but frequent snapshots, because memory is measured after every shard has taken one.
-const CONFIGURATION: &str = "snapshot_interval = \"30s\"\n[limits]\nledger_bytes_per_shard = \"64GiB\"\n";
+const LIMITS: &str = "[limits]\nledger_bytes_per_shard = \"64GiB\"\n";
 /// One in this many users answers.
 const ANSWERS_EACH: usize = 5;
 /// The run is measured in this many parts, to show whether later commands cost more.
 const PARTS: usize = 10;
 /// The API's default page size.
 const PAGE: usize = 1_000;
-const SEED: u64 = 20_261_219;
+/// The number of responses to the small campaign.
+const SMALL_RESPONSES: usize = 200;
+/// The small campaign's read time is the median of this many reads.
+const READS: usize = 9;
 
-pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError> {
+pub(super) async fn run(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     let LoadTarget::Own(own) = options.place else { return Err(BenchError::NeedsOwnNodes { job: options.job.name() }) };
-    show(Stage::Say(format!("starting {} nodes in this process", own.node_count)));
-    let inside = InProcessCluster::start(own, CONFIGURATION).await?;
+    let storage = if own.is_durable { "synced to disk" } else { "in memory" };
+    let mut report = Report::new(format!(
+        "answers, {response_count} responses, {} users, one in {ANSWERS_EACH} answers with {} bytes, {} nodes, {storage}",
+        options.user_count, options.payload_bytes, own.node_count
+    ));
+    // The store comes first, because reusing memory that the other part has freed would hide its growth.
+    response_store::measure(&mut report, (own, options), response_count, show).await?;
+    measure_outcomes(&mut report, own, options, show).await?;
+    Ok(report)
+}
+
+async fn measure_outcomes(report: &mut Report, own: Own, options: &Options, show: Show<'_>) -> Result<(), BenchError> {
+    show(Stage::Say(format!("starting {} nodes in this process for the outcomes", own.node_count)));
+    // Memory is measured after every shard has taken a snapshot. These snapshots are larger than the first part's.
+    let interval_ms = snapshot_interval(options.span.saturating_mul(3)).as_millis();
+    let inside = InProcessCluster::start(own, &format!("snapshot_interval = \"{interval_ms}ms\"\n{LIMITS}")).await?;
+    let mut small = Survey::start(&inside, SMALL_RESPONSES, options.payload_bytes).await?;
+    small.answer(&(0..SMALL_RESPONSES).collect::<Vec<_>>()).await?;
     let empty = resident(&inside, show).await?;
+    let before_ms = median_read_ms(report, &small).await?;
     let mut campaign = Campaign { inside: &inside, answer_bytes: options.payload_bytes, rng: StdRng::seed_from_u64(SEED) };
     let mut costs = Vec::with_capacity(PARTS);
     let all = options.user_count;
@@ -52,13 +75,10 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
         costs.push((cpu_seconds(std::process::id()).unwrap_or(0.0) - before) * 1e6 / count.max(1) as f64);
     }
     let full = resident(&inside, show).await?;
+    let after_ms = median_read_ms(report, &small).await?;
     let read = read_all(&inside, own.shard_count).await?;
-    let storage = if own.is_durable { "synced to disk" } else { "in memory" };
-    let title = format!(
-        "answers, {all} users, one in {ANSWERS_EACH} answers with {} bytes, {} nodes, {storage}",
-        options.payload_bytes, own.node_count
-    );
-    let mut report = Report::new(title);
+    report.add("small_read_before_ms", &format!("ms to read {SMALL_RESPONSES} responses"), before_ms);
+    report.add("small_read_after_ms", &format!("ms to read them after {all} unrelated publishes"), after_ms);
     report.add("outcomes", "outcomes retained", read.count as f64);
     report.add("lost", "outcomes evicted", read.lost_count as f64);
     report.add("outcomes_mib", "packed outcomes, MiB", mib(read.packed_bytes));
@@ -70,7 +90,20 @@ pub(super) async fn run(options: &Options, show: Show<'_>) -> Result<Report, Ben
     report.add("last_cpu_us", "CPU µs per command, last tenth", costs[PARTS - 1]);
     report.add("read_s", "seconds to read all outcomes", read.seconds);
     inside.stop().await;
-    Ok(report)
+    Ok(())
+}
+
+/// Times reads of the small campaign, and reports a violation if any of them is incomplete.
+async fn median_read_ms(report: &mut Report, small: &Survey<'_>) -> Result<f64, BenchError> {
+    let mut reads = Vec::with_capacity(READS);
+    for _ in 0..READS {
+        reads.push(small.read().await?);
+    }
+    if let Some((count, _)) = reads.iter().find(|(count, _)| *count != SMALL_RESPONSES) {
+        report.broken.push(format!("{SMALL_RESPONSES} responses were confirmed, but a read returned {count}"));
+    }
+    reads.sort_by_key(|(_, took)| *took);
+    Ok(reads[READS / 2].1.as_secs_f64() * 1_000.0)
 }
 
 struct Campaign<'a> {
@@ -109,16 +142,9 @@ impl Campaign<'_> {
     }
 
     fn ack(&mut self, number: usize, window: WindowId, step: u32) -> Answer {
-        let data = (step > 0).then(|| self.answer());
+        let data = (step > 0).then(|| survey::answer(&mut self.rng, self.answer_bytes));
         let ack = Ack { id: survey_id(), window, step, data };
         self.send(Command::Ack { user: user(number), by: By::posted(device(number)), ack })
-    }
-
-    /// Generates a survey answer with a score and random text.
-    fn answer(&mut self) -> Payload {
-        let start = format!("{{\"score\":{},\"why\":\"", self.rng.random_range(0..=10));
-        let text = Alphanumeric.sample_string(&mut self.rng, self.answer_bytes.saturating_sub(start.len() + 2));
-        Payload(Bytes::from(format!("{start}{text}\"}}")))
     }
 
     fn send(&self, command: Command) -> Answer {

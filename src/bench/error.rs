@@ -33,7 +33,7 @@ pub enum BenchError {
     ThreadEnded,
     #[error("cannot write {}: {error}", path.display())]
     Write { path: PathBuf, error: io::Error },
-    #[error("cannot read process memory usage; hint: this job needs /proc, which is available on Linux")]
+    #[error("cannot read process resource usage; hint: this job needs /proc, which is available on Linux")]
     NoMemoryFigures,
     #[error("in-process node failed: {0}")]
     Node(#[from] crate::node::NodeError),

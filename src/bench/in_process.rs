@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use super::BenchError;
 use super::answers::folder_bytes;
 use super::options::Own;
+use crate::client::Api;
 use crate::clock;
 use crate::config::Config;
 use crate::ledger::model::ids::{ShardId, UserId};
@@ -60,6 +61,24 @@ impl InProcessCluster {
     /// Returns the approximate size of the nodes' data directories.
     pub(super) fn disk_bytes(&self) -> u64 {
         folder_bytes(self.folder.path())
+    }
+
+    /// Returns the size of the files of all nodes' response stores.
+    pub(super) fn response_store_bytes(&self) -> u64 {
+        let shards =
+            self.nodes.iter().flat_map(|node| std::fs::read_dir(node.config().node.data_dir.join("snapshots")).into_iter().flatten());
+        shards.flatten().map(|shard| folder_bytes(&shard.path().join("responses"))).sum()
+    }
+
+    /// Returns the number of replicas of each shard.
+    pub(super) fn replica_count(&self) -> usize {
+        self.nodes.len().min(REPLICATION)
+    }
+
+    /// Returns an HTTP client for the first node, with the admin key that the node generated.
+    pub(super) fn api(&self) -> Result<Api, BenchError> {
+        let node = &self.nodes[0];
+        Ok(Api::new(&node.url(), node.config().auth.api_keys.first().map(|key| key.key.expose()))?)
     }
 
     /// Waits until every replica has a snapshot of its current state and can purge the log that it covers.

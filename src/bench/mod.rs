@@ -36,6 +36,8 @@ mod failover;
 mod idle;
 mod absent;
 mod answers;
+mod response_store;
+mod survey;
 mod growth;
 mod syncs;
 mod deliver;
@@ -47,4 +49,4 @@ mod run;
 
 pub use error::BenchError;
 pub use report::Report;
-pub use run::{Show, Stage, draw, run};
+pub use run::{Show, Stage, draw, run, run_answers};

@@ -19,7 +19,7 @@ pub enum Job {
     Commit,
     /// Memory per disconnected user, and memory left after erasing them.
     Absent,
-    /// Storage used by the outcomes of a survey that some users answer.
+    /// The cost of storing and reading survey responses and outcomes.
     Answers,
     /// CPU cost per command as the number of users, shards and nodes grows.
     Growth,

@@ -43,7 +43,7 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
     match options.job {
         Job::Commit => return commit::run(options, show).await,
         Job::Absent => return absent::run(options, show).await,
-        Job::Answers => return answers::run(options, show).await,
+        Job::Answers => return run_answers(options, options.user_count, show).await,
         Job::Growth => return growth::run(options, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover => {}
     }
@@ -55,6 +55,14 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Failover => failover::run(&nodes, options, show).await,
         Job::Commit | Job::Absent | Job::Answers | Job::Growth => unreachable!("in-process jobs return above"),
     }
+}
+
+/// Runs [`Job::Answers`] with this many stored responses. [`run()`] stores one per user.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+    answers::run(options, response_count.max(1), show).await
 }
 
 /// Writes a latency plot to `path`. Returns false if the report has no latency data.

@@ -28,6 +28,9 @@ pub(super) struct Bench {
     /// and answers 100000; growth up to 1000000]
     #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=10_000_000))]
     users: Option<usize>,
+    /// Number of responses that `answers` loads into the response store [default: 100000]
+    #[arg(long, value_name = "COUNT", value_parser = RangedU64ValueParser::<usize>::new().range(1..=100_000_000))]
+    responses: Option<usize>,
     /// Number of nodes to start [default: 3; absent and answers 1; growth up to 5]
     #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=9))]
     nodes: Option<usize>,
@@ -49,7 +52,7 @@ pub(super) struct Bench {
     /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url")]
     commit_delay: Span,
-    /// Duration of the measurement
+    /// Duration of the measurement; in `answers`, the time between snapshots
     #[arg(long, default_value = "10s")]
     span: Span,
     /// Duration of the warm-up before the measurement
@@ -104,7 +107,7 @@ enum JobName {
     Commit,
     /// Memory per offline user, before and after erasing the users
     Absent,
-    /// Storage size and read speed of the outcomes of a campaign that one user in five answers
+    /// Memory, summary time and snapshot writes of stored responses; size and read speed of outcomes
     Answers,
     /// CPU per command as users, shards and nodes increase (a series of `commit` runs)
     Growth,
@@ -114,6 +117,7 @@ enum JobName {
 
 /// The default node count for jobs that run nodes as separate processes.
 const NODES: usize = 3;
+const RESPONSES: usize = 100_000;
 const FAILOVER_RATE: f64 = 1_000.0;
 /// With slower syncs than this, a node cannot keep up with its cluster.
 const SLOWER_SYNCS_MAX: Duration = Duration::from_secs(1);
@@ -125,7 +129,11 @@ impl Bench {
             output::note(format_args!("{words}"));
         }
         let shown = RefCell::new(ProgressDisplay::new());
-        let report = bench::run(&options, &|stage| show(&mut shown.borrow_mut(), stage)).await?;
+        let progress = |stage: Stage| show(&mut shown.borrow_mut(), stage);
+        let report = match options.job {
+            Job::Answers => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
+            _ => bench::run(&options, &progress).await?,
+        };
         shown.borrow().end();
         let figures = || output::data(&report.title).and_then(|()| output::data(output::table(&report.rows())));
         output::ignore_broken_pipe(if self.json { output::json(&report.json()) } else { figures() })?;
@@ -151,6 +159,9 @@ impl Bench {
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
+        }
+        if self.responses.is_some() && job != Job::Answers {
+            bail!("{} does not support --responses; hint: use --responses with answers", job.name());
         }
         let user_count = self.users.unwrap_or(match job {
             Job::Deliver => 1_000,

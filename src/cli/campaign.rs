@@ -1,7 +1,7 @@
-//! `engage campaign`: creates, shows, edits and ends campaigns.
+//! `engage campaign`: creates, shows, edits, ends and deletes campaigns.
 
 use std::cell::Cell;
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
@@ -11,16 +11,19 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use super::arguments::UsageError;
+use super::results::{Download, Responses, Summarize};
 use super::target::{Need, Target};
 use super::waiting::{WaitLimit, is_transient};
 use super::{output, pasted, people};
-use crate::client::{Api, ApiError, Campaign, ManyItem};
+use crate::client::{Api, ApiError, Campaign, ManyItem, ResponseStorage};
 use crate::config::Span;
 
 /// The maximum number of users per request.
 const BATCH_USERS_MAX: usize = 10_000;
 /// How long to retry an unavailable node while adding users.
 const RETRY_TIMEOUT: Span = Span::from_secs(60);
+/// The percentage of the response store's limit at which `list` prints a warning.
+const STORAGE_WARNING_PERCENT: u64 = 80;
 
 #[derive(Debug, Args)]
 pub(super) struct Campaigns {
@@ -42,10 +45,16 @@ enum CampaignVerb {
     Pause(CampaignArgs),
     /// Resume a paused campaign
     Resume(CampaignArgs),
-    /// End a campaign and withdraw it from all devices
-    End(CampaignArgs),
+    /// End a campaign and withdraw it from all devices; without --keep-results, this is the same as `delete`
+    End(End),
+    /// Delete a campaign and withdraw it from all devices; its results are removed after outcomes.keep
+    Delete(CampaignArgs),
     /// Print survey answers, one line per user
-    Answers(Answers),
+    Answers(Download),
+    /// Print the responses of all rounds, one per line
+    Responses(Responses),
+    /// Show counts and scores, optionally by period and attribute
+    Summary(Summarize),
 }
 
 #[derive(Debug, Args)]
@@ -147,15 +156,12 @@ struct Add {
 }
 
 #[derive(Debug, Args)]
-struct Answers {
-    /// Campaign ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
-    id: String,
-    /// Print CSV instead of JSON lines
+struct End {
+    /// Keep the results until the campaign is deleted; its ID cannot be reused until then
     #[arg(long)]
-    csv: bool,
+    keep_results: bool,
     #[command(flatten)]
-    target: Target,
+    campaign: CampaignArgs,
 }
 
 #[derive(Debug, Args)]
@@ -175,15 +181,21 @@ impl Campaigns {
                 put.options.show(&campaign)
             }
             CampaignVerb::List(options) => {
-                let all = options.target.api(Need::SeeCampaigns)?.campaigns().await?;
-                if options.json { output::json(&all) } else { output::data(output::table(&rows(&all))) }
+                let list = options.target.api(Need::SeeCampaigns)?.campaign_list().await?;
+                output::warnings(&list.warnings);
+                output::warnings(list.storage.and_then(storage_warning).as_slice());
+                if options.json { output::json(&list.campaigns) } else { output::data(output::table(&rows(&list.campaigns))) }
             }
             CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::SeeCampaigns)?.campaign(&one.id).await?),
             CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": true})).await?),
             CampaignVerb::Resume(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": false})).await?),
-            CampaignVerb::End(one) => one.options.show(&one.api()?.end_campaign(&one.id).await?),
+            CampaignVerb::End(End { keep_results: true, campaign: one }) => one.options.show(&one.api()?.stop_campaign(&one.id).await?),
+            // Scripts rely on `end` to free the ID for the next `put`.
+            CampaignVerb::End(End { keep_results: false, campaign: one }) | CampaignVerb::Delete(one) => one.delete().await,
             CampaignVerb::Add(add) => add.run().await,
-            CampaignVerb::Answers(answers) => answers.run().await,
+            CampaignVerb::Answers(download) => download.answers().await,
+            CampaignVerb::Responses(responses) => responses.run().await,
+            CampaignVerb::Summary(summary) => summary.run().await,
         }
     }
 }
@@ -192,11 +204,23 @@ impl CampaignArgs {
     fn api(&self) -> anyhow::Result<Api> {
         self.options.target.api(Need::Publish)
     }
+
+    async fn delete(&self) -> anyhow::Result<()> {
+        let campaign = self.api()?.delete_campaign(&self.id).await?;
+        // The totals show whether there may be results if the node does not report the number of responses.
+        if campaign.responses.map_or(campaign.totals.shown > 0, |count| count > 0) {
+            output::note(format_args!(
+                "warning: the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: save them with `engage campaign responses {} --csv`; `end --keep-results` ends a campaign without deleting it",
+                self.id
+            ));
+        }
+        self.options.show(&campaign)
+    }
 }
 
 impl OutputOptions {
     fn show(&self, campaign: &Campaign) -> anyhow::Result<()> {
-        campaign.warnings.iter().for_each(|warning| output::note(format_args!("warning: {warning}")));
+        output::warnings(&campaign.warnings);
         if self.json { output::json(campaign) } else { output::data(sentences(campaign)) }
     }
 }
@@ -303,23 +327,6 @@ impl Add {
     }
 }
 
-impl Answers {
-    async fn run(&self) -> anyhow::Result<()> {
-        let form = if self.csv { "text/csv" } else { "application/x-ndjson" };
-        let mut answers = self.target.api(Need::Read)?.campaign_answers(&self.id, form).await?;
-        let mut out = std::io::stdout().lock();
-        if self.csv {
-            // Without a byte order mark, Excel misreads non-ASCII characters.
-            out.write_all("\u{feff}".as_bytes())?;
-        }
-        while let Some(chunk) = answers.next().await.context("the download was interrupted; hint: run the command again")? {
-            out.write_all(&chunk)?;
-        }
-        out.flush()?;
-        Ok(())
-    }
-}
-
 fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {
     if file.as_os_str() == "-" {
         let mut all = Vec::new();
@@ -358,12 +365,25 @@ fn audience(campaign: &Campaign) -> String {
     }
 }
 
+fn storage_warning(storage: ResponseStorage) -> Option<String> {
+    let percent = storage.bytes.saturating_mul(100) / storage.max_bytes.max(1);
+    let state = match percent {
+        _ if storage.full => "full, so campaigns that collect responses are not offered to more users".to_owned(),
+        STORAGE_WARNING_PERCENT.. => format!("{percent}% full"),
+        _ => return None,
+    };
+    Some(format!("the response store is {state}; hint: export and delete old campaigns, or raise responses.max_bytes"))
+}
+
 fn rows(all: &[Campaign]) -> Vec<Vec<String>> {
-    let head = ["CAMPAIGN", "STATE", "AUDIENCE", "OFFERED", "SHOWN", "COMPLETED", "OPEN"].map(str::to_owned).to_vec();
+    let head = ["CAMPAIGN", "STATE", "AUDIENCE", "OFFERED", "SHOWN", "COMPLETED", "OPEN", "RESPONSES", "NOTE"].map(str::to_owned).to_vec();
     let row = |campaign: &Campaign| {
         let totals = &campaign.totals;
         let counts = [totals.offered, totals.shown, totals.completed, totals.open].map(|count| count.to_string());
-        [campaign.id.clone(), campaign.state.clone(), audience(campaign)].into_iter().chain(counts).collect()
+        let responses = campaign.responses.map_or_else(|| "-".to_owned(), |count| count.to_string());
+        let deleted = campaign.deleted_at.map(|_| "deleted".to_owned());
+        let note = deleted.or_else(|| campaign.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
+        [campaign.id.clone(), campaign.state.clone(), audience(campaign)].into_iter().chain(counts).chain([responses]).chain(note).collect()
     };
     std::iter::once(head).chain(all.iter().map(row)).collect()
 }
@@ -372,7 +392,7 @@ fn sentences(campaign: &Campaign) -> String {
     let Campaign { id, state, revision, totals, .. } = campaign;
     let ended_by = campaign.ended_by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
     let steps: Vec<String> = totals.steps.iter().map(ToString::to_string).collect();
-    format!(
+    let mut text = format!(
         "{id}: {state}{ended_by}, revision {revision}, for {}\noffered {}, shown {}, steps {}, completed {}, dismissed {}\nwaiting {}, open {}, expired {}, withdrawn {}, dropped {}",
         audience(campaign),
         totals.offered,
@@ -385,7 +405,11 @@ fn sentences(campaign: &Campaign) -> String {
         totals.expired,
         totals.withdrawn,
         totals.dropped,
-    )
+    );
+    text.extend(campaign.responses.map(|count| format!("\nresponses {count}")));
+    text.extend(campaign.blocked_by.as_ref().map(|cause| format!("\nblocked by {cause}: not offered to more users")));
+    text.extend(campaign.deleted_at.map(|at| format!("\ndeleted at {}", output::time(at))));
+    text
 }
 
 #[cfg(test)]
@@ -399,5 +423,13 @@ mod tests {
             [const { Ok(1_700_000_000_000) }; 3]
         );
         assert!(time("tomorrow").is_err());
+    }
+
+    #[test]
+    fn storage_warning_starts_at_80_percent() {
+        let warning =
+            |bytes: u64| storage_warning(serde_json::from_value(json!({"bytes": bytes, "max_bytes": 100, "full": bytes >= 100})).unwrap());
+        assert_eq!(warning(79), None);
+        assert!(warning(80).unwrap().contains("80% full") && warning(100).unwrap().contains("not offered"));
     }
 }

@@ -11,6 +11,7 @@
 
 mod arguments;
 mod output;
+mod escape;
 mod pasted;
 mod target;
 mod parent_watch;
@@ -28,6 +29,8 @@ mod restore;
 mod token;
 mod publish;
 mod campaign;
+mod results;
+mod time_range;
 mod people;
 mod connect;
 mod device;

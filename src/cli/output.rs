@@ -6,6 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Serialize;
 
+use super::escape;
+
 /// Prints a line of data.
 pub(super) fn data(line: impl Display) -> anyhow::Result<()> {
     let mut out = io::stdout().lock();
@@ -23,6 +25,13 @@ pub(super) fn json(value: &impl Serialize) -> anyhow::Result<()> {
 pub(super) fn note(text: Arguments<'_>) {
     // If stderr is closed, there is nowhere to report the failure.
     let _ = writeln!(io::stderr().lock(), "{text}");
+}
+
+/// Prints a node's warnings to stderr.
+pub(super) fn warnings(warnings: &[String]) {
+    for warning in warnings {
+        note(format_args!("warning: {}", escape::line(warning)));
+    }
 }
 
 /// Whether the error is a broken pipe.

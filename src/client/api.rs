@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::answer::{Cluster, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
+use super::pieces::{Pieces, WHOLE_TIMEOUT};
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
@@ -158,6 +159,14 @@ impl Api {
         self.send(self.request(Method::DELETE, &format!("/v1/users/{}", address::segment(user)))).await.map(drop)
     }
 
+    /// Streams everything that is stored about a user, as one JSON document: `GET /v1/users/{user}/export`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn export_user(&self, user: &str) -> Result<Pieces, ApiError> {
+        self.pieces(self.request(Method::GET, &format!("/v1/users/{}/export", address::segment(user))).timeout(WHOLE_TIMEOUT)).await
+    }
+
     /// Reads one batch from the outcome feed: `GET /v1/outcomes`.
     ///
     /// # Errors
@@ -244,7 +253,26 @@ impl Api {
     }
 
     pub(super) async fn json<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T, ApiError> {
+        self.parsed(self.send(request).await?).await
+    }
+
+    /// Like [`Api::json`], and adds any `Engage-Warning` header that the body's `warnings` do not repeat.
+    pub(super) async fn json_with_warnings<T: DeserializeOwned>(
+        &self,
+        request: RequestBuilder,
+        warnings_of: fn(&mut T) -> &mut Vec<String>,
+    ) -> Result<T, ApiError> {
         let response = self.send(request).await?;
+        let mut headers = header_warnings(&response);
+        let mut body: T = self.parsed(response).await?;
+        let warnings = warnings_of(&mut body);
+        // One header may join several warnings.
+        headers.retain(|header| !warnings.iter().any(|warning| header.contains(warning.as_str())));
+        warnings.extend(headers);
+        Ok(body)
+    }
+
+    async fn parsed<T: DeserializeOwned>(&self, response: Response) -> Result<T, ApiError> {
         let status = response.status();
         let body = response.bytes().await.map_err(|error| self.no_answer(&error))?;
         parse(status, &body)
@@ -275,6 +303,10 @@ impl Api {
     pub(super) fn no_answer(&self, error: &reqwest::Error) -> ApiError {
         ApiError::NoAnswer { url: self.base.clone(), cause: causes(error) }
     }
+}
+
+pub(super) fn header_warnings(response: &Response) -> Vec<String> {
+    response.headers().get_all("engage-warning").iter().map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()).collect()
 }
 
 fn engagement_path(user: &str, id: &str) -> String {

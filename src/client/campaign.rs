@@ -31,6 +31,15 @@ pub struct Campaign {
     pub ended_by: Option<String>,
     pub created_at: u64,
     pub totals: CampaignTotals,
+    /// The number of stored responses. `None` until the cluster has been upgraded to store them.
+    #[serde(default)]
+    pub responses: Option<u64>,
+    /// `storage` if the campaign is not offered to more users because the response store is full.
+    #[serde(default)]
+    pub blocked_by: Option<String>,
+    /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
+    #[serde(default)]
+    pub deleted_at: Option<u64>,
     /// Warnings about settings that may be mistakes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -52,7 +61,30 @@ pub struct CampaignTotals {
     pub steps: Vec<i64>,
 }
 
-fn path(id: &str) -> String {
+/// All campaigns, and the size of their responses.
+#[derive(Clone, Debug, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignList {
+    /// Newest first.
+    pub campaigns: Vec<Campaign>,
+    /// `None` if the node is too old to store responses.
+    #[serde(default)]
+    pub storage: Option<ResponseStorage>,
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+/// The size of the cluster's response store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct ResponseStorage {
+    pub bytes: u64,
+    pub max_bytes: u64,
+    /// Whether campaigns that collect responses are blocked.
+    pub full: bool,
+}
+
+pub(super) fn path(id: &str) -> String {
     format!("/v1/campaigns/{}", address::segment(id))
 }
 
@@ -62,7 +94,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `different_engagement`.
     pub async fn put_campaign(&self, id: &str, wanted: &RawValue) -> Result<Campaign, ApiError> {
-        self.json(self.request(Method::PUT, &path(id)).json(wanted)).await
+        self.one_campaign(self.request(Method::PUT, &path(id)).json(wanted)).await
     }
 
     /// Pauses or resumes a campaign: `PATCH /v1/campaigns/{id}` with a body such as `{"paused":true}`.
@@ -70,15 +102,33 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found` and `campaign_ended`.
     pub async fn patch_campaign(&self, id: &str, change: &Value) -> Result<Campaign, ApiError> {
-        self.json(self.request(Method::PATCH, &path(id)).json(change)).await
+        self.one_campaign(self.request(Method::PATCH, &path(id)).json(change)).await
     }
 
-    /// Ends a campaign and withdraws its open deliveries: `DELETE /v1/campaigns/{id}`.
+    /// Ends a campaign permanently and keeps its results: `PATCH /v1/campaigns/{id}` with `{"ended":true}`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn stop_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
+        self.patch_campaign(id, &json!({"ended": true})).await
+    }
+
+    /// Deletes a campaign and withdraws its open deliveries: `DELETE /v1/campaigns/{id}`.
+    ///
+    /// Its results are removed after `outcomes.keep`, or when its ID is reused.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn delete_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
+        self.one_campaign(self.request(Method::DELETE, &path(id))).await
+    }
+
+    /// The same as [`Api::delete_campaign`]. To keep the results, use [`Api::stop_campaign`].
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn end_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
-        self.json(self.request(Method::DELETE, &path(id))).await
+        self.delete_campaign(id).await
     }
 
     /// Returns one campaign: `GET /v1/campaigns/{id}`.
@@ -86,7 +136,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign(&self, id: &str) -> Result<Campaign, ApiError> {
-        self.json(self.request(Method::GET, &path(id))).await
+        self.one_campaign(self.request(Method::GET, &path(id))).await
     }
 
     /// Lists campaigns, newest first: `GET /v1/campaigns`.
@@ -94,11 +144,15 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the request fails.
     pub async fn campaigns(&self) -> Result<Vec<Campaign>, ApiError> {
-        #[derive(Deserialize)]
-        struct Campaigns {
-            campaigns: Vec<Campaign>,
-        }
-        self.json::<Campaigns>(self.request(Method::GET, "/v1/campaigns")).await.map(|all| all.campaigns)
+        self.campaign_list().await.map(|list| list.campaigns)
+    }
+
+    /// Like [`Api::campaigns`], with the size of the response store.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn campaign_list(&self) -> Result<CampaignList, ApiError> {
+        self.json_with_warnings(self.request(Method::GET, "/v1/campaigns"), |list: &mut CampaignList| &mut list.warnings).await
     }
 
     /// Adds up to 10,000 users to a `"listed"` audience: `POST /v1/campaigns/{id}/users`.
@@ -122,6 +176,10 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_answers(&self, id: &str, form: &str) -> Result<Pieces, ApiError> {
         self.pieces(self.ask_for_answers(id, form)).await
+    }
+
+    async fn one_campaign(&self, request: RequestBuilder) -> Result<Campaign, ApiError> {
+        self.json_with_warnings(request, |campaign: &mut Campaign| &mut campaign.warnings).await
     }
 
     fn ask_for_answers(&self, id: &str, form: &str) -> RequestBuilder {

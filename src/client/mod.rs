@@ -25,6 +25,7 @@
 pub mod error;
 pub mod publish;
 pub mod campaign;
+pub mod results;
 pub mod answer;
 pub mod api;
 pub mod members;
@@ -46,7 +47,7 @@ pub use answer::{
 };
 pub use api::{Api, OutcomesQuery};
 pub use backoff::Backoff;
-pub use campaign::{Campaign, CampaignTotals};
+pub use campaign::{Campaign, CampaignList, CampaignTotals, ResponseStorage};
 pub use claims::{Claims, Credential};
 pub use connection::{Connection, Dial, Left};
 pub use error::{ApiError, ConnectError, NOBODY_THERE, Problem};
@@ -57,4 +58,5 @@ pub use outbox::{Outbox, OutboxFull};
 pub use pieces::Pieces;
 pub use publish::{IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
+pub use results::{QuestionProgress, QuestionSummary, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange};
 pub use stream::EventStream;

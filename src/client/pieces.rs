@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use reqwest::{RequestBuilder, Response};
 
+use super::api::header_warnings;
 use super::{Api, ApiError};
 
 /// Timeout for a whole streamed response. [`PIECE_TIMEOUT`] detects a stalled node much sooner.
@@ -23,6 +24,12 @@ impl Pieces {
     /// Wraps a successful response from `url`.
     pub(super) fn of(response: Response, url: &str) -> Pieces {
         Pieces { response, url: url.to_owned() }
+    }
+
+    /// Returns the response's `Engage-Warning` headers.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        header_warnings(&self.response)
     }
 
     /// Returns the next chunk, or `None` at the end of the body.

@@ -127,6 +127,19 @@ fn absent_users_are_measured() {
 }
 
 #[test]
+fn responses_are_measured() {
+    // More responses than respondents, so that some answer a second round.
+    let report = run_job(&["answers", "--shards", "1", "--users", "50", "--responses", "4100"], "300ms");
+    assert_eq!(figure(&report, "responses"), 4_100.0);
+    for key in
+        ["summary_first_s", "summary_repeated_s", "small_read_before_ms", "small_read_after_ms", "quiet_snapshot_mib", "store_disk_mib"]
+    {
+        assert!(figure(&report, key) > 0.0, "{key}: {report}");
+    }
+    assert!(figure(&report, "memory_bytes_per_response").is_finite(), "{report}");
+}
+
+#[test]
 fn growth_is_a_series_of_runs() {
     let growth = expect_figures(&["growth", "--memory", "--users", "200", "--nodes", "1", "--shards", "4", "--writers", "8"], |report| {
         figure(report, "users_2_4_1_cpu_us") > 0.0 && figure(report, "shards_200_1_1_per_second") > 1.0

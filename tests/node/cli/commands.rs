@@ -13,7 +13,7 @@ use crate::support::runner::{Ran, Running, run, run_unread};
 use crate::support::token::SECRET;
 use crate::support::wait::within;
 
-fn against_common(arguments: &[&str], key: &str) -> Ran {
+pub(super) fn against_common(arguments: &[&str], key: &str) -> Ran {
     let url = common().url();
     let mut all = arguments.to_vec();
     all.extend(["--url", &url]);

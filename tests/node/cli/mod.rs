@@ -3,6 +3,7 @@
 mod checks;
 mod histories;
 mod commands;
+mod results;
 mod trouble;
 mod first_start;
 mod backups;

@@ -23,8 +23,8 @@ fn against(answers: Vec<(&'static str, String)>, arguments: &[&str]) -> Ran {
                 }
             }
             call.read_exact(&mut vec![0; length]).expect("the whole body");
-            let length = body.len();
-            write!(stream, "HTTP/1.1 {head}\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}").expect("it is read");
+            let length = if head.contains("Transfer-Encoding") { String::new() } else { format!("Content-Length: {}\r\n", body.len()) };
+            write!(stream, "HTTP/1.1 {head}\r\nConnection: close\r\n{length}\r\n{body}").expect("it is read");
         }
     });
     run(&[arguments, &["--url", &url, "--key", PUBLISH_KEY]].concat(), &[])
@@ -54,6 +54,23 @@ fn a_long_list_that_ends_halfway_says_how_far_it_came() {
     let ran = against(answers, &["campaign", "add", "nps", "--file", file.to_str().expect("a path of UTF-8")]);
     assert_eq!(ran.code, 1, "{}", ran.stdout);
     assert!(ran.stderr.contains("10000 of 10001 users added so far") && ran.stderr.contains("campaign_ended"), "{}", ran.stderr);
+}
+
+#[test]
+fn interrupted_download_fails() {
+    // The final, empty chunk is missing.
+    let answers = vec![("200 OK\r\nTransfer-Encoding: chunked", "3\r\n{}\n\r\n".to_owned())];
+    let ran = against(answers, &["campaign", "responses", "nps"]);
+    assert!(ran.code == 1 && ran.stderr.contains("the download was interrupted"), "{}: {}", ran.code, ran.stderr);
+}
+
+#[test]
+fn warning_header_is_printed() {
+    let summary = r#"{"groups":[],"attributes":[],"progress":{}}"#;
+    for verb in ["responses", "summary"] {
+        let ran = against(vec![("200 OK\r\nEngage-Warning: planted", summary.to_owned())], &["campaign", verb, "nps"]);
+        assert_eq!((ran.code, ran.stderr.as_str()), (0, "warning: planted\n"), "{verb}");
+    }
 }
 
 #[test]

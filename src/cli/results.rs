@@ -1,0 +1,186 @@
+//! `engage campaign answers`, `responses` and `summary`: print a campaign's results.
+
+use std::io::Write as _;
+
+use anyhow::Context as _;
+use clap::{Args, value_parser};
+
+use super::escape::{self, StreamEscaper};
+use super::target::{Need, Target};
+use super::time_range::RangeOptions;
+use super::{output, pasted};
+use crate::client::{Pieces, QuestionSummary, ResponsesQuery, Summary, SummaryQuery};
+
+/// The arguments of a command that streams results.
+#[derive(Debug, Args)]
+pub(super) struct Download {
+    /// Campaign ID
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    id: String,
+    /// Print CSV instead of JSON lines
+    #[arg(long)]
+    csv: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Responses {
+    #[command(flatten)]
+    range: RangeOptions,
+    /// Print only this many of the newest responses, newest first; 1 to 1000
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000))]
+    limit: Option<u32>,
+    /// Print JSON lines, which is the default
+    #[arg(long = "json", conflicts_with = "csv")]
+    _json: bool,
+    #[command(flatten)]
+    download: Download,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Summarize {
+    /// Campaign ID
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    id: String,
+    #[command(flatten)]
+    range: RangeOptions,
+    /// Group by period, in UTC
+    #[arg(long, value_parser = ["day", "week", "month"])]
+    interval: Option<String>,
+    /// Group by this attribute, such as plan
+    #[arg(long, value_name = "ATTRIBUTE", value_parser = pasted::text)]
+    by: Option<String>,
+    /// Print the response as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Download {
+    pub(super) async fn answers(&self) -> anyhow::Result<()> {
+        self.print(self.target.api(Need::Read)?.campaign_answers(&self.id, self.media_type()).await?).await
+    }
+
+    fn media_type(&self) -> &'static str {
+        if self.csv { "text/csv" } else { "application/x-ndjson" }
+    }
+
+    async fn print(&self, mut body: Pieces) -> anyhow::Result<()> {
+        output::warnings(&body.warnings());
+        let (mut out, mut escaper) = (std::io::stdout().lock(), StreamEscaper::default());
+        if self.csv {
+            // Without a byte order mark, Excel misreads non-ASCII characters.
+            out.write_all("\u{feff}".as_bytes())?;
+        }
+        while let Some(chunk) = body.next().await.context("the download was interrupted; hint: run the command again")? {
+            out.write_all(&escaper.push(&chunk))?;
+        }
+        out.write_all(&escaper.finish())?;
+        out.flush()?;
+        Ok(())
+    }
+}
+
+impl Responses {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let (query, download) = (ResponsesQuery { range: self.range.range()?, limit: self.limit }, &self.download);
+        download.print(download.target.api(Need::Read)?.campaign_responses(&download.id, &query, download.media_type()).await?).await
+    }
+}
+
+impl Summarize {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let query = SummaryQuery { range: self.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
+        let summary = self.target.api(Need::Read)?.campaign_summary(&self.id, &query).await?;
+        output::warnings(&summary.warnings);
+        if self.json {
+            return output::data(escape::line(&serde_json::to_string(&summary)?));
+        }
+        let is_unused = !summary.groups.is_empty() && summary.groups.iter().all(|group| group.value.is_none());
+        if let Some(by) = self.by.as_ref().filter(|_| is_unused) {
+            output::note(format_args!("warning: no response in this range has the attribute {by:?}"));
+        }
+        output::data(report(&summary, &query))
+    }
+}
+
+/// Formats the scores, the progress and the attribute names as paragraphs.
+fn report(summary: &Summary, query: &SummaryQuery) -> String {
+    let mut paragraphs = vec![table(&score_rows(summary, query))];
+    if !summary.progress.is_empty() {
+        let mut rows = vec![cells(["QUESTION", "SKIPPED", "LEFT", "OPEN"])];
+        for (id, progress) in &summary.progress {
+            rows.push(vec![id.clone(), progress.skipped.to_string(), progress.left.to_string(), progress.open.to_string()]);
+        }
+        paragraphs.push(table(&rows));
+    }
+    if !summary.attributes.is_empty() {
+        paragraphs.push(escape::line(&format!("attributes for --by: {}", summary.attributes.join(", "))));
+    }
+    paragraphs.join("\n\n")
+}
+
+/// Returns a heading and one row per group and question.
+fn score_rows(summary: &Summary, query: &SummaryQuery) -> Vec<Vec<String>> {
+    let keys = query.interval.iter().chain(&query.by).map(|name| name.to_uppercase());
+    let mut rows: Vec<Vec<String>> = vec![keys.chain(cells(["RESPONSES", "QUESTION", "VALID", "INVALID", "SCORE", "COUNTS"])).collect()];
+    for group in &summary.groups {
+        let value = query.by.as_ref().map(|_| group.value.clone().unwrap_or_else(|| "(none)".to_owned()));
+        let start: Vec<String> = group.period.iter().cloned().chain(value).chain([group.responses.to_string()]).collect();
+        rows.extend(group.questions.iter().map(|(id, question)| [start.clone(), question_cells(id, question)].concat()));
+        if group.questions.is_empty() {
+            rows.push(start);
+        }
+    }
+    rows
+}
+
+fn question_cells(id: &str, question: &QuestionSummary) -> Vec<String> {
+    let mut counts: Vec<(&String, &u64)> = question.counts.iter().collect();
+    // Ratings sort as numbers, so that 10 follows 9.
+    counts.sort_by_key(|(label, _)| label.parse::<u32>().ok());
+    let counts: Vec<String> = counts.iter().map(|(label, count)| format!("{label}={count}")).collect();
+    let score = question.score.map_or_else(|| "-".to_owned(), |score| score.to_string());
+    vec![id.to_owned(), question.count.to_string(), question.invalid.to_string(), score, counts.join(" ")]
+}
+
+fn cells<const N: usize>(texts: [&str; N]) -> Vec<String> {
+    texts.map(str::to_owned).to_vec()
+}
+
+fn table(rows: &[Vec<String>]) -> String {
+    let escaped: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(String::as_str).map(escape::line).collect()).collect();
+    output::table(&escaped)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn report_sorts_ratings_and_escapes_values() {
+        let nps = json!({"count": 3, "invalid": 1, "counts": {"10": 1, "9": 2}, "score": -4.5});
+        let summary = json!({
+            "groups": [{"period": "2027-01", "value": null, "responses": 1, "questions": {}},
+                       {"period": "2027-01", "value": "p\u{1b}", "responses": 4, "questions": {"nps": nps}}],
+            "attributes": ["plan"],
+            "progress": {"nps": {"skipped": 0, "left": 7, "open": 3}},
+        });
+        let query = SummaryQuery { interval: Some("month".to_owned()), by: Some("plan".to_owned()), ..SummaryQuery::default() };
+        let expected = [
+            "MONTH    PLAN     RESPONSES  QUESTION  VALID  INVALID  SCORE  COUNTS",
+            "2027-01  (none)   1",
+            "2027-01  p\\u001b  4          nps       3      1        -4.5   9=2 10=1",
+            "",
+            "QUESTION  SKIPPED  LEFT  OPEN",
+            "nps       0        7     3",
+            "",
+            "attributes for --by: plan",
+        ];
+        assert_eq!(report(&serde_json::from_value(summary).unwrap(), &query), expected.join("\n"));
+    }
+}

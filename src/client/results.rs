@@ -1,0 +1,124 @@
+//! Endpoints and types for a campaign's responses and their summary.
+
+use std::collections::BTreeMap;
+
+use reqwest::Method;
+use reqwest::header::ACCEPT;
+use serde::{Deserialize, Serialize};
+
+use super::campaign::path;
+use super::pieces::{Pieces, WHOLE_TIMEOUT};
+use super::{Api, ApiError, address};
+
+/// Selects responses by the time of their last answer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TimeRange {
+    /// Inclusive.
+    pub from: Option<u64>,
+    /// Exclusive.
+    pub to: Option<u64>,
+}
+
+/// Parameters for [`Api::campaign_responses`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ResponsesQuery {
+    pub range: TimeRange,
+    /// Return only this many of the newest responses, newest first. 1 to 1000.
+    pub limit: Option<u32>,
+}
+
+/// Parameters for [`Api::campaign_summary`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SummaryQuery {
+    pub range: TimeRange,
+    /// `day`, `week` or `month`, in UTC.
+    pub interval: Option<String>,
+    /// The attribute to group by.
+    pub by: Option<String>,
+}
+
+/// The counts and scores of a campaign's responses.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Summary {
+    /// Sorted by period, then by value.
+    pub groups: Vec<SummaryGroup>,
+    /// The attribute names in the range, at most 100.
+    pub attributes: Vec<String>,
+    /// By question ID, for the whole range.
+    pub progress: BTreeMap<String, QuestionProgress>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+}
+
+/// The responses of one period and attribute value.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SummaryGroup {
+    /// Such as `2027-01-15`, `2027-W03` or `2027-01`. `None` without `interval`.
+    pub period: Option<String>,
+    /// `None` without `by`, and for responses that lack the attribute.
+    pub value: Option<String>,
+    pub responses: u64,
+    /// By question ID.
+    pub questions: BTreeMap<String, QuestionSummary>,
+}
+
+/// The answers to one question in one group.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct QuestionSummary {
+    /// The number of valid answers.
+    pub count: u64,
+    /// The number of answers that do not fit the question. They affect no other figure.
+    pub invalid: u64,
+    /// By rating or choice ID.
+    pub counts: BTreeMap<String, u64>,
+    /// `None` unless the question is a rating with valid answers.
+    pub score: Option<f64>,
+}
+
+/// How many users skipped one question or stopped at it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct QuestionProgress {
+    pub skipped: u64,
+    /// Deliveries that settled unfinished at this question.
+    pub left: u64,
+    /// Open deliveries at this question.
+    pub open: u64,
+}
+
+impl TimeRange {
+    /// Appends the range and the other parameters to `path`.
+    fn query(self, path: &str, others: &[(&str, Option<&str>)]) -> String {
+        let (from, to) = (self.from.map(|ms| ms.to_string()), self.to.map(|ms| ms.to_string()));
+        let mut parameters = vec![("from", from.as_deref()), ("to", to.as_deref())];
+        parameters.extend_from_slice(others);
+        address::with_query(path, &parameters)
+    }
+}
+
+impl Api {
+    /// Streams the responses of all rounds of a campaign: `GET /v1/campaigns/{id}/responses`.
+    ///
+    /// `form` is the media type: `application/x-ndjson` or `text/csv`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn campaign_responses(&self, id: &str, query: &ResponsesQuery, form: &str) -> Result<Pieces, ApiError> {
+        let limit = query.limit.map(|limit| limit.to_string());
+        let path = query.range.query(&format!("{}/responses", path(id)), &[("limit", limit.as_deref())]);
+        self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(WHOLE_TIMEOUT)).await
+    }
+
+    /// Returns a campaign's counts and scores: `GET /v1/campaigns/{id}/summary`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn campaign_summary(&self, id: &str, query: &SummaryQuery) -> Result<Summary, ApiError> {
+        let path =
+            query.range.query(&format!("{}/summary", path(id)), &[("interval", query.interval.as_deref()), ("by", query.by.as_deref())]);
+        self.json_with_warnings(self.request(Method::GET, &path), |summary: &mut Summary| &mut summary.warnings).await
+    }
+}

@@ -1,0 +1,103 @@
+//! `engage campaign responses`, `summary`, `end` and `delete` against a running node.
+
+use serde_json::{Value, json};
+
+use super::commands::against_common;
+use crate::nodes::common;
+use crate::support::device::Device;
+use crate::support::fresh;
+use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
+use crate::support::runner::Ran;
+
+const SURVEY: &str = r#"{"kind":"survey","questions":[{"id":"nps","type":"rating","score":"nps","title":"Recommend us?"},{"id":"why","type":"text","title":"Why?"}]}"#;
+/// Would clear the screen in both the 7-bit and the 8-bit form.
+const TEXT: &str = "a\u{1b}[2J\u{9b}2J\u{7f}";
+
+/// Runs `engage campaign …`, which must succeed.
+fn campaign(arguments: &[&str], key: &str) -> Ran {
+    let ran = against_common(&[&["campaign"], arguments].concat(), key);
+    ran.succeeds();
+    ran
+}
+
+/// Creates a survey with one response, and returns the IDs of the campaign and the user.
+async fn answered_survey() -> (String, String) {
+    let (id, user) = (fresh("campaign"), fresh("user"));
+    campaign(&["put", &id, "--payload", SURVEY, "--listed"], PUBLISH_KEY);
+    campaign(&["add", &id, &user], PUBLISH_KEY);
+    let mut device = Device::connect(common(), &user, "phone").await;
+    let offers = device.offers_until_caught_up().await;
+    device.ack_with_data(&offers[0], 2, &json!({"nps": 10, "why": TEXT})).await;
+    (id, user)
+}
+
+fn parsed(ran: &Ran) -> Value {
+    serde_json::from_str(&ran.stdout).unwrap_or_else(|error| panic!("not JSON ({error}): {}", ran.stdout))
+}
+
+#[tokio::test]
+async fn responses_are_filtered_and_escaped() {
+    let (id, user) = answered_survey().await;
+    let response = parsed(&campaign(&["responses", &id, "--from", "2020-01-01", "--limit", "5"], READ_KEY));
+    assert_eq!((&response["user"], &response["data"]["why"]), (&json!(user), &json!(TEXT)));
+    assert_eq!(campaign(&["responses", &id, "--to", "2020-01-01T00:00:00+01:00"], READ_KEY).stdout, "");
+    for arguments in [&["responses", &id][..], &["responses", &id, "--csv"], &["answers", &id], &["answers", &id, "--csv"]] {
+        let text = campaign(arguments, READ_KEY).stdout;
+        assert!(text.contains(&user) && !text.replace(['\r', '\n'], "").contains(char::is_control), "{arguments:?}: {text:?}");
+    }
+}
+
+#[tokio::test]
+async fn summary_is_a_table_or_json() {
+    let (id, _) = answered_survey().await;
+    let table = campaign(&["summary", &id], READ_KEY).stdout;
+    assert!(table.lines().any(|line| line.split_whitespace().eq(["1", "nps", "1", "0", "100", "10=1"])), "{table}");
+    let summary = parsed(&campaign(&["summary", &id, "--interval", "month", "--by", "plan", "--json"], READ_KEY));
+    let group = &summary["groups"][0];
+    assert!(group["period"].is_string() && group["value"].is_null() && group["questions"]["nps"]["score"] == 100.0, "{summary}");
+}
+
+#[test]
+fn invalid_ranges_are_usage_errors() {
+    for (options, cause) in [
+        (&["--from", "2027-01-16", "--to", "2027-01-15"][..], "--from must be before --to"),
+        (&["--from", "2027-01-15T09:00:00"], "a time with an offset"),
+        (&["--interval", "year"], "day, week, month"),
+    ] {
+        let ran = against_common(&[&["campaign", "summary", "nps"], options].concat(), READ_KEY);
+        assert!(ran.code == 2 && ran.stderr.contains(cause), "{options:?}: {}", ran.stderr);
+    }
+}
+
+#[tokio::test]
+async fn ending_can_keep_the_results() {
+    let (id, _) = answered_survey().await;
+    let ended = parsed(&campaign(&["end", &id, "--keep-results", "--json"], PUBLISH_KEY));
+    assert_eq!((&ended["state"], &ended["deleted_at"]), (&json!("ended"), &Value::Null));
+    campaign(&["summary", &id], READ_KEY);
+    assert!(campaign(&["show", &id], READ_KEY).stdout.contains("responses 1"));
+    assert!(campaign(&["delete", &id], PUBLISH_KEY).stdout.contains("deleted at"));
+}
+
+#[tokio::test]
+async fn plain_end_deletes_and_frees_the_id() {
+    let (id, _) = answered_survey().await;
+    let ended = campaign(&["end", &id], PUBLISH_KEY);
+    assert!(ended.stderr.contains("engage campaign responses"), "{}", ended.stderr);
+    let list = campaign(&["list"], READ_KEY).stdout;
+    assert!(list.lines().any(|line| line.starts_with(&format!("{id} ")) && line.ends_with("deleted")), "{list}");
+    let again = campaign(&["put", &id, "--payload", "{}", "--listed"], PUBLISH_KEY);
+    assert!(again.stdout.contains("running") && again.stderr.contains("warning: "), "{}{}", again.stdout, again.stderr);
+}
+
+#[tokio::test]
+async fn client_exports_a_user() {
+    let (id, user) = answered_survey().await;
+    let api = engage::client::Api::new(&common().url(), Some(ADMIN_KEY)).expect("the URL is valid");
+    let (mut body, mut bytes) = (api.export_user(&user).await.expect("the user exists"), Vec::new());
+    while let Some(chunk) = body.next().await.expect("the export is complete") {
+        bytes.extend_from_slice(&chunk);
+    }
+    let export: Value = serde_json::from_slice(&bytes).expect("the export is JSON");
+    assert_eq!(export["responses"][0]["campaign"], id);
+}
