@@ -13,6 +13,7 @@ mod outages;
 mod harness;
 mod one;
 mod campaigns;
+mod responses;
 mod formation;
 mod kills;
 mod pauses;

@@ -7,6 +7,7 @@ mod recording;
 mod binary;
 mod upgrade;
 mod cursors;
+mod responses;
 
 use std::path::{Path, PathBuf};
 

@@ -16,6 +16,7 @@ mod groups;
 mod merges;
 mod merged_spreads;
 mod outcomes;
+mod responses;
 mod snapshots;
 mod properties;
 mod edges;

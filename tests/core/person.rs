@@ -7,6 +7,7 @@ use engage::ledger::engagement::{Engagement, Payload, SettleOn};
 use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
 use engage::ledger::limits::Settings;
 use engage::ledger::reply::{AckReply, AttachReply, EndState, PublishReply};
+use engage::ledger::responses::ResponseChange;
 use engage::ledger::time::{LedgerTime, Millis};
 use engage::ledger::version::Version;
 use engage::ledger::{Applied, Command, Ledger, Reply};
@@ -32,6 +33,8 @@ pub struct Person {
     pub ledger: Ledger,
     pub user: UserId,
     pub now: u64,
+    /// All changes that the ledger has emitted for the response store.
+    pub response_changes: Vec<ResponseChange>,
     connections: u64,
     command_count: u64,
     /// The invariants are checked once per this many commands.
@@ -58,6 +61,7 @@ impl Person {
             ledger: Ledger::default(),
             user: UserId::parse("u1").unwrap(),
             now: 1_000_000,
+            response_changes: Vec::new(),
             connections: 0,
             command_count: 0,
             check_interval: 1,
@@ -83,6 +87,7 @@ impl Person {
     /// Applies a command now, and checks that everything holds afterwards.
     pub fn apply(&mut self, command: Command) -> Applied {
         let applied = self.ledger.apply(command, LedgerTime(self.now));
+        self.response_changes.extend(self.ledger.take_storage_effects().responses);
         self.command_count += 1;
         if self.command_count.is_multiple_of(self.check_interval) {
             self.ledger.check().unwrap();

@@ -38,6 +38,8 @@ pub enum Step {
     Long { windows: u8 },
     Campaign { id: u8, kind: u16 },
     TakeBack { id: u8 },
+    End { id: u8 },
+    ResponseStore { is_full: bool },
     Pause { id: u8, paused: bool },
     List { user: u8, id: u8 },
     SignOut { user: u8 },
@@ -63,6 +65,8 @@ impl Step {
             | Step::Long { .. }
             | Step::Campaign { .. }
             | Step::TakeBack { .. }
+            | Step::End { .. }
+            | Step::ResponseStore { .. }
             | Step::Pause { .. } => {}
         }
         step
@@ -85,6 +89,8 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => (0..3u8).prop_map(|windows| Step::Long { windows }),
         2 => (6..8u8, any::<u16>()).prop_map(|(id, kind)| Step::Campaign { id, kind }),
         1 => (6..8u8).prop_map(|id| Step::TakeBack { id }),
+        1 => (6..8u8).prop_map(|id| Step::End { id }),
+        1 => any::<bool>().prop_map(|is_full| Step::ResponseStore { is_full }),
         1 => (6..8u8, any::<bool>()).prop_map(|(id, paused)| Step::Pause { id, paused }),
         1 => (0..2u8, 6..8u8).prop_map(|(user, id)| Step::List { user, id }),
         1 => (0..20u8).prop_map(|user| Step::SignOut { user }),
@@ -307,6 +313,10 @@ impl World {
                 vec![self.change(id, Change::Put(Box::new(wanted)))]
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],
+            // A leader never proposes a command that the shard's rules cannot decode.
+            Step::End { .. } | Step::ResponseStore { .. } if self.ledger.settings().version < Version::SEVENTH => Vec::new(),
+            Step::End { id } => vec![self.change(id, Change::End)],
+            Step::ResponseStore { is_full } => vec![self.apply(Command::ResponseStore { is_full })],
             Step::Pause { id, paused } => vec![self.change(id, Change::Pause(paused))],
             Step::List { user, id } => {
                 vec![self.apply(Command::List { user: user_id(user), campaign: EngagementId::parse(&format!("e{id}")).unwrap() })]

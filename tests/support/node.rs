@@ -103,6 +103,12 @@ impl Node {
         wait::until("the node is ready", || std::future::ready(self.is_ready_now().then_some(()))).await;
     }
 
+    /// Starts the node again on data that it must reject, and waits until it exits.
+    pub fn start_again_until_exit(&mut self) -> ExitStatus {
+        self.spawn();
+        self.wait_for_exit().0
+    }
+
     fn spawn(&mut self) {
         assert!(self.run.is_none(), "the node runs");
         let environment = self.settings.environment();

@@ -1,5 +1,6 @@
 //! Finds or builds the binaries of released commits, and selects the binary that each node runs.
 
+use std::future::ready;
 use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -8,8 +9,10 @@ use std::sync::{Mutex, PoisonError};
 
 use tempfile::TempDir;
 
-use crate::support::runner;
+use crate::support::member::Member;
+use crate::support::node::Settings;
 use crate::support::seat::Seat;
+use crate::support::{runner, wait};
 
 /// Names a folder that contains `engage-<commit>` for each release. The value `build` builds them from Git instead.
 const VARIABLE: &str = "ENGAGE_RELEASED";
@@ -70,6 +73,41 @@ impl Installation {
 
     fn link(&self) -> PathBuf {
         self.0.path().join("engage")
+    }
+}
+
+/// A single node whose binary can be replaced.
+pub struct UpgradableNode {
+    pub member: Member,
+    installation: Installation,
+}
+
+impl UpgradableNode {
+    pub async fn start(binary: &Path) -> UpgradableNode {
+        let installation = Installation::of(binary);
+        let mut node = UpgradableNode { member: Member::new("n1", Settings::new(), installation.seat()), installation };
+        node.serve().await;
+        node
+    }
+
+    /// Kills the node instead of stopping it, so that the next leader may be elected before it has applied its log.
+    pub async fn restart_with(&mut self, binary: &Path) {
+        self.member.kill();
+        self.installation.replace(binary);
+        self.serve().await;
+    }
+
+    async fn serve(&mut self) {
+        self.member.start(&["serve"]);
+        wait::until("the node is ready", || ready(self.member.is_ready_now().then_some(()))).await;
+    }
+}
+
+impl Drop for UpgradableNode {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("end of the node's log:\n{}", self.member.log_tail(40));
+        }
     }
 }
 

@@ -1,15 +1,10 @@
 //! Outcome cursors that a released commit issued stay valid after an in-place upgrade, even if some shards were empty.
 
 use std::collections::BTreeSet;
-use std::future::ready;
-use std::path::Path;
 
 use serde_json::json;
 
-use super::binary::{self, Installation};
-use crate::support::member::Member;
-use crate::support::node::Settings;
-use crate::support::wait;
+use super::binary::{self, UpgradableNode};
 
 #[tokio::test]
 async fn cursors_of_1f145af_survive_an_upgrade() {
@@ -63,32 +58,7 @@ async fn cursors_survive_an_upgrade_through_both_releases() {
     api.get(&format!("/v1/outcomes?after={all_zero}")).await.problem(410, "cursor_expired");
 }
 
-/// A single node whose binary can be replaced.
-struct UpgradableNode {
-    member: Member,
-    installation: Installation,
-}
-
 impl UpgradableNode {
-    async fn start(binary: &Path) -> UpgradableNode {
-        let installation = Installation::of(binary);
-        let mut node = UpgradableNode { member: Member::new("n1", Settings::new(), installation.seat()), installation };
-        node.serve().await;
-        node
-    }
-
-    /// Kills the node instead of stopping it, so that the next leader may be elected before it has applied its log.
-    async fn restart_with(&mut self, binary: &Path) {
-        self.member.kill();
-        self.installation.replace(binary);
-        self.serve().await;
-    }
-
-    async fn serve(&mut self) {
-        self.member.start(&["serve"]);
-        wait::until("the node is ready", || ready(self.member.is_ready_now().then_some(()))).await;
-    }
-
     async fn publish_to(&self, users: impl IntoIterator<Item = String>) -> BTreeSet<String> {
         let users = BTreeSet::from_iter(users);
         let api = self.member.publisher();
@@ -110,13 +80,5 @@ impl UpgradableNode {
         let response = self.member.admin().get(&format!("/v1/outcomes?{query}")).await;
         assert_eq!(response.status, 200, "{query}: {}", response.text);
         response.lines().iter().map(|outcome| outcome["user"].as_str().expect("the outcome has a user").to_owned()).collect()
-    }
-}
-
-impl Drop for UpgradableNode {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            eprintln!("end of the node's log:\n{}", self.member.log_tail(40));
-        }
     }
 }

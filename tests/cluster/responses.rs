@@ -1,0 +1,73 @@
+//! Responses and erasures reach every replica, including one that was down or has lost its disk.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
+
+use serde_json::json;
+
+use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
+use crate::support::markers::{files_with, marker, until_erased};
+use crate::support::survey::Survey;
+use crate::support::wait;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn responses_and_erasures_reach_every_replica() {
+    let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "3").with("privacy.erase_within", "10s")).await;
+    cluster.spread().await;
+    let survey = Survey::start(cluster.member(0).address(), "nps").await;
+    for number in 0..9 {
+        survey.respond(&survey.user(&format!("user-{number}")), 2, &json!({"nps": number})).await;
+    }
+    let kept = survey.responses().await;
+    assert_eq!(kept.len(), 9);
+    let (user, answer) = (marker("id"), marker("answer"));
+    let markers = [user.as_str(), answer.as_str()];
+    survey.respond(&survey.user(&user), 2, &json!({"nps": 1, "why": answer})).await;
+
+    let path = format!("/v1/users/{user}");
+    let down = cluster.place_of(cluster.admin().get(&path).await.ok(200)["owner"].as_str().expect("an owner"));
+    let (emptied, survivor) = ((down + 1) % 3, (down + 2) % 3);
+    let down_dir = cluster.member(down).data_dir();
+    wait::until("the owner has written the answer", || ready(files_with(&down_dir, &[&answer]).pop())).await;
+    cluster.member_mut(down).kill();
+    cluster.led().await;
+    let survey = survey.at(cluster.member(survivor).address());
+    assert_eq!(survey.responses().await.len(), 10);
+
+    assert_eq!(cluster.admin().delete(&path).await.status, 204);
+    for place in [emptied, survivor] {
+        until_erased(&cluster.member(place).data_dir(), &markers).await;
+    }
+    cluster.restart(down).await;
+    cluster.whole().await;
+    until_erased(&down_dir, &markers).await;
+
+    // The erasure has purged the logs, so only a snapshot can bring the responses to an empty node.
+    cluster.member_mut(emptied).kill();
+    cluster.member(emptied).wipe();
+    cluster.join(emptied);
+    cluster.whole().await;
+    assert!(cluster.member(emptied).admin().metric("engage_snapshots_installed_total").await > 0.0);
+    // Each node now owns one shard, so the export reads from all three stores.
+    cluster.spread().await;
+    assert_eq!(survey.responses().await, kept);
+    assert_replicas_are_equal(&cluster).await;
+    until_erased(&cluster.member(emptied).data_dir(), &markers).await;
+}
+
+/// Waits until each shard's replicas have applied the same entries, and compares their hashes.
+async fn assert_replicas_are_equal(cluster: &Cluster) {
+    let hashes_when_level = || async {
+        let mut hashes: BTreeMap<(Option<u64>, Option<u64>), BTreeSet<String>> = BTreeMap::new();
+        for place in cluster.running() {
+            let response = cluster.member(place).admin().get("/v1/cluster/replicas").await.ok(200);
+            for replica in response["replicas"].as_array().expect("a list") {
+                let position = (replica["shard"].as_u64(), replica["applied_index"].as_u64());
+                hashes.entry(position).or_default().insert(replica["state_hash"].to_string());
+            }
+        }
+        (hashes.len() == 3).then_some(hashes)
+    };
+    let hashes = wait::until_or_tell(CHANGE_DEADLINE, hashes_when_level, || "all replicas have applied the same entries".to_owned()).await;
+    assert!(hashes.values().all(|distinct| distinct.len() == 1), "{hashes:?}");
+}
