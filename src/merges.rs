@@ -13,6 +13,7 @@ use crate::ledger::merge::{MERGES_MAX, MergeStep};
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::{MergeReply, Reply};
 use crate::ledger::model::view::MergeView;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 
@@ -80,6 +81,8 @@ impl Merges {
     pub async fn forget(&self, user: &UserId) -> Result<(), MergeError> {
         let shard = self.read.shard_of(user);
         let before = self.read.merges(shard).await?;
+        // This comes first, because the erasure removes the only pointer to the target.
+        self.unlink(user).await?;
         self.users.call(Command::Forget { user: user.clone() }).await?;
         let merges = self.read.merges(shard).await.map_err(|error| half_done(error.into()))?;
         for merge in merges.iter().filter(|merge| merge.into == *user) {
@@ -90,6 +93,23 @@ impl Merges {
             self.forget_astray(&merge.from, user).await.map_err(half_done)?;
         }
         Ok(())
+    }
+
+    /// Removes a merged ID from the user that it was merged into.
+    async fn unlink(&self, user: &UserId) -> Result<(), MergeError> {
+        let mut target = user.clone();
+        for _ in 0..IDS_MAX {
+            let Some(later) = self.read.merged_into(&target).await? else { break };
+            target = later;
+        }
+        if target == *user {
+            return Ok(());
+        }
+        match self.step(&target, user, MergeStep::Unlink).await {
+            // Under older rules, the entry stays until it expires.
+            Ok(_) | Err(CallError::TooNew) => Ok(()),
+            Err(error) => Err(error.into()),
+        }
     }
 
     async fn carry_on(&self, merge: &MergeView) -> Result<(), MergeError> {
@@ -111,9 +131,11 @@ impl Merges {
                 },
                 MergeReply::Into(other) => {
                     // The old ID may still resolve to the same user through another ID.
-                    let is_one = self.is_one(&other, into).await?;
-                    self.step(into, from, if is_one { MergeStep::End } else { MergeStep::GiveUp }).await?;
-                    return if is_one { Ok(()) } else { Err(MergeError::Elsewhere(other)) };
+                    if self.is_one(&other, into).await? {
+                        return self.end_step(into, from).await.map(drop);
+                    }
+                    self.step(into, from, MergeStep::GiveUp).await?;
+                    return Err(MergeError::Elsewhere(other));
                 }
                 // The old ID is itself a merge target. If two merges wait for each other, one must abort.
                 MergeReply::Busy if from < into => {
@@ -151,10 +173,17 @@ impl Merges {
 
     /// Ends a merge. If the target has no record of it, both IDs were erased in the meantime.
     async fn end(&self, into: &UserId, from: &UserId) -> Result<(), MergeError> {
-        match self.step(into, from, MergeStep::End).await? {
+        match self.end_step(into, from).await? {
             MergeReply::Unknown => self.forget_astray(from, into).await,
             _ => Ok(()),
         }
+    }
+
+    /// Applies the last step of a merge. Finished responses stay under the old ID, so the target must remember it.
+    async fn end_step(&self, into: &UserId, from: &UserId) -> Result<MergeReply, MergeError> {
+        let stored = self.read.responses(self.read.shard_of(from), &ResponseQuery::User { user: from.clone(), after: None }).await?;
+        let has_responses = matches!(stored, ResponseReply::Page { responses, .. } if !responses.is_empty());
+        Ok(self.step(into, from, if has_responses { MergeStep::EndAndKeep } else { MergeStep::End }).await?)
     }
 
     /// Erases an ID whose target was erased and has no record of it. The ID would otherwise dangle for months.

@@ -129,6 +129,12 @@ mutants! {
     MergeDropsWhatIsTooMuch,
     /// A campaign's answers expire while the campaign still exists.
     AnswersGoWithTime,
+    /// The answers in the ack that completes a survey are not stored.
+    ResponseEndNotStored,
+    /// A snapshot is saved before the responses that it covers are on disk.
+    ResponsesNotFlushed,
+    /// An erased user's responses stay in the store.
+    ErasureKeepsResponses,
     /// The last device to connect sets the user's tags, even if its token is older.
     LastHelloTags,
     /// A campaign edit does not apply to users who are waiting for the campaign.

@@ -140,6 +140,7 @@ impl NodeError {
                     | ShardError::Log { .. }
                     | ShardError::LogDamaged { .. }
                     | ShardError::SnapshotDamaged { .. }
+                    | ShardError::ResponsesDamaged { .. }
                     | ShardError::SnapshotMissing { .. }
             ),
             NodeError::Join(error) => matches!(error, JoinError::Refused(MetaRefusal::Removed)),

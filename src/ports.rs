@@ -29,6 +29,8 @@ use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
+use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::{Applied, Command};
 use peers::NodeId;
 
@@ -109,6 +111,15 @@ pub trait Read: Send + Sync {
     async fn merged_into(&self, user: &UserId) -> Result<Option<UserId>, ReadError>;
     /// Searches a shard's user IDs by substring. See [`crate::ledger::storage::snapshot::View::users_with`].
     async fn users_with(&self, shard: ShardId, part: &str, limit: usize) -> Result<Vec<UserId>, ReadError>;
+    /// Queries a shard's response store. The default is for implementations without one.
+    async fn responses(&self, _shard: ShardId, _query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
+        Ok(ResponseReply::NoStore)
+    }
+    /// Returns a page of what the ledger holds about a user, starting after the outcome `after`. The first page starts
+    /// after 0. Returns `None` if the shard's owner is too old to export users.
+    async fn export(&self, _user: &UserId, _after: u64) -> Result<Option<ExportPage>, ReadError> {
+        Ok(None)
+    }
     /// Returns a receiver that changes whenever any shard has new outcomes.
     fn outcomes_changed(&self) -> watch::Receiver<u64>;
     /// Returns the status of the shards on this node.

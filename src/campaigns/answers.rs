@@ -1,31 +1,28 @@
 //! Lists each user's latest answer to a campaign.
 //!
-//! Each shard's outcomes are read twice: first to find the latest answers, then to return them. This keeps only a small
-//! index of one shard in memory.
+//! Answers come from the response store. The outcome feed supplies what the store does not hold: users who finished a
+//! banner or tour without data, and all users of a shard that still runs older rules.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::sync::Arc;
 
-use xxhash_rust::xxh3::xxh3_128;
-
+use super::feed_answers::{FeedAnswers, user_hash};
 use crate::ledger::campaign::Campaign;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::{ShardId, UserId, WindowId};
+use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::outcomes::outcome::{CursorExpired, Outcome, OutcomeKind, Reason};
+use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::responses::{Response, ResponseKey};
 use crate::ports::{Read, ReadError};
-
-/// Outcomes per read. Equals the segment size.
-const CHUNK: usize = 1_024;
-/// A page ends once it has at least this many answers.
-const PAGE: usize = 1_000;
 
 /// A user's latest answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub user: UserId,
     pub step: u32,
-    /// The kind of the outcome that holds the answer.
+    /// The kind of the delivery's latest outcome.
     pub what: OutcomeKind,
     pub data: Option<Payload>,
     pub at: LedgerTime,
@@ -35,25 +32,30 @@ pub struct Answer {
 pub struct Answers {
     read: Arc<dyn Read>,
     campaign: Arc<Campaign>,
+    /// Whether the store also holds the users who sent no data.
+    is_store_complete: bool,
     shard: u16,
-    /// The sequence number to resume after in the current shard, and that shard's latest answers.
-    place: Option<(u64, LatestAnswers)>,
+    source: Source,
 }
 
-/// Latest answers, keyed by a hash of the user ID.
-type LatestAnswers = HashMap<u128, LatestAnswer>;
+/// The position in the current shard.
+enum Source {
+    Store(StoreScan),
+    Feed(FeedAnswers),
+}
 
-/// Identifies the outcome that holds a user's latest answer.
-struct LatestAnswer {
-    sequence: u64,
-    /// Changes when the user is asked again.
-    window: Option<WindowId>,
-    has_data: bool,
+#[derive(Default)]
+struct StoreScan {
+    after: Option<ResponseKey>,
+    /// The best record so far of the last user, whose records may continue on the next page.
+    pending: Option<Response>,
+    /// Hashes of the users found, if the feed must be read too.
+    listed: HashSet<u128>,
 }
 
 impl Answers {
     pub(super) fn new(read: Arc<dyn Read>, campaign: Arc<Campaign>) -> Answers {
-        Answers { read, campaign, shard: 0, place: None }
+        Answers { read, is_store_complete: campaign.asks_for_responses(), campaign, shard: 0, source: Source::Store(StoreScan::default()) }
     }
 
     /// Returns the next page, or `None` at the end.
@@ -62,21 +64,7 @@ impl Answers {
     /// [`ReadError`]. The call can be retried.
     pub async fn next(&mut self) -> Result<Option<Vec<Answer>>, ReadError> {
         while self.shard < self.read.shard_count() {
-            let (mut after, last) = match self.place.take() {
-                Some(place) => place,
-                None => self.find_last().await?,
-            };
-            let mut answers = Vec::new();
-            while !last.is_empty() && answers.len() < PAGE {
-                let Some(outcomes) = self.chunk(&mut after).await? else { break };
-                let told = outcomes
-                    .into_iter()
-                    .filter(|(sequence, outcome)| last.get(&key(outcome)).is_some_and(|last| last.sequence == *sequence));
-                answers.extend(told.map(|(_, outcome)| answer(outcome)));
-            }
-            let is_over = answers.len() < PAGE;
-            self.place = (!is_over).then_some((after, last));
-            self.shard += u16::from(is_over);
+            let answers = self.read_some().await?;
             if !answers.is_empty() {
                 return Ok(Some(answers));
             }
@@ -84,56 +72,68 @@ impl Answers {
         Ok(None)
     }
 
-    /// Scans the current shard. Returns its start position and each user's latest answer.
-    async fn find_last(&self) -> Result<(u64, LatestAnswers), ReadError> {
-        let start = self.read.outcomes_before_oldest(ShardId(self.shard)).await?;
-        let (mut after, mut last) = (start, LatestAnswers::new());
-        while let Some(outcomes) = self.chunk(&mut after).await? {
-            for (sequence, outcome) in outcomes.iter().filter(|(_, outcome)| self.is_of_it(outcome)) {
-                let has_answered =
-                    matches!(outcome.what, OutcomeKind::Step | OutcomeKind::Completed | OutcomeKind::Dismissed) || outcome.data.is_some();
-                let is_end = matches!(outcome.what, OutcomeKind::Expired | OutcomeKind::Withdrawn | OutcomeKind::Dropped);
-                let word = LatestAnswer { sequence: *sequence, window: outcome.window, has_data: outcome.data.is_some() };
-                match last.get_mut(&key(outcome)) {
-                    Some(known) if known.window == word.window && (has_answered || is_end) => *known = word,
-                    // An answer without data does not replace data from an earlier window.
-                    Some(known) if known.window != word.window && has_answered && (word.has_data || !known.has_data) => *known = word,
-                    None if has_answered => drop(last.insert(key(outcome), word)),
-                    _ => {}
+    async fn read_some(&mut self) -> Result<Vec<Answer>, ReadError> {
+        let scan = match &mut self.source {
+            Source::Store(scan) => scan,
+            Source::Feed(feed) => {
+                let answers = feed.next().await?;
+                if answers.is_none() {
+                    self.next_shard();
                 }
+                return Ok(answers.unwrap_or_default());
             }
+        };
+        let shard = ShardId(self.shard);
+        let query = ResponseQuery::Campaign { campaign: self.campaign.number, range: TimeRange::default(), after: scan.after.clone() };
+        let (answers, needs_feed) = match self.read.responses(shard, &query).await? {
+            ResponseReply::Page { responses, next } => (scan.take(responses, next), !self.is_store_complete),
+            ResponseReply::NoStore if scan.after.is_none() => (Vec::new(), true),
+            _ => return Err(ReadError),
+        };
+        if needs_feed {
+            scan.listed.extend(answers.iter().map(|answer| user_hash(&answer.user)));
         }
-        Ok((start, last))
+        if scan.after.is_none() && needs_feed {
+            let listed = std::mem::take(&mut scan.listed);
+            self.source = Source::Feed(FeedAnswers::new(Arc::clone(&self.read), Arc::clone(&self.campaign), shard, listed));
+        } else if scan.after.is_none() {
+            self.next_shard();
+        }
+        Ok(answers)
     }
 
-    fn is_of_it(&self, outcome: &Outcome) -> bool {
-        // An earlier campaign or a direct publish may have used the same ID.
-        let is_of_it = outcome.id == *self.campaign.id() && !outcome.is_anonymous && outcome.at >= self.campaign.created_at;
-        // When a merge discards one of two copies, only the answer to the surviving copy counts.
-        is_of_it && outcome.reason != Some(Reason::Merged)
-    }
-
-    /// Reads the outcomes after `after` and advances it. Returns `None` at the end.
-    async fn chunk(&self, after: &mut u64) -> Result<Option<Vec<(u64, Outcome)>>, ReadError> {
-        loop {
-            match self.read.outcomes(ShardId(self.shard), *after, CHUNK - (*after % CHUNK as u64) as usize).await? {
-                Ok(outcomes) => {
-                    let Some((last, _)) = outcomes.last() else { return Ok(None) };
-                    *after = *last;
-                    return Ok(Some(outcomes));
-                }
-                // The oldest outcomes were just dropped, so skip them.
-                Err(CursorExpired { oldest }) => *after = oldest,
-            }
-        }
+    fn next_shard(&mut self) {
+        (self.shard, self.source) = (self.shard + 1, Source::Store(StoreScan::default()));
     }
 }
 
-fn key(outcome: &Outcome) -> u128 {
-    xxh3_128(outcome.user.as_bytes())
+impl StoreScan {
+    /// Takes a page of records, and returns the answers of the users whose records are complete.
+    fn take(&mut self, responses: Vec<Response>, next: Option<ResponseKey>) -> Vec<Answer> {
+        // A record without data does not replace data from an earlier round.
+        let rank = |Response { record, .. }: &Response| (record.data.is_some(), !record.is_superseded, record.at);
+        let mut complete = Vec::new();
+        for response in responses {
+            match self.pending.as_ref().filter(|pending| pending.key.user == response.key.user) {
+                Some(pending) if rank(pending) > rank(&response) => {}
+                Some(_) => self.pending = Some(response),
+                None => complete.extend(self.pending.replace(response)),
+            }
+        }
+        complete.extend(self.pending.take_if(|_| next.is_none()));
+        self.after = next;
+        complete.into_iter().map(answer).collect()
+    }
 }
 
-fn answer(outcome: Outcome) -> Answer {
-    let Outcome { user, step, what, data, at, .. } = outcome;
-    Answer { user, step, what, data, at }
+fn answer(Response { key, record }: Response) -> Answer {
+    let what = match record.state {
+        State::Completed => OutcomeKind::Completed,
+        State::Dismissed => OutcomeKind::Dismissed,
+        State::Expired => OutcomeKind::Expired,
+        State::Withdrawn => OutcomeKind::Withdrawn,
+        State::Dropped => OutcomeKind::Dropped,
+        State::Queued | State::Offered | State::Shown | State::InProgress => OutcomeKind::Step,
+    };
+    Answer { user: key.user, step: record.step, what, data: record.data, at: record.changed_at }
 }

@@ -1,22 +1,35 @@
 //! Manages campaigns from any node.
 //!
 //! Shard 0 validates and commits each change. [`Campaigns::change`] then copies the result to the other shards before
-//! it returns. The owner of shard 0 runs [`Campaigns::tend`], which finishes interrupted changes and ends campaigns
-//! that have reached `stop_after`. [`Answers`] lists users' answers.
+//! it returns. The owner of shard 0 runs [`Campaigns::tend`], which finishes interrupted changes, ends campaigns that
+//! have reached `stop_after` and enforces the limit on stored responses.
+//!
+//! Results are read from every shard: [`Responses`] lists all responses, [`Answers`] lists each user's latest, and
+//! [`Campaigns::summary`] counts them.
 
 mod answers;
+mod feed_answers;
+mod responses;
+mod storage;
+mod summary;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{join_all, try_join_all};
+use metrics::gauge;
 use tracing::{info, warn};
 
 pub use answers::{Answer, Answers};
+pub use responses::Responses;
+pub use storage::Storage;
+pub use summary::{GROUPS_MAX, Summary, SummaryRequest, VALUES_MAX};
 
+use self::storage::Level;
+use self::summary::TallyCache;
 use crate::clock;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX};
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -26,6 +39,7 @@ use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
 use crate::ports::{Read, ReadError};
+use crate::telemetry::names;
 
 /// The authoritative shard for campaigns.
 const HOME: ShardId = ShardId(0);
@@ -40,17 +54,23 @@ pub enum CampaignError {
     #[error("campaign not found")]
     NotFound,
     #[error(
-        "the campaign has ended; hint: PUT it with a different `ends_at` or `stop_after` to resume it, or DELETE and then PUT it to create a new one"
+        "the campaign has ended; hint: if it reached `ends_at` or `stop_after`, PUT it with a different value to resume it; otherwise create a campaign with another ID"
     )]
     Ended,
     /// The field cannot change because users may be viewing the engagement.
-    #[error("`{}` cannot change in an existing campaign; hint: export its answers, DELETE it, and PUT it again", field_of(*.0))]
+    #[error("`{}` cannot change in an existing campaign; hint: use another ID, or export its responses, DELETE it, and PUT it again", field_of(*.0))]
     Fixed(Fixed),
     #[error("the limit of {} active campaigns is reached; hint: delete an unused one", crate::ledger::campaign::registry::RUNNING_MAX)]
     Full,
     /// A new campaign would end before it starts.
     #[error("`ends_at` is in the past")]
     Late,
+    #[error("the limit of {KNOWN_MAX} stored campaigns is reached; hint: export the responses of an ended campaign and delete it")]
+    TooManyStored,
+    #[error("`by` has more than {VALUES_MAX} distinct values; hint: choose another attribute, or export the responses")]
+    TooManyValues,
+    #[error("`interval` gives more than {GROUPS_MAX} groups; hint: use a longer interval or a shorter range")]
+    TooManyGroups,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -79,20 +99,25 @@ pub struct CampaignsParts {
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
-    /// How long a withdrawn campaign remains visible.
+    /// How long a deleted campaign remains readable.
     pub keep: Millis,
+    /// The limit for the responses of all shards.
+    pub responses_max_bytes: u64,
 }
 
 /// Manages the cluster's campaigns.
 pub struct Campaigns {
     parts: CampaignsParts,
+    tallies: TallyCache,
 }
 
 impl Campaigns {
     /// Creates the service. [`Campaigns::tend`] must run for background work.
     #[must_use]
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
-        Arc::new(Campaigns { parts })
+        gauge!(names::RESPONSES_MAX_BYTES).set(parts.responses_max_bytes as f64);
+        gauge!(names::RESPONSES_BYTES).set(0.0);
+        Arc::new(Campaigns { parts, tallies: TallyCache::default() })
     }
 
     /// Changes a campaign on all shards. Idempotent: a retry finishes an interrupted change.
@@ -100,7 +125,12 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`]. After [`CampaignError::Call`], the change may still complete in the background.
     pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
-        let applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change }).await?;
+        let command = Command::ChangeCampaign { id: id.clone(), change };
+        let mut applied = self.parts.users.call_shard(HOME, command.clone()).await?;
+        if applied.reply == Reply::Campaign(CampaignReply::TooManyStored) {
+            self.evict_unanswered().await?;
+            applied = self.parts.users.call_shard(HOME, command).await?;
+        }
         let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
         let (was, campaign) = match reply {
             CampaignReply::Made(campaign) => (PutOutcome::Made, campaign),
@@ -110,6 +140,8 @@ impl Campaigns {
             CampaignReply::Fixed(fixed) => return Err(CampaignError::Fixed(fixed)),
             CampaignReply::Full => return Err(CampaignError::Full),
             CampaignReply::Late => return Err(CampaignError::Late),
+            // A concurrent request took the free slot.
+            CampaignReply::TooManyStored => return Err(CallError::Overloaded.into()),
         };
         self.bring(&campaign).await.map_err(half_done)?;
         Ok((was, CampaignView { totals: self.totals(&campaign).await?, campaign }))
@@ -120,14 +152,18 @@ impl Campaigns {
         try_join_all(others).await.map(drop)
     }
 
+    fn shards(&self) -> impl Iterator<Item = ShardId> + use<> {
+        (0..self.parts.read.shard_count()).map(ShardId)
+    }
+
     fn others(&self) -> impl Iterator<Item = ShardId> + use<> {
-        (1..self.parts.read.shard_count()).map(ShardId)
+        self.shards().filter(|shard| *shard != HOME)
     }
 
     /// Sums a campaign's totals across all shards.
     async fn totals(&self, campaign: &Campaign) -> Result<Totals, ReadError> {
         let which = CampaignFilter::Brief(campaign.id().clone());
-        let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &which));
+        let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &which));
         let views = try_join_all(shards).await?.into_iter().flatten().filter(|view| view.campaign.number == campaign.number);
         Ok(views.fold(Totals::default(), |totals, view| totals.plus(&view.totals)))
     }
@@ -147,7 +183,7 @@ impl Campaigns {
     /// # Errors
     /// [`ReadError`].
     pub async fn all(&self) -> Result<Vec<CampaignView>, ReadError> {
-        let shards = (0..self.parts.read.shard_count()).map(|shard| self.parts.read.campaigns(ShardId(shard), &CampaignFilter::All));
+        let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &CampaignFilter::All));
         Ok(together(try_join_all(shards).await?))
     }
 
@@ -162,7 +198,7 @@ impl Campaigns {
         }
     }
 
-    /// Returns users' answers, read from the outcome logs.
+    /// Returns each user's latest answer. `campaign` must include its payload.
     #[must_use]
     pub fn answers(&self, campaign: Arc<Campaign>) -> Answers {
         Answers::new(Arc::clone(&self.parts.read), campaign)
@@ -170,23 +206,29 @@ impl Campaigns {
 
     /// Runs background work while this node owns shard 0. Never returns.
     pub async fn tend(self: Arc<Self>) {
-        let mut agreed = None;
+        let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             let owners = &self.parts.owners;
             if owners.owner_of(HOME).is_some_and(|owner| owner.node == owners.me()) {
-                self.look(&mut agreed).await;
+                // Failures are retried at the next check.
+                let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { continue };
+                // An idle cluster without campaigns need not read all shards.
+                if was_used || !home.is_empty() {
+                    self.enforce_storage_limit(&mut level).await;
+                }
+                was_used = !home.is_empty() || agreed.as_ref().is_none_or(|(ranks, _): &(Ranks, _)| !ranks.is_empty());
+                self.look(&home, &mut agreed).await;
             } else {
-                agreed = None;
+                (agreed, level, was_used) = (None, Level::default(), true);
+                gauge!(names::RESPONSES_BYTES).set(0.0);
             }
         }
     }
 
     /// Reconciles the shards if needed. `agreed` holds the last state that all shards shared, and when it was seen.
-    async fn look(&self, agreed: &mut Option<(Ranks, Instant)>) {
-        // Failures are retried at the next check.
-        let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
-        let (ranks, now) = (ranks(&home), clock::monotonic());
+    async fn look(&self, home: &[CampaignView], agreed: &mut Option<(Ranks, Instant)>) {
+        let (ranks, now) = (ranks(home), clock::monotonic());
         let is_agreed = agreed.as_ref().is_some_and(|(known, at)| *known == ranks && now.saturating_duration_since(*at) < COMPARE_EVERY);
         let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.wanted.stop_after.is_empty());
         if is_agreed && !has_goal {
@@ -248,7 +290,7 @@ impl Campaigns {
     }
 
     async fn forget_old(&self, home: &[CampaignView]) {
-        let at = LedgerTime(clock::cluster_ms());
+        let at = now();
         for CampaignView { campaign, .. } in home {
             if let Some(CampaignEnd::TakenBack(ended_at)) = campaign.ended
                 && ended_at.plus(self.parts.keep) <= at
@@ -259,6 +301,10 @@ impl Campaigns {
             }
         }
     }
+}
+
+fn now() -> LedgerTime {
+    LedgerTime(clock::cluster_ms())
 }
 
 /// Maps an error after shard 0 has committed to `Unknown`. The other shards get the change later, so the error must not

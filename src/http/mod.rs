@@ -10,6 +10,7 @@
 pub mod middleware;
 pub mod request;
 pub mod api;
+mod export;
 pub mod admin;
 pub mod clients;
 pub mod spec;

@@ -9,7 +9,10 @@ use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
 use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas};
-use super::api::{bulk, campaign_answers, campaigns, merge, outcomes, publish, readers, user_search, users, webhooks};
+use super::api::{
+    bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, merge, outcomes, publish, readers, user_export, user_search,
+    users, webhooks,
+};
 use super::middleware::auth::Grant;
 use super::middleware::limits::Permit;
 use super::middleware::revocation::serve_until_revoked;
@@ -87,6 +90,12 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/users", method: Method::GET, access: READERS, handler: || web::get().to(user_search::find) },
     ApiRoute { path: "/v1/users/{user}", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(users::user) },
     ApiRoute { path: "/v1/users/{user}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(users::forget) },
+    ApiRoute {
+        path: "/v1/users/{user}/export",
+        method: Method::GET,
+        access: ADMINS,
+        handler: || web::get().to(user_export::get).wrap(Compress::default()),
+    },
     ApiRoute { path: "/v1/engagements", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(bulk::publish_many) },
     ApiRoute { path: "/v1/users/{user}/sign-out", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(users::sign_out) },
     ApiRoute { path: "/v1/users/{user}/merge", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(merge::merge) },
@@ -101,6 +110,18 @@ pub static ROUTES: &[ApiRoute] = &[
         method: Method::GET,
         access: READERS,
         handler: || web::get().to(campaign_answers::answers).wrap(Compress::default()),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/responses",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(campaign_responses::list).wrap(Compress::default()),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/summary",
+        method: Method::GET,
+        access: READERS,
+        handler: || web::get().to(campaign_summary::summary).wrap(Compress::default()),
     },
     ApiRoute {
         path: "/v1/outcomes",

@@ -58,7 +58,7 @@ impl Ledger {
 
     /// Checks each campaign's `waiting` and `open` totals. Assumes that both IDs of every merge are on this shard.
     fn check_totals(&self) -> Result<(), Broken> {
-        for view in self.campaigns.views(&CampaignFilter::All).iter().filter(|view| !view.campaign.is_taken_back()) {
+        for view in self.campaigns.views(&CampaignFilter::All).iter().filter(|view| !view.campaign.is_withdrawn()) {
             let number = view.campaign.number;
             let profiles = || self.users.iter_hot().filter_map(|(_, user)| user.profile.as_ref());
             let moving = || self.users.iter_hot().flat_map(|(id, user)| self.still_moving(id, user));
@@ -213,6 +213,7 @@ impl Ledger {
             recent: &mut recent,
             campaigns: &mut campaigns,
             effects: &mut effects,
+            responses: &mut Vec::new(),
             bytes_left: 0,
         };
         let places = user.places();

@@ -14,13 +14,15 @@ use super::model::command::{Command, Key};
 use super::model::effect::Effect;
 use super::model::engagement::Engagement;
 use super::model::ids::{EngagementId, UserId, WindowId};
-use super::model::limits::Settings;
+use super::model::limits::{HashKey, Settings};
 use super::model::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
 use super::model::time::{LedgerTime, Millis};
 use super::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
 use super::outcomes::log::{OutcomeLog, Spillable};
 use super::outcomes::outcome::{NoticeOutcome, OutcomeKind};
 use super::outcomes::readers::Reader;
+use super::privacy::sign_outs::ErasedSignOuts;
+use super::responses::{ResponseChange, StorageEffects};
 use super::storage::content::RecentContents;
 use super::storage::notes::Notes;
 use super::storage::snapshot::View;
@@ -45,6 +47,11 @@ pub struct Ledger {
     pub(super) outcomes: OutcomeLog,
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
+    pub(super) erased_sign_outs: ErasedSignOuts,
+    /// The number of changes emitted for the response store.
+    pub(super) response_sequence: u64,
+    /// The storage effects of the last command.
+    pub(super) storage_effects: StorageEffects,
     /// Derived cache that deduplicates engagement contents.
     pub(super) recent: RecentContents,
     /// Derived index of each user's next due time.
@@ -98,11 +105,22 @@ impl Ledger {
             self.load(user);
         }
         let mut effects = Vec::new();
-        let reply = match self.redirect(command) {
+        self.storage_effects = StorageEffects::default();
+        let reply = self.reject_erased_token(&command).unwrap_or_else(|| match self.redirect(command) {
             Ok(command) => self.execute(command, &mut effects),
             Err(redirected) => Reply::Merged(redirected),
-        };
+        });
+        for campaign in self.campaigns.take_removed() {
+            self.remove_responses(ResponseChange::DropCampaign(campaign));
+        }
+        self.response_sequence += self.storage_effects.responses.len() as u64;
+        self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
         Applied { at: self.now, reply, effects }
+    }
+
+    /// Returns the storage effects of the last command. The next command discards any that were not taken.
+    pub fn take_storage_effects(&mut self) -> StorageEffects {
+        std::mem::take(&mut self.storage_effects)
     }
 
     /// Returns `Err` with a readdressed command if the user was merged into another ID, otherwise the command itself.
@@ -147,6 +165,10 @@ impl Ledger {
             }
             Command::DropCampaign { id, number } => {
                 self.campaigns.drop(&id, number);
+                Reply::Done
+            }
+            Command::ResponseStore { is_full } => {
+                self.campaigns.set_store_full(is_full);
                 Reply::Done
             }
             Command::Notice { user, id, device, outcome } => {
@@ -201,23 +223,25 @@ impl Ledger {
     /// Applies one merge step. Only `Begin` and `Give` may create the user.
     fn merge(&mut self, id: &UserId, (other, step): (&UserId, &MergeStep), effects: &mut Vec<Effect>) -> MergeReply {
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
-            let has_room = self.counts.ledger_bytes + USER_BYTES <= self.settings.ledger_bytes_max;
-            if !has_room && self.users.hot(id).is_none() {
+            if !self.has_room_for_user() && self.users.hot(id).is_none() {
                 return MergeReply::Full;
             }
             self.users.get_or_insert(id);
         }
         let reply = self.with_user(id, effects, |user, context| user.merge(context, other, step));
         if matches!(step, MergeStep::Forget { .. }) {
-            self.outcomes.make_anonymous(id);
+            self.finish_erasure(id);
         }
         reply.unwrap_or(MergeReply::Unknown)
     }
 
+    fn has_room_for_user(&self) -> bool {
+        self.counts.ledger_bytes + self.erased_sign_outs.bytes() + USER_BYTES <= self.settings.ledger_bytes_max
+    }
+
     /// Applies a command that creates the user if necessary.
     fn apply_to_anyone(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
-        let has_room = self.counts.ledger_bytes + USER_BYTES <= self.settings.ledger_bytes_max;
-        let is_full = !has_room && self.users.hot(id).is_none();
+        let is_full = !self.has_room_for_user() && self.users.hot(id).is_none();
         match command {
             Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(Bound::Ledger)),
             Command::Publish { engagement, .. } => {
@@ -310,6 +334,7 @@ impl Ledger {
             recent: &mut self.recent,
             campaigns: &mut self.campaigns,
             effects,
+            responses: &mut self.storage_effects.responses,
             bytes_left: self.settings.ledger_bytes_max.saturating_sub(self.counts.ledger_bytes),
         };
         // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
@@ -319,7 +344,7 @@ impl Ledger {
         let result = change(user, &mut context);
         user.fill(&mut context);
         user.time_unseen(&context);
-        user.tidy();
+        user.tidy(self.settings.version);
         user.note_look(&context);
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
@@ -355,7 +380,7 @@ impl Ledger {
     }
 
     /// Calls `change` with a context but without loading the user, for commands that only append outcomes.
-    fn with_context(&mut self, user: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut Context<'_>)) {
+    pub(super) fn with_context(&mut self, user: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut Context<'_>)) {
         change(&mut Context {
             at: self.now,
             user,
@@ -365,6 +390,7 @@ impl Ledger {
             recent: &mut self.recent,
             campaigns: &mut self.campaigns,
             effects,
+            responses: &mut self.storage_effects.responses,
             bytes_left: 0,
         });
     }
@@ -375,6 +401,7 @@ impl Ledger {
             self.with_user(id, effects, |_, _| ());
         }
         self.campaigns.pass_time(self.now);
+        self.erased_sign_outs.pass_time(self.now);
         self.sweep(effects);
         self.outcomes.pass_time(&self.settings, (self.now, self.campaigns.exist_since()));
         due.iter().for_each(|id| self.users.mark_packable(id));
@@ -455,9 +482,7 @@ impl Ledger {
             return Reply::NotYet;
         }
         self.with_user(id, effects, |user, context| user.forget(context));
-        if self.settings.version.erase_anonymizes_outcomes() {
-            self.outcomes.make_anonymous(id);
-        }
+        self.finish_erasure(id);
         Reply::Done
     }
 
@@ -496,7 +521,12 @@ impl Ledger {
         } else {
             settings
         };
-        self.settings = Settings { version: known.version.max(own.version), ..known };
+        let (version_before, version) = (own.version, known.version.max(own.version));
+        let is_new_key = own.hash_key == HashKey::default() && known.version.hashes_erased_sign_outs();
+        self.settings = Settings { version, hash_key: if is_new_key { known.hash_key } else { own.hash_key }, ..known };
+        if version.stores_responses() && !version_before.stores_responses() {
+            self.import_responses();
+        }
     }
 
     fn renew_leases(&mut self, effects: &mut Vec<Effect>) -> Reply {
@@ -537,7 +567,10 @@ impl Ledger {
     pub fn next_due(&self) -> Option<LedgerTime> {
         let packing = self.users.needs_packing().then_some(self.now);
         let outcomes = self.outcomes.next_due(&self.settings, (self.now, self.campaigns.exist_since()));
-        self.expiry.next().into_iter().chain(self.campaigns.next_due(self.now)).chain(packing).chain(outcomes).min()
+        [self.expiry.next(), self.campaigns.next_due(self.now), packing, outcomes, self.erased_sign_outs.next_due()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Returns the next due time of one user.
@@ -598,7 +631,7 @@ impl Ledger {
     }
 
     /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.
-    fn seen(&self, id: &UserId) -> Option<Cow<'_, User>> {
+    pub(super) fn seen(&self, id: &UserId) -> Option<Cow<'_, User>> {
         let user = self.known(id)?;
         if !user.has_outdated_copies(&self.campaigns, self.settings.window_length) {
             return Some(user);

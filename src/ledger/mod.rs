@@ -18,6 +18,7 @@
 //! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
 //! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
 //! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
+//! | Which answers are stored? | `User::record` | `responses/record.rs` |
 //!
 //! # Layout
 //!
@@ -26,6 +27,8 @@
 //! - [`campaign`]: engagements that go to many users.
 //! - [`merge`]: merging two user IDs.
 //! - [`outcomes`]: the log behind the outcome feed.
+//! - [`responses`]: what users answered to campaigns.
+//! - [`privacy`]: erasing and exporting a user.
 //! - [`storage`]: compact in-memory formats and snapshots.
 //! - [`invariants`]: checks of the properties that hold after every command.
 //!
@@ -53,6 +56,8 @@
 pub mod model;
 pub mod user;
 pub mod outcomes;
+pub mod responses;
+pub mod privacy;
 pub mod storage;
 pub mod campaign;
 pub mod merge;

@@ -154,6 +154,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
         election_max_ms: cluster.election_timeout_max.ms(),
         snapshot_log_bytes,
         snapshot_interval_ms: cluster.snapshot_interval.ms(),
+        erase_within_ms: config.privacy.erase_within.ms(),
         read_timeout_ms: http.request_timeout.ms(),
         stop_timeout_ms: SHARDS_STOP_TIMEOUT_MS,
         ..base
@@ -237,6 +238,7 @@ pub(super) fn campaigns(config: &Config, clustered: &Clustered) -> Arc<Campaigns
         read: clustered.router.clone(),
         owners: clustered.directory.clone(),
         keep: Millis(config.outcomes.keep.ms()),
+        responses_max_bytes: config.responses_max_bytes(),
     })
 }
 

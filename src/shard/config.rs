@@ -63,6 +63,8 @@ pub struct Tuning {
     pub change_timeout_ms: u64,
     /// Time for a receiver to install a snapshot before it is sent again.
     pub install_timeout_ms: u64,
+    /// Time within which the data of an erased user must leave the files.
+    pub erase_within_ms: u64,
 }
 
 impl ShardsConfig {
@@ -127,6 +129,7 @@ impl Default for Tuning {
             read_timeout_ms: 5_000,
             change_timeout_ms: 10_000,
             install_timeout_ms: 120_000,
+            erase_within_ms: 24 * 3_600_000,
         }
     }
 }

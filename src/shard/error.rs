@@ -64,6 +64,9 @@ pub enum ShardError {
     /// A snapshot failed verification.
     #[error("the snapshot {path} of {name} is damaged: {reason}; hint: {hint}", name = named(*shard), hint = DAMAGED_HINT)]
     SnapshotDamaged { path: PathBuf, shard: ShardId, reason: String },
+    /// The response store is unreadable, or older than the snapshot.
+    #[error("the response store {path} of {name} is damaged: {reason}; hint: {hint}", name = named(*shard), hint = DAMAGED_HINT)]
+    ResponsesDamaged { path: PathBuf, shard: ShardId, reason: String },
     /// The log begins after the snapshot ends.
     #[error("the log of {name} starts after entry {purged}, but the snapshot {path} does not cover the earlier entries; hint: {hint}", name = named(*shard), hint = DAMAGED_HINT)]
     SnapshotMissing { path: PathBuf, shard: ShardId, purged: u64 },

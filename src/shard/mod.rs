@@ -9,8 +9,11 @@
 //! 1. [`Shards`] finds the user's shard and adds the command to its `group::queue`.
 //! 2. `group::proposer` batches queued commands into a log entry.
 //! 3. openraft replicates the entry through [`replication`], and `log::committer` syncs it to disk.
-//! 4. `state::machine` applies the committed entry to the ledger.
+//! 4. `state::machine` applies the committed entry to the ledger, and the ledger's response changes to the store in
+//!    `responses`.
 //! 5. The proposer returns the results in order.
+//!
+//! `erasure` rewrites the files that still contain erased users.
 //!
 //! Invariants:
 //!
@@ -24,6 +27,8 @@ pub mod snapshot;
 pub mod replication;
 pub mod group;
 pub mod state;
+mod responses;
+mod erasure;
 pub mod backup;
 pub mod data_dir;
 pub mod config;

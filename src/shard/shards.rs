@@ -14,6 +14,7 @@ use tracing::{error, info};
 use super::config::ShardsConfig;
 use super::data_dir::home::Home;
 use super::data_dir::identity::Identity;
+use super::erasure::{self, Erasures};
 use super::error::ShardError;
 use super::group::groups::{Groups, Slot};
 use super::group::meta_group::MetaGroup;
@@ -21,6 +22,7 @@ use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
 use super::replication::service::RaftService;
+use super::responses::upkeep;
 use super::state::replicated::Replicated;
 use super::state::spill;
 use crate::blocking;
@@ -50,6 +52,8 @@ pub struct Shards {
     pub(super) read_timeout: Duration,
     /// Allows one search at a time, because a search scans all users of a shard and is CPU-heavy.
     pub(super) searches: Semaphore,
+    /// Limits concurrent scans of the response stores to half of the cores, but allows at least two.
+    pub(super) scans: Semaphore,
     service: Arc<RaftService>,
     identity: Identity,
     pub(super) runtime: Handle,
@@ -178,6 +182,12 @@ impl Propose for Shards {
     }
 }
 
+fn scans_max() -> usize {
+    // The simulation must not depend on the machine.
+    let cores = if clock::is_simulated() { 1 } else { std::thread::available_parallelism().map_or(1, usize::from) };
+    (cores / 2).max(2)
+}
+
 fn stop_timeout(config: &ShardsConfig) -> Duration {
     Duration::from_millis(config.tuning.stop_timeout_ms)
 }
@@ -223,6 +233,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
         ownership_changed: Arc::new(ownership_sender),
         snapshot_turns: Arc::new(Semaphore::new(1)),
         refused: Arc::default(),
+        erasures: Arc::new(Erasures::open(config.data_dir.as_deref())),
         config,
     });
     let groups = start_groups(meta, &common).await?;
@@ -265,6 +276,7 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         ownership_changed,
         read_timeout,
         searches: Semaphore::new(1),
+        scans: Semaphore::new(scans_max()),
         service,
         identity,
         runtime,
@@ -274,6 +286,9 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
     if let Some(folder) = shards.home.spill_folder() {
         tokio::spawn(spill::spill_all(Arc::downgrade(&shards.groups), folder));
     }
+    tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
+    let options = (Duration::from_millis(shards.common.config.tuning.erase_within_ms), shards.home.spill_folder());
+    tokio::spawn(erasure::scrub_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), options));
     if shards.common.is_founding {
         tokio::spawn(record_bootstrap(Arc::downgrade(&shards)));
     }

@@ -148,6 +148,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::Upgrade { .. }
         | Command::Reader { .. }
         | Command::DropCampaign { .. }
+        | Command::ResponseStore { .. }
         | Command::List { .. }
         | Command::SignOut { .. }
         | Command::Reset { .. } => 32,

@@ -23,6 +23,7 @@ const GOOD = {
   "GET /v1/users": { query: "?contains=an" },
   "GET /v1/users/{user}": {},
   "DELETE /v1/users/{user}": {},
+  "GET /v1/users/{user}/export": {},
   "POST /v1/engagements": { body: { items: [{ user: "ann", id: "x", payload: {} }] } },
   "POST /v1/users/{user}/engagements/{id}/reset": {},
   "POST /v1/users/{user}/sign-out": { body: {} },
@@ -34,6 +35,8 @@ const GOOD = {
   "DELETE /v1/campaigns/{id}": {},
   "POST /v1/campaigns/{id}/users": { body: { users: ["ann"] } },
   "GET /v1/campaigns/{id}/answers": {},
+  "GET /v1/campaigns/{id}/responses": {},
+  "GET /v1/campaigns/{id}/summary": {},
   "GET /v1/outcomes": {},
   "GET /v1/outcomes/readers": {},
   "POST /v1/outcomes/readers/{name}": { body: { cursor: "0-1.AQ" } },
@@ -142,6 +145,9 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/users/{user}", {}, 200);
   await ask("GET /v1/users/{user}", { user: "nobody" }, 404);
   await ask("GET /v1/users/{user}", { user: "%00" }, 400);
+  await ask("GET /v1/users/{user}/export", {}, 200);
+  await ask("GET /v1/users/{user}/export", { user: "nobody" }, 404);
+  await ask("GET /v1/users/{user}/export", { user: "%00" }, 400);
   await ask("GET /v1/outcomes", { query: "?limit=5" }, 200);
   await ask("GET /v1/outcomes", { query: "?limit=many" }, 400);
   await ask("GET /v1/cluster", {}, 200);
@@ -218,7 +224,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(name, { id: "nps", body: { users: [large] } }, 413);
   await ask(name, { id: "nps", body: { users: [] }, headers: csv }, 415);
   await ask("GET /v1/campaigns", {}, 200);
-  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/answers"]) {
+  for (const route of ["GET /v1/campaigns/{id}", "GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"]) {
     await ask(route, { id: "nps" }, 200);
     await ask(route, { id: "nobody" }, 404);
     await ask(route, { id: "%00" }, 400);
@@ -229,6 +235,7 @@ test("what is told of campaigns is as described", async () => {
   await ask(pause, { id: "nobody", body: { paused: true } }, 404);
   await ask(pause, { id: "nps", body: { paused: large } }, 413);
   await ask(pause, { id: "nps", body: { paused: true }, headers: csv }, 415);
+  await ask(pause, { id: "nps", body: { ended: true } }, 200);
   await ask("DELETE /v1/campaigns/{id}", { id: "nps" }, 200);
   await ask("DELETE /v1/campaigns/{id}", { id: "nobody" }, 404);
   await ask("DELETE /v1/campaigns/{id}", { id: "%00" }, 400);
@@ -299,7 +306,7 @@ test("what the node says of itself is as described", async () => {
 test("without a key, and with one of another role, every route refuses as described", async () => {
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
-    const isForReaders = route === "GET /v1/users" || route.includes("outcomes") || route.endsWith("/answers");
+    const isForReaders = route === "GET /v1/users" || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
     const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/campaigns", "GET /v1/campaigns/{id}"].includes(route);
     if (!isForBoth) await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }

@@ -21,7 +21,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("edge", &["owner", "ledger", "protocol", "ports", "clock", "telemetry", "traces", "rng"]),
     ("feed", &["ledger", "ports", "protocol"]),
     ("hooks", &["feed", "ledger", "ports", "protocol", "config", "clock", "rng", "backoff", "telemetry"]),
-    ("campaigns", &["ledger", "ports", "clock"]),
+    ("campaigns", &["ledger", "ports", "clock", "telemetry"]),
     ("merges", &["ledger", "ports"]),
     (
         "http",

@@ -43,7 +43,9 @@ fn the_ledger_reads_no_clock_and_does_no_io() {
     for source in files("src/ledger", ".rs") {
         let code = source.production_code();
         // Whatever serde writes has a method, numbers with a fraction too.
-        let is_allowed = |word: &str| source.path == "src/ledger/storage/extensible.rs" && word.starts_with('f');
+        // Scores are computed for reads only, never by a command.
+        let has_fractions = ["src/ledger/storage/extensible.rs", "src/ledger/responses/questions.rs"].contains(&source.path.as_str());
+        let is_allowed = |word: &str| has_fractions && word.starts_with('f');
         for word in NOT_IN_LEDGER.iter().filter(|word| !is_allowed(word)) {
             places(&source, &code, word, &mut found);
         }

@@ -25,6 +25,8 @@ use crate::ledger::model::version::Version;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
+use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::{Owner, Owners};
@@ -383,6 +385,23 @@ impl Read for Router {
         let question = || Question::UsersWith { shard, part: part.to_owned(), limit };
         let open = |found| if let Found::Users(users) = found { Some(users) } else { None };
         self.read((shard, &question), open, || self.parts.read.users_with(shard, part, limit)).await
+    }
+
+    async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
+        if self.is_owner_before(shard, Version::RESPONSE_STORE) {
+            return Ok(ResponseReply::NoStore);
+        }
+        let open = |found| if let Found::Responses(reply) = found { Some(reply) } else { None };
+        self.read((shard, &|| Question::Responses(shard, query.clone())), open, || self.parts.read.responses(shard, query)).await
+    }
+
+    async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
+        let shard = self.shard_of(user);
+        if self.is_owner_before(shard, Version::RESPONSE_STORE) {
+            return Ok(None);
+        }
+        let open = |found| if let Found::Export(page) = found { Some(page.map(|page| *page)) } else { None };
+        self.read((shard, &|| Question::Export { user: user.clone(), after }), open, || self.parts.read.export(user, after)).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

@@ -82,6 +82,8 @@ impl Local {
             }
             Question::Engagement { user, id } => self.read.engagement(&user, &id).await.map(Found::Engagement),
             Question::Past { user, id } => self.read.past(&user, &id).await.map(Found::Past),
+            Question::Responses(shard, query) => self.read.responses(shard, &query).await.map(Found::Responses),
+            Question::Export { user, after } => self.read.export(&user, after).await.map(|page| Found::Export(page.map(Box::new))),
             Question::Outcomes { shard, after, limit } => {
                 let outcomes = self.read.outcomes(shard, after, limit.min(OUTCOMES_MAX)).await;
                 outcomes.map(|outcomes| Found::Outcomes(outcomes.map_err(|expired| expired.oldest)))

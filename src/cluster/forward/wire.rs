@@ -14,6 +14,8 @@ use crate::ledger::model::reply::PublishReply;
 use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeView, UserView};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::past::PastView;
+use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::CallError;
 
@@ -63,6 +65,8 @@ pub(crate) enum Question {
     MergedInto(UserId),
     UsersWith { shard: ShardId, part: String, limit: usize },
     Past { user: UserId, id: EngagementId },
+    Responses(ShardId, ResponseQuery),
+    Export { user: UserId, after: u64 },
 }
 
 /// Outcomes, or the oldest valid cursor if the requested one has expired.
@@ -86,6 +90,8 @@ pub(crate) enum Found {
     MergedInto(Option<UserId>),
     Users(Vec<UserId>),
     Past(PastView),
+    Responses(ResponseReply),
+    Export(Option<Box<ExportPage>>),
 }
 
 /// Returns the part of a response that can be too long.

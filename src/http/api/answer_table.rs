@@ -1,23 +1,20 @@
-//! Encodes campaign answers as CSV, with one row per user and optionally one column per survey question.
+//! The CSV columns of a campaign's answers and responses.
 
 use bytes::Bytes;
-use serde_json::Value;
 
 use crate::campaigns::Answer;
 use crate::ledger::model::engagement::Payload;
+use crate::ledger::responses::{Response, ResponseRecord};
 use crate::protocol::kinds;
 use crate::protocol::server_message;
 
 use super::campaign_answers::state;
-use super::outcome_streams::{Begin, cell};
+use crate::http::export::table::{self, Cell};
 
-/// Columns that every table has.
-const USER_COLUMNS: [&str; 3] = ["user", "step", "state"];
-const DATA: &str = "data";
-const AT: &str = "at";
+const ATTRIBUTE_PREFIX: &str = "attributes.";
 
-/// Column layout of the table.
-pub(crate) enum Columns {
+/// The columns of `/answers`.
+pub(crate) enum AnswerColumns {
     /// The same fields as the JSON format, in the same order.
     Fields,
     /// One column per question, followed by all answers as JSON. The JSON column preserves answers to questions that an
@@ -25,59 +22,134 @@ pub(crate) enum Columns {
     Questions(Vec<String>),
 }
 
-impl Columns {
-    /// Returns the layout with one column per question, or [`Columns::Fields`] if the payload has no questions.
-    pub(crate) fn of(Payload(payload): &Payload) -> Columns {
-        let names = serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload));
-        if names.is_empty() { Columns::Fields } else { Columns::Questions(names) }
+impl AnswerColumns {
+    /// Returns the layout with one column per question, or [`AnswerColumns::Fields`] if the payload has no questions.
+    pub(crate) fn of(payload: &Payload) -> AnswerColumns {
+        let names = question_names(payload);
+        if names.is_empty() { AnswerColumns::Fields } else { AnswerColumns::Questions(names) }
     }
 
-    /// Returns the header row. A question whose name collides with a fixed column gets the prefix `data.`.
-    fn head(&self) -> Vec<String> {
-        let fixed = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
+    /// Encodes the header row.
+    pub(crate) fn header(&self) -> Bytes {
         match self {
-            Columns::Fields => [fixed(&USER_COLUMNS), fixed(&[DATA, AT])].concat(),
-            Columns::Questions(names) => {
-                let is_taken = |name: &String| USER_COLUMNS.contains(&name.as_str()) || [DATA, AT].contains(&name.as_str());
-                let names = names.iter().map(|name| if is_taken(name) { format!("{DATA}.{name}") } else { name.clone() });
-                [fixed(&USER_COLUMNS), fixed(&[AT]), names.collect(), fixed(&[DATA])].concat()
+            AnswerColumns::Fields => table::encode([["user", "step", "state", "data", "at"].map(Cell::text)]),
+            AnswerColumns::Questions(names) => header(&["user", "step", "state", "at"], names, &[], &["data"]),
+        }
+    }
+
+    /// Encodes one row per answer.
+    pub(crate) fn rows(&self, answers: &[Answer]) -> Bytes {
+        table::encode(answers.iter().map(|answer| self.row(answer)))
+    }
+
+    fn row(&self, Answer { user, step, what, data, at }: &Answer) -> Vec<Cell> {
+        let data = json_of(data.as_ref());
+        let mut row = vec![Cell::text(user.as_str()), Cell::number(*step), Cell::text(server_message::state(state(*what)))];
+        match self {
+            AnswerColumns::Fields => row.extend([Cell::json(data), Cell::number(at.0)]),
+            AnswerColumns::Questions(names) => {
+                row.push(Cell::number(at.0));
+                row.extend(Cell::fields(data, names));
+                row.push(Cell::json(data));
             }
         }
-    }
-
-    fn row(&self, Answer { user, step, what, data, at }: &Answer) -> Vec<String> {
-        let user_cells = vec![cell(user.as_str()), step.to_string(), server_message::state(state(*what)).to_owned()];
-        let all = data.as_ref().map(|Payload(data)| cell(&String::from_utf8_lossy(data))).unwrap_or_default();
-        let at = at.0.to_string();
-        match self {
-            Columns::Fields => [user_cells, vec![all, at]].concat(),
-            Columns::Questions(names) => {
-                let data: Option<Value> = data.as_ref().and_then(|Payload(data)| serde_json::from_slice(data).ok());
-                let own = names.iter().map(|name| data.as_ref().and_then(|data| data.get(name)).map(words).unwrap_or_default());
-                [user_cells, vec![at], own.collect(), vec![all]].concat()
-            }
-        }
-    }
-
-    /// Encodes one row per answer, preceded by the header row if this is the first chunk.
-    pub(crate) fn table(&self, answers: &[Answer], begin: Begin) -> Bytes {
-        let mut table = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::with_capacity(answers.len() * 96));
-        let head = (begin == Begin::Table).then(|| self.head());
-        for row in head.into_iter().chain(answers.iter().map(|answer| self.row(answer))) {
-            table.write_record(row).expect("writing to memory cannot fail, and all rows have the same length");
-        }
-        table.into_inner().expect("writing to memory cannot fail").into()
+        row
     }
 }
 
-/// Formats one answer as a cell. Multiple choices are joined with commas, and a skipped question is empty.
-fn words(answer: &Value) -> String {
-    match answer {
-        Value::Null => String::new(),
-        Value::String(words) => cell(words),
-        Value::Array(several) => {
-            cell(&several.iter().map(|one| one.as_str().map_or_else(|| one.to_string(), str::to_owned)).collect::<Vec<_>>().join(", "))
-        }
-        other => other.to_string(),
+/// The columns of `/responses`. The JSON columns at the end preserve the values that have no column of their own.
+pub(crate) struct ResponseColumns {
+    questions: Vec<String>,
+    attributes: Vec<String>,
+}
+
+impl ResponseColumns {
+    /// Returns the layout with one column per question of `payload`, and one per attribute.
+    pub(crate) fn new(payload: &Payload, attributes: impl IntoIterator<Item = String>) -> ResponseColumns {
+        ResponseColumns { questions: question_names(payload), attributes: attributes.into_iter().collect() }
+    }
+
+    /// Encodes the header row.
+    pub(crate) fn header(&self) -> Bytes {
+        let first = ["user", "window", "state", "step", "revision", "started_at", "at"];
+        header(&first, &self.questions, &self.attributes, &["data", "attributes"])
+    }
+
+    /// Encodes one row per response.
+    pub(crate) fn rows(&self, responses: &[Response]) -> Bytes {
+        table::encode(responses.iter().map(|response| self.row(response)))
+    }
+
+    fn row(&self, Response { key, record }: &Response) -> Vec<Cell> {
+        let ResponseRecord { state, step, revision, started_at, at, .. } = *record;
+        let data = json_of(record.data.as_ref());
+        let attributes: &[u8] = if record.attributes.is_some() { json_of(record.attributes.as_ref()) } else { b"{}" };
+        let mut row = vec![
+            Cell::text(key.user.as_str()),
+            Cell::text(&key.window.to_string()),
+            Cell::text(server_message::state(state)),
+            Cell::number(step),
+            if revision == 0 { Cell::default() } else { Cell::number(revision) },
+            Cell::number(started_at.0),
+            Cell::number(at.0),
+        ];
+        row.extend(Cell::fields(data, &self.questions));
+        row.extend(Cell::fields(attributes, &self.attributes));
+        row.extend([Cell::json(data), Cell::json(attributes)]);
+        row
+    }
+}
+
+fn question_names(Payload(payload): &Payload) -> Vec<String> {
+    serde_json::from_slice(payload).map_or_else(|_| Vec::new(), |payload| kinds::answer_names(&payload))
+}
+
+fn json_of(payload: Option<&Payload>) -> &[u8] {
+    payload.map(|Payload(json)| &json[..]).unwrap_or_default()
+}
+
+/// Encodes a header row. A question whose name collides with another column gets the prefix `data.`.
+fn header(first: &[&str], questions: &[String], attributes: &[String], last: &[&str]) -> Bytes {
+    let attributes: Vec<String> = attributes.iter().map(|name| format!("{ATTRIBUTE_PREFIX}{name}")).collect();
+    let is_taken = |name: &String| first.contains(&name.as_str()) || last.contains(&name.as_str()) || attributes.contains(name);
+    let mut row: Vec<Cell> = first.iter().copied().map(Cell::text).collect();
+    row.extend(questions.iter().map(|name| if is_taken(name) { Cell::text(&format!("data.{name}")) } else { Cell::text(name) }));
+    row.extend(attributes.iter().map(|name| Cell::text(name)));
+    row.extend(last.iter().copied().map(Cell::text));
+    table::encode([row])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ledger::model::ids::UserId;
+    use crate::ledger::model::reply::State;
+    use crate::ledger::model::time::LedgerTime;
+    use crate::ledger::responses::ResponseKey;
+
+    fn payload(json: &'static str) -> Payload {
+        Payload(Bytes::from_static(json.as_bytes()))
+    }
+
+    #[test]
+    fn response_has_a_column_per_question_and_attribute() {
+        let survey = payload(r#"{"kind":"survey","questions":[{"id":"delta","type":"text"},{"id":"window","type":"text"}]}"#);
+        let columns = ResponseColumns::new(&survey, ["a;=1".to_owned(), "plan".to_owned()]);
+        let header = "user,window,state,step,revision,started_at,at,delta,data.window,$lang,\"attributes.a;'=1\",attributes.plan,data,attributes\r\n";
+        assert_eq!(columns.header(), header);
+        let key = ResponseKey { campaign: 1, user: UserId::parse("-5").unwrap(), window: "w1".parse().unwrap() };
+        let record = ResponseRecord {
+            state: State::Completed,
+            step: 2,
+            data: Some(payload(r#"{"delta":-5}"#)),
+            attributes: Some(payload(r#"{"plan":"=pro"}"#)),
+            revision: 0,
+            started_at: LedgerTime(10),
+            at: LedgerTime(20),
+            changed_at: LedgerTime(30),
+            is_superseded: false,
+        };
+        let row = r#"'-5,w1,completed,2,,10,20,-5,,,,'=pro,"{""delta"":-5}","{""plan"":""=pro""}""#;
+        assert_eq!(columns.rows(&[Response { key, record }]), format!("{row}\r\n"));
     }
 }

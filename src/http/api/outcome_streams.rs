@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use actix_web::HttpResponse;
-use actix_web::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_ENCODING, ContentEncoding};
+use actix_web::http::header::{CACHE_CONTROL, CONTENT_ENCODING, ContentEncoding};
 use bytes::Bytes;
 use futures_util::stream;
 
@@ -18,6 +18,8 @@ use crate::ports::ReadError;
 use crate::protocol::api::cursor::Cursor;
 
 use super::outcomes::{CURSOR_HEADER, ServedReader, WakeReason, json_line};
+use crate::http::export::Format;
+use crate::http::export::table::{self, Cell};
 use crate::http::problem::Problem;
 
 /// `Cache-Control` for event streams. `no-transform` stops proxies from compressing, and thus buffering, the events.
@@ -136,8 +138,6 @@ fn encode_events(page: &[(Cursor, Outcome)]) -> Bytes {
     Bytes::from(text)
 }
 
-/// Content type of CSV responses.
-pub(crate) const TABLE_TYPE: &str = "text/csv; charset=utf-8; header=present";
 const COLUMNS: [&str; 10] = ["cursor", "at", "outcome", "user", "device", "id", "window", "step", "reason", "data"];
 
 /// Streams all outcomes up to `newest` as CSV.
@@ -164,9 +164,7 @@ pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse 
             }
         }
     });
-    let mut answer = HttpResponse::Ok();
-    answer.content_type(TABLE_TYPE).insert_header((CACHE_CONTROL, "no-store")).insert_header((CURSOR_HEADER, cursor));
-    answer.insert_header((CONTENT_DISPOSITION, "attachment; filename=\"outcomes.csv\"")).streaming(Box::pin(chunks))
+    Format::Csv.response("outcomes").insert_header((CURSOR_HEADER, cursor)).streaming(Box::pin(chunks))
 }
 
 /// Whether a chunk of CSV rows is the first.
@@ -179,57 +177,26 @@ pub(crate) enum Begin {
 
 /// Encodes outcomes as CSV rows.
 pub(crate) fn rows(page: &[(Cursor, Outcome)], begin: Begin) -> Bytes {
-    let mut table = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::with_capacity(page.len() * 160));
-    let head = (begin == Begin::Table).then(|| COLUMNS.map(str::to_owned));
-    for row in head.into_iter().chain(page.iter().map(|(cursor, outcome)| row(cursor, outcome))) {
-        table.write_record(row).expect("writing to memory cannot fail, and all rows have the same length");
-    }
-    table.into_inner().expect("writing to memory cannot fail").into()
+    let header = (begin == Begin::Table).then(|| COLUMNS.map(Cell::text));
+    table::encode(header.into_iter().chain(page.iter().map(|(cursor, outcome)| row(cursor, outcome))))
 }
 
-fn row(cursor: &Cursor, outcome: &Outcome) -> [String; COLUMNS.len()] {
+fn row(cursor: &Cursor, outcome: &Outcome) -> [Cell; COLUMNS.len()] {
     let Outcome { at, what, user, device, id, window, step, reason, data, is_anonymous } = outcome;
-    let data = data.as_ref().map(|Payload(data)| String::from_utf8_lossy(data).into_owned());
     [
-        cursor.to_string(),
-        at.0.to_string(),
-        what.as_str().to_owned(),
-        if *is_anonymous { String::new() } else { cell(user.as_str()) },
-        cell(device.as_ref().map_or("", DeviceId::as_str)),
-        cell(id.as_str()),
-        window.map_or_else(String::new, |window| window.to_string()),
-        step.to_string(),
-        reason.map_or_else(String::new, word_of),
-        cell(&data.unwrap_or_default()),
+        Cell::text(&cursor.to_string()),
+        Cell::number(at.0),
+        Cell::text(what.as_str()),
+        if *is_anonymous { Cell::default() } else { Cell::text(user.as_str()) },
+        Cell::text(device.as_ref().map_or("", DeviceId::as_str)),
+        Cell::text(id.as_str()),
+        Cell::text(&window.map_or_else(String::new, |window| window.to_string())),
+        Cell::number(*step),
+        Cell::text(&reason.map_or_else(String::new, word_of)),
+        data.as_ref().map_or_else(Cell::default, |Payload(data)| Cell::json(data)),
     ]
 }
 
 fn word_of(reason: Reason) -> String {
     serde_json::to_value(reason).ok().and_then(|word| word.as_str().map(ToOwned::to_owned)).unwrap_or_default()
-}
-
-/// Replaces line breaks with spaces. User data is embedded verbatim and can contain breaks, which would end the line.
-/// JSON escapes breaks inside strings, so only whitespace between tokens is affected.
-pub(crate) fn in_one_line(line: String) -> String {
-    if line.contains(['\n', '\r']) { line.replace(['\n', '\r'], " ") } else { line }
-}
-
-/// Escapes user-supplied text that a spreadsheet would interpret as a formula.
-pub(crate) fn cell(words: &str) -> String {
-    if words.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{words}") } else { words.to_owned() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cell_escapes_formulas() {
-        for words in ["=1+1", "+49 30", "-1", "@sum", "\tx", "\rx"] {
-            assert_eq!(cell(words), format!("'{words}"));
-        }
-        for words in ["", "1-1", "{\"a\":\"=1\"}", "ümlaut"] {
-            assert_eq!(cell(words), words);
-        }
-    }
 }

@@ -20,8 +20,9 @@ use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
 
 use super::delivery_responses::OutcomeLine;
-use super::outcome_streams::{events, in_one_line, table};
+use super::outcome_streams::{Begin, events, rows, table};
 use super::readers::reader_name;
+use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::accept;
 use crate::http::request::input::Query;
@@ -107,11 +108,9 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     Ok(match form {
         FeedForm::Page => {
             let outcomes = page.outcomes.iter().map(|(cursor, outcome)| OutcomeLine::new(cursor.to_string(), outcome)).collect();
-            answer.json(OutcomePage { outcomes, cursor, more: page.has_more })
+            answer.content_type("application/json").body(json::line(&OutcomePage { outcomes, cursor, more: page.has_more }))
         }
-        FeedForm::Table => answer
-            .content_type(super::outcome_streams::TABLE_TYPE)
-            .body(super::outcome_streams::rows(&page.outcomes, super::outcome_streams::Begin::Table)),
+        FeedForm::Table => answer.content_type(export::table::CONTENT_TYPE).body(rows(&page.outcomes, Begin::Table)),
         FeedForm::Lines | FeedForm::Events => answer.content_type("application/x-ndjson").body(lines(&page.outcomes)),
     })
 }
@@ -306,6 +305,5 @@ where
 /// Encodes an outcome as a single line of JSON.
 #[must_use]
 pub fn json_line(cursor: &Cursor, outcome: &Outcome) -> String {
-    let line = serde_json::to_string(&OutcomeLine::new(cursor.to_string(), outcome)).expect("strings and numbers always serialize");
-    in_one_line(line)
+    json::line(&OutcomeLine::new(cursor.to_string(), outcome))
 }

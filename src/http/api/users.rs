@@ -21,6 +21,7 @@ use super::delivery_responses::{Deliveries, DeliveryAnswer, EngagementAnswer, Ev
 use super::merge;
 use super::past;
 use super::responses::{Buffered, DeviceAnswer, UserAnswer, WindowAnswer, Withdrawn};
+use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
@@ -57,28 +58,32 @@ pub async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRespo
 
 fn user_answer(api: &Api, user: UserId, view: UserView) -> UserAnswer {
     let shard = api.read.shard_of(&user);
-    let device_answer = |device: DeviceView| DeviceAnswer {
-        device: device.device.to_string(),
-        node: api.owners.name_of_edge(device.connection.edge),
-        visible: device.visible,
-        connected_at: device.connected_at.0,
-        lease_until: device.lease_until.map(|at| at.0),
-    };
     UserAnswer {
         user,
         shard: shard.0,
         owner: api.owners.owner_of(shard).and_then(|owner| api.owners.name_of(owner.node)),
         window: view.window.map(WindowAnswer::from),
-        devices: view.devices.into_iter().map(device_answer).collect(),
+        devices: view.devices.into_iter().map(|device| device_answer(api, device)).collect(),
         buffered: Buffered { deliveries: view.buffered_count, bytes: view.buffered_bytes },
         merged_into: None,
     }
 }
 
+pub(super) fn device_answer(api: &Api, device: DeviceView) -> DeviceAnswer {
+    DeviceAnswer {
+        device: device.device.to_string(),
+        node: api.owners.name_of_edge(device.connection.edge),
+        visible: device.visible,
+        connected_at: device.connected_at.0,
+        lease_until: device.lease_until.map(|at| at.0),
+    }
+}
+
 /// Erase a user
 ///
-/// Deletes the user's ledger records and replay buffer, including those of merged IDs, and closes the user's
-/// connections.
+/// Deletes the user's ledger records, replay buffer and responses, including those of merged IDs, and closes the user's
+/// connections. Running nodes remove the data from their files within `privacy.erase_within`. If the ID was merged into
+/// another user, that user is not erased, and `Engage-Warning` names that user.
 #[utoipa::path(
     delete, path = "/v1/users/{user}", tag = "users", operation_id = "forgetUser",
     params(schemas::UserPath),
@@ -86,7 +91,14 @@ fn user_answer(api: &Api, user: UserId, view: UserView) -> UserAnswer {
 )]
 pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let user = input::user(&request)?;
+    // This comes first, because the erasure removes the pointer to the target.
+    let target = api.now_known_as(&user).await?;
     merges.forget(&user).await.map_err(|error| merge::refused(&api, error))?;
+    if target != user {
+        let warning =
+            format!("this ID was merged into user `{target}`, who was not erased; hint: erase that user to remove all of their data");
+        warnings::warn_in_header(&request, warning);
+    }
     Ok(HttpResponse::NoContent().finish())
 }
 

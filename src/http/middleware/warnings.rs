@@ -11,10 +11,11 @@ use actix_web::http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use actix_web::web::Query;
 use actix_web::{HttpMessage as _, HttpRequest};
 use bytes::Bytes;
+use percent_encoding::{CONTROLS, utf8_percent_encode};
 
 use crate::http::request::input::RouteParameters;
 
-/// Response header that lists unknown parameters.
+/// Response header that lists unknown parameters and the warning from [`warn_in_header`].
 const HEADER: HeaderName = HeaderName::from_static("engage-warning");
 /// Limits on the number of reported parameters and on the length of each name.
 const NAMED_MAX: usize = 8;
@@ -30,6 +31,14 @@ pub fn warn(request: &HttpRequest, warnings: Vec<String>) {
     }
 }
 
+/// A warning from the handler that also goes into the header.
+struct HeaderWarning(String);
+
+/// Like [`warn`], for one short warning that also goes into the header, with non-ASCII characters percent-encoded.
+pub fn warn_in_header(request: &HttpRequest, warning: String) {
+    request.extensions_mut().insert(HeaderWarning(warning));
+}
+
 /// Reports unknown parameters in a header. If the body is a JSON object under `/v1`, also adds all warnings to it as
 /// `warnings`. Error responses are left unchanged.
 pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody> {
@@ -38,15 +47,18 @@ pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody>
         return response;
     }
     let warned = request.extensions_mut().remove::<Warned>().map_or_else(Vec::new, |Warned(warnings)| warnings);
+    let header_warning = request.extensions_mut().remove::<HeaderWarning>().map(|HeaderWarning(warning)| warning);
     let known: &[&str] = request.extensions().get::<RouteParameters>().map_or(&[], |RouteParameters(known)| known);
     let mut warnings = if request.query_string().is_empty() { Vec::new() } else { warnings(request.query_string(), known) };
+    warnings.extend(header_warning);
     if warnings.is_empty() && warned.is_empty() {
         return response;
     }
     let is_object =
         request.path().starts_with("/v1/") && response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     if !warnings.is_empty() {
-        let header = HeaderValue::try_from(warnings.join(", ")).expect("parameter names are percent-encoded");
+        let text = utf8_percent_encode(&warnings.join(", "), CONTROLS).to_string();
+        let header = HeaderValue::try_from(text).expect("the text is printable ASCII");
         response.headers_mut().insert(HEADER, header);
     }
     warnings.extend(warned);

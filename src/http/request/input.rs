@@ -7,7 +7,8 @@ use std::ops::RangeInclusive;
 
 use crate::hooks;
 use crate::ledger::model::ids::{EngagementId, IdError, NoteName, ReaderName, UserId};
-use crate::ledger::model::time::Millis;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::responses::query::TimeRange;
 use crate::protocol::api::fields::new_id;
 use crate::protocol::code::Code;
 use crate::protocol::{duration, percent};
@@ -24,6 +25,12 @@ const NAME_SEGMENT: usize = 4;
 const WEBHOOK_SEGMENT: usize = 3;
 /// Segment index of `{id}` in `/v1/campaigns/{id}/users`.
 const CAMPAIGN_SEGMENT: usize = 3;
+/// The largest time in a query, which is the largest integer that JavaScript represents exactly.
+const TIME_MAX_MS: u64 = (1 << 53) - 1;
+/// Times in seconds, from 2001 to 2286. As milliseconds, these would be in early 1970.
+const LIKELY_SECONDS: RangeInclusive<u64> = 1_000_000_000..=9_999_999_999;
+/// Dates of this century, written as `YYYYMMDD`.
+const LIKELY_DATES: RangeInclusive<u64> = 20_000_101..=20_991_231;
 
 /// Parses the user ID in `/v1/users/{user}…`.
 ///
@@ -198,6 +205,29 @@ impl Query {
         match text.parse::<u64>() {
             Ok(number) if is_plain && range.contains(&number) => Ok(Some(number)),
             _ => Err(bad(name, &format!("must be an integer from {} to {}", range.start(), range.end()))),
+        }
+    }
+
+    /// Parses the parameters `from` and `to`.
+    ///
+    /// # Errors
+    /// [`Code::BadRequest`] if a value is not a time in milliseconds, or if `from` is after `to`.
+    pub(crate) fn time_range(&self) -> Result<TimeRange, Problem> {
+        let (from, to) = (self.time("from")?, self.time("to")?);
+        if from.zip(to).is_some_and(|(from, to)| from > to) {
+            return Err(bad("from", "must not be after `to`; hint: swap the two values"));
+        }
+        Ok(TimeRange { from, to })
+    }
+
+    /// Parses a time. A value in another unit is rejected, because it would silently select everything or nothing.
+    fn time(&self, name: &str) -> Result<Option<LedgerTime>, Problem> {
+        let invalid = |hint: &str| bad(name, &format!("must be a time in milliseconds since the Unix epoch; hint: {hint}"));
+        let example = "for 2027-01-15 in UTC, use 1799971200000";
+        match self.number(name, 0..=TIME_MAX_MS).map_err(|_| invalid(example))? {
+            Some(time) if LIKELY_SECONDS.contains(&time) => Err(invalid(&format!("{time} looks like seconds, so use {time}000"))),
+            Some(time) if LIKELY_DATES.contains(&time) => Err(invalid(example)),
+            time => Ok(time.map(LedgerTime)),
         }
     }
 

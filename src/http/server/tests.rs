@@ -38,6 +38,9 @@ async fn start_at(address: SocketAddr, settings: Settings) -> Server {
     let listener = bind(address).unwrap();
     let routes = |app: &mut web::ServiceConfig| {
         app.route("/users/{user}", web::get().to(async || HttpResponse::Ok().body("here")));
+        app.route("/large", web::get().to(async || HttpResponse::Ok().body(vec![b'x'; 300_000])));
+        let cut = || futures_util::stream::iter([Ok(web::Bytes::from_static(b"row\n")), Err(io::Error::other("read failed"))]);
+        app.route("/cut", web::get().to(move || async move { HttpResponse::Ok().streaming(cut()) }));
         app.route("/length", web::post().to(async |body: web::Bytes| HttpResponse::Ok().body(body.len().to_string())));
     };
     Server::start(listener, settings, Site::new(routes, |_, _| {})).await.unwrap()
@@ -95,6 +98,18 @@ async fn non_websocket_upgrade_gets_normal_response() {
     }
     let handshake = ask("HEAD", "Upgrade: websocket\r\n");
     assert!(handshake.starts_with("HTTP/1.1 4"), "{handshake}");
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn incomplete_response_to_upgrade_request_is_an_error() {
+    let server = start(settings()).await;
+    for (path, status) in [("/users/u1", 200), ("/large", 400), ("/cut", 503)] {
+        let request = format!("GET {path} HTTP/1.1\r\nHost: engage\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n");
+        let response = exchange(server.address(), &request);
+        assert!(response.starts_with(&format!("HTTP/1.1 {status}")) && response.contains("x-request-id"), "{response}");
+        assert_eq!(response.contains("urn:engage:problem"), status != 200, "{response}");
+    }
     server.stop().await;
 }
 

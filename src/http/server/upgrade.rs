@@ -12,6 +12,7 @@ use actix_http::body::{BodySize, MessageBody, to_bytes_limited};
 use actix_http::h1::{Codec, Message};
 use actix_http::{ConnectionType, Request, Response};
 use actix_service::{Service, ServiceFactory};
+use actix_web::ResponseError as _;
 use actix_web::body::BoxBody;
 use actix_web::dev::RequestHead;
 use actix_web::http::header::UPGRADE;
@@ -23,6 +24,9 @@ use tokio::time::timeout;
 
 use super::connection_slot;
 use super::takeover::{Pump, Takeover};
+use crate::http::middleware::request_id;
+use crate::http::problem::Problem;
+use crate::protocol::code::Code;
 
 /// Size and time limits for a response other than 101. Streaming responses are not supported on upgrade requests.
 const ANSWER_MAX_BYTES: usize = 256 * 1024;
@@ -150,6 +154,7 @@ where
             let parts = framed.into_parts();
             let taker = response.extensions().get::<Takeover>().and_then(Takeover::taker);
             let Some(taker) = taker else {
+                let response = buffered(response).await;
                 // Ignore failures, which mean that the client is gone.
                 let _ = timeout(ANSWER_TIMEOUT, answer_and_close(response, parts)).await;
                 return Ok(());
@@ -174,10 +179,27 @@ fn head<T>(response: Response<BoxBody>, parts: FramedParts<T, Codec>) -> (T, Byt
     (io, Bytes::copy_from_slice(&out), Bytes::copy_from_slice(&read_buf))
 }
 
-async fn answer_and_close<T: AsyncWrite + Unpin>(response: Response<BoxBody>, parts: FramedParts<T, Codec>) -> std::io::Result<()> {
+/// Reads a response's whole body. If that fails, returns a problem, so that a cut response cannot look complete.
+async fn buffered(response: Response<BoxBody>) -> Response<Bytes> {
+    let (head, body) = response.into_parts();
+    let problem = match timeout(ANSWER_TIMEOUT, to_bytes_limited(body, ANSWER_MAX_BYTES)).await {
+        Ok(Ok(Ok(body))) => return head.set_body(body),
+        Ok(Ok(Err(error))) => Problem::new(Code::Unavailable, format!("the response could not be completed: {error}")),
+        Ok(Err(_)) | Err(_) => Problem::new(
+            Code::BadRequest,
+            "the response is too large or too slow for a request with `Upgrade: websocket`; hint: send that header only to /v1/connect",
+        ),
+    };
+    let mut failure = Response::<BoxBody>::from(problem.error_response()).set_body(Bytes::from(problem.text()));
+    if let Some(id) = head.headers().get(request_id::HEADER) {
+        failure.headers_mut().insert(request_id::HEADER, id.clone());
+    }
+    failure
+}
+
+async fn answer_and_close<T: AsyncWrite + Unpin>(response: Response<Bytes>, parts: FramedParts<T, Codec>) -> std::io::Result<()> {
     let FramedParts { mut io, mut codec, .. } = parts;
     let (mut head, body) = response.into_parts();
-    let body = to_bytes_limited(body, ANSWER_MAX_BYTES).await.ok().and_then(Result::ok).unwrap_or_default();
     head.head_mut().set_connection_type(ConnectionType::Close);
     let mut out = BytesMut::new();
     codec.encode(Message::Item((head, BodySize::Sized(body.len() as u64))), &mut out)?;

@@ -31,6 +31,7 @@ async fn campaign_created_during_reconciliation_survives() {
         read: node.read.clone(),
         owners: node.members.clone(),
         keep: Millis(3_600_000),
+        responses_max_bytes: u64::MAX,
     };
     // Allow only one reconciliation. A later one would restore a lost campaign and offer it to all users again.
     timeout(Duration::from_millis(1_500), Arc::clone(&Campaigns::new(parts)).tend()).await.unwrap_err();
@@ -50,4 +51,37 @@ async fn partial_commit_is_reported_as_uncertain() {
         let is_made = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
         assert_eq!(is_made, shard != 0);
     }
+}
+
+#[actix_web::test]
+async fn invalid_result_query_names_the_parameter() {
+    let node = node();
+    for (query, code, field, hint) in [
+        ("responses?from=1800000000", "bad_request", "from", "use 1800000000000"),
+        ("responses?to=2027-01-15", "bad_request", "to", "milliseconds"),
+        ("responses?limit=1001", "bad_request", "limit", "1 to 1000"),
+        ("responses?since=1", "unknown_field", "since", "from, to, limit"),
+        ("summary?from=20270115", "bad_request", "from", "milliseconds"),
+        ("summary?from=1800000000001&to=1800000000000", "bad_request", "from", "after `to`"),
+        ("summary?interval=year", "bad_request", "interval", "day, week or month"),
+        ("summary?by=", "bad_request", "by", "attribute name"),
+    ] {
+        let problem = send(&node, admin(Method::GET, &format!("/v1/campaigns/nps/{query}"))).await.problem(400, code);
+        assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(hint), "{query}: {problem}");
+    }
+}
+
+#[actix_web::test]
+async fn invalid_patch_names_the_field() {
+    let node = node();
+    for (body, field) in [(json!({}), "paused"), (json!({"ended": false}), "ended"), (json!({"ended": true, "paused": false}), "ended")] {
+        let problem = send(&node, admin(Method::PATCH, "/v1/campaigns/nps").set_json(body)).await.problem(400, "bad_request");
+        assert_eq!(problem["field"], field);
+    }
+}
+
+#[actix_web::test]
+async fn user_export_needs_a_finished_upgrade() {
+    let problem = send(&node(), admin(Method::GET, "/v1/users/ann/export")).await.problem(503, "unavailable");
+    assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{problem}");
 }

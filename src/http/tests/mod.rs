@@ -71,6 +71,7 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
         read: node.read.clone(),
         owners: node.members.clone(),
         keep: Millis(3_600_000),
+        responses_max_bytes: u64::MAX,
     });
     let app = App::new()
         .app_data(api)

@@ -75,11 +75,13 @@ async fn role_permissions_match_documentation() {
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
     let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2]];
-    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &["GET /v1/campaigns/{id}/answers"], &outcomes].concat());
+    let results = ["GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"];
+    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &results, &outcomes].concat());
     assert_eq!(
         may(Role::Admin),
         [
             "DELETE /v1/users/{user}",
+            "GET /v1/users/{user}/export",
             "GET /v1/webhooks",
             "GET /v1/webhooks/{name}",
             "PUT /v1/webhooks/{name}",

@@ -1,10 +1,11 @@
 //! Campaigns: one engagement delivered to an audience of many users.
 //!
 //! This file defines a [`Campaign`] and the rules for changing it. Every shard has a copy of each campaign in its
-//! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, and [`tags`]
-//! holds the token claims that an audience can select on.
+//! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
+//! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
 
 pub mod registry;
+pub(super) mod collection;
 pub(super) mod deliveries;
 pub mod tags;
 pub mod totals;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 
 use self::registry::Moment;
 use self::tags::Tags;
-use super::model::engagement::{Engagement, Payload};
+use super::model::engagement::{Engagement, Payload, SettleOn};
 use super::model::ids::EngagementId;
 use super::model::time::LedgerTime;
 
@@ -107,10 +108,12 @@ pub struct Campaign {
 /// Why and when a campaign ended early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignEnd {
-    /// The publisher withdrew it.
+    /// The publisher deleted it.
     TakenBack(LedgerTime),
     /// It reached a `stop_after` count. Users who were already offered it may finish.
     Reached(LedgerTime),
+    /// The publisher ended it. Its open deliveries are withdrawn, and its results are kept.
+    Stopped(LedgerTime),
 }
 
 /// The lifecycle state of a campaign.
@@ -130,10 +133,24 @@ impl Campaign {
         &self.wanted.engagement.id
     }
 
-    /// Returns whether the campaign was withdrawn. Reusing its ID then creates a new campaign.
+    /// Returns whether the campaign was deleted. Reusing its ID then creates a new campaign.
     #[must_use]
     pub fn is_taken_back(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::TakenBack(_)))
+    }
+
+    /// Returns whether the publisher ended or deleted the campaign. Both withdraw its deliveries and are final.
+    #[must_use]
+    pub fn is_withdrawn(&self) -> bool {
+        matches!(self.ended, Some(CampaignEnd::TakenBack(_) | CampaignEnd::Stopped(_)))
+    }
+
+    /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
+    #[must_use]
+    pub fn asks_for_responses(&self) -> bool {
+        let Engagement { settle_on, payload, .. } = &self.wanted.engagement;
+        let is_tour = || serde_json::from_slice::<serde_json::Value>(&payload.0).is_ok_and(|payload| payload["kind"] == "tour");
+        *settle_on == SettleOn::Completed && !is_tour()
     }
 
     fn has_reached_enough(&self) -> bool {
@@ -178,6 +195,8 @@ pub enum Change {
         number: u64,
         revision: u64,
     },
+    /// Ends the campaign permanently and keeps its results.
+    End,
 }
 
 /// The result of a [`Change`].
@@ -198,6 +217,8 @@ pub enum CampaignReply {
     Full,
     /// A new campaign's `ends_at` has already passed.
     Late,
+    /// The limit on stored campaigns was reached, and none of them is deleted.
+    TooManyStored,
 }
 
 /// An engagement field that cannot change after the campaign is created.
@@ -244,13 +265,14 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
             }));
         }
         (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |gone| CampaignReply::Same(Arc::clone(gone))),
-        (None, Change::Pause(_) | Change::Reached { .. }) => {
+        (None, Change::Pause(_) | Change::Reached { .. } | Change::End) => {
             return if before.is_some() { CampaignReply::Ended } else { CampaignReply::Unknown };
         }
     };
     let next = Campaign { edition: before.edition + 1, ..before.as_ref().clone() };
     let next = match change {
         Change::Put(wanted) if wanted.is_like(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
+        Change::Put(_) if before.is_withdrawn() => return CampaignReply::Ended,
         Change::Put(wanted) => {
             if let Some(fixed) = Fixed::of(&before.wanted.engagement, &wanted.engagement) {
                 return CampaignReply::Fixed(fixed);
@@ -276,6 +298,8 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
         Change::Pause(_) if before.state(at) == CampaignState::Ended => return CampaignReply::Ended,
         Change::Pause(is_paused) if is_paused == before.is_paused => return CampaignReply::Same(Arc::clone(before)),
         Change::Pause(is_paused) => Campaign { is_paused, ..next },
+        Change::End if before.is_withdrawn() => return CampaignReply::Same(Arc::clone(before)),
+        Change::End => Campaign { ended: Some(CampaignEnd::Stopped(at)), ..next },
         Change::TakeBack => Campaign { ended: Some(CampaignEnd::TakenBack(at)), ..next },
         Change::Reached { number, revision } => {
             if (number, revision) != (before.number, before.revision) || before.ended.is_some() {

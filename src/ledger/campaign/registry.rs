@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::collection::Collection;
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
@@ -26,14 +27,17 @@ pub const RUNNING_MAX: usize = 256;
 const SWEEP_EVERY: Millis = Millis(60);
 /// The maximum assumed clock skew between two shards.
 const CLOCKS_APART: Millis = Millis(3_600_000);
-/// Maximum number of stored campaigns, including ended and withdrawn ones.
-const KNOWN_MAX: usize = 1_024;
+/// Maximum number of stored campaigns, including ended and deleted ones.
+pub const KNOWN_MAX: usize = 1_024;
 
 /// All campaigns of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Campaigns {
-    by_id: BTreeMap<EngagementId, StoredCampaign>,
+    pub(super) by_id: BTreeMap<EngagementId, StoredCampaign>,
     meta: CampaignsMeta,
+    pub collection: Collection,
+    /// The numbers of the campaigns that the current command removed. Empty between commands.
+    removed: Vec<u64>,
     /// Derived: the creation time of the oldest campaign, if any.
     exist_since: Option<LedgerTime>,
 }
@@ -60,16 +64,18 @@ pub(crate) struct Sweep {
 
 /// A campaign with its state on this shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct StoredCampaign {
-    snapshot: CampaignSnapshot,
+pub(super) struct StoredCampaign {
+    pub snapshot: CampaignSnapshot,
     /// Derived: the content shared by the campaign's deliveries.
     content: Content,
+    /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
+    pub asks_for_responses: bool,
 }
 
 /// The part of a [`StoredCampaign`] that is written to snapshots.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignSnapshot {
-    campaign: Arc<Campaign>,
+    pub(super) campaign: Arc<Campaign>,
     /// Windows up to this ID belong to an earlier round, or to an earlier campaign with the same ID.
     asks_since: WindowId,
     totals: Totals,
@@ -125,7 +131,9 @@ impl Campaigns {
         }
         match &reply {
             CampaignReply::Made(campaign) => {
-                self.make_room(at);
+                if !self.make_room(id, moment) {
+                    return CampaignReply::TooManyStored;
+                }
                 self.bring(Arc::clone(campaign), moment);
             }
             CampaignReply::Changed(campaign) => self.bring(Arc::clone(campaign), moment),
@@ -138,14 +146,21 @@ impl Campaigns {
         self.by_id.values().filter(|kept| kept.snapshot.campaign.state(at) != CampaignState::Ended).count()
     }
 
-    /// Evicts the oldest ended campaign if the registry is full.
-    fn make_room(&mut self, at: LedgerTime) {
-        let ended = self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| campaign.state(at) == CampaignState::Ended);
-        let oldest = ended.min_by_key(|campaign| campaign.number).map(|campaign| campaign.id().clone());
-        if let Some(oldest) = oldest.filter(|_| self.by_id.len() >= KNOWN_MAX) {
-            self.by_id.remove(&oldest);
-            self.recompute_exist_since();
+    /// Evicts the oldest expendable campaign if the registry is full. Returns whether `id` can be stored.
+    fn make_room(&mut self, id: &EngagementId, Moment { at, version, .. }: Moment) -> bool {
+        if self.by_id.len() < KNOWN_MAX || version.stores_responses() && self.by_id.contains_key(id) {
+            return true;
         }
+        // An ended campaign may have responses on any shard (G11).
+        let is_expendable = |campaign: &Campaign| {
+            if version.stores_responses() { campaign.is_taken_back() } else { campaign.state(at) == CampaignState::Ended }
+        };
+        let expendable = self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| is_expendable(campaign));
+        let Some(oldest) = expendable.min_by_key(|campaign| campaign.number).map(|campaign| campaign.id().clone()) else {
+            return !version.stores_responses();
+        };
+        self.remove(&oldest);
+        true
     }
 
     /// Stores a campaign, unless the same or a newer edition is already stored.
@@ -158,11 +173,11 @@ impl Campaigns {
             Some(kept) if kept.snapshot.campaign.number == campaign.number => kept.take(campaign, moment),
             _ => {
                 let totals = Totals::of_steps(campaign.wanted.engagement.steps);
-                let content = Content::of(&campaign.engagement());
                 let id = campaign.id().clone();
                 let has_started = has_started(&campaign, moment.at);
                 let snapshot = CampaignSnapshot { campaign, asks_since: moment.last_window, totals, has_started };
-                self.by_id.insert(id, StoredCampaign { snapshot, content });
+                self.remove(&id);
+                self.by_id.insert(id, StoredCampaign::new(snapshot));
             }
         }
         self.recompute_exist_since();
@@ -172,24 +187,36 @@ impl Campaigns {
     /// Removes a campaign if it still has this number.
     pub fn drop(&mut self, id: &EngagementId, number: u64) {
         if self.by_id.get(id).is_some_and(|kept| kept.snapshot.campaign.number == number) {
-            self.by_id.remove(id);
-            self.recompute_exist_since();
+            self.remove(id);
             self.start_sweep();
         }
+    }
+
+    fn remove(&mut self, id: &EngagementId) {
+        if let Some(removed) = self.by_id.remove(id) {
+            self.collection.forget(removed.snapshot.campaign.number);
+            self.removed.push(removed.snapshot.campaign.number);
+            self.recompute_exist_since();
+        }
+    }
+
+    /// Returns the numbers of the campaigns removed since the last call.
+    pub fn take_removed(&mut self) -> Vec<u64> {
+        std::mem::take(&mut self.removed)
     }
 
     fn recompute_exist_since(&mut self) {
         self.exist_since = self.by_id.values().map(|kept| kept.snapshot.campaign.created_at).min();
     }
 
-    /// Returns the time from which outcomes must be retained, so that the answers of every stored campaign stay
-    /// available, including recently withdrawn ones. Allows for clock skew on the shard that created the campaign.
+    /// Returns the time from which outcomes are retained while they fit, so that the history of every stored campaign
+    /// stays available. Allows for clock skew on the shard that created the campaign.
     pub fn exist_since(&self) -> LedgerTime {
         self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCKS_APART))
     }
 
     /// Counts a change and starts a sweep, or schedules a repeat of the running one.
-    fn start_sweep(&mut self) {
+    pub(super) fn start_sweep(&mut self) {
         self.meta.changes += 1;
         match &mut self.meta.sweep {
             Some(sweep) => sweep.is_repeated = true,
@@ -247,7 +274,7 @@ impl Campaigns {
     fn of(&self, content: &Content) -> Option<&StoredCampaign> {
         let kept = self.by_id.get(&content.id())?;
         let campaign = &kept.snapshot.campaign;
-        (Some(campaign.number) == content.campaign() && !campaign.is_taken_back()).then_some(kept)
+        (Some(campaign.number) == content.campaign() && !campaign.is_withdrawn()).then_some(kept)
     }
 
     /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
@@ -267,6 +294,7 @@ impl Campaigns {
         }
         self.of(content).is_some_and(|kept| match (&kept.snapshot.campaign.ended, kept.snapshot.campaign.is_paused) {
             (_, true) => false,
+            _ if self.is_blocked(kept) => state > State::Queued,
             // Users who were already offered it may finish.
             (Some(CampaignEnd::Reached(_)), false) => state > State::Queued,
             _ => true,
@@ -282,14 +310,15 @@ impl Campaigns {
         })
     }
 
-    /// Returns whether a delivery's campaign is paused.
+    /// Returns whether a delivery's campaign is paused, or blocked by a full response store.
     pub fn is_paused(&self, content: &Content) -> bool {
-        self.of(content).is_some_and(|kept| kept.snapshot.campaign.is_paused)
+        self.of(content).is_some_and(|kept| kept.snapshot.campaign.is_paused || self.is_blocked(kept))
     }
 
     /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
     pub fn for_user(&self, at: LedgerTime, profile: Option<&Profile>, presence: Presence) -> Vec<EngagementId> {
-        let running = self.by_id.iter().filter(|(_, kept)| kept.snapshot.campaign.state(at) == CampaignState::Running);
+        let running =
+            self.by_id.iter().filter(|(_, kept)| kept.snapshot.campaign.state(at) == CampaignState::Running && !self.is_blocked(kept));
         let can_tell = |campaign: &Campaign| presence == Presence::Connected || campaign.wanted.audience == Audience::Listed;
         let is_meant = |campaign: &Campaign| can_tell(campaign) && campaign.is_for(profile);
         running.filter(|(_, kept)| is_meant(&kept.snapshot.campaign)).map(|(id, _)| id.clone()).collect()
@@ -313,7 +342,7 @@ impl Campaigns {
 
     /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
     pub fn counts_until(&self, record: &Settled) -> LedgerTime {
-        let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_taken_back()).map(|kept| &kept.content);
+        let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_withdrawn()).map(|kept| &kept.content);
         match content {
             Some(content) if content.is_forever() => LedgerTime(u64::MAX),
             Some(content) => content.window().map_or(record.times.closes_at, |window| record.window.opened_at().plus(window)),
@@ -360,7 +389,7 @@ impl Campaigns {
     /// Returns whether the campaign with this ID and number exists and was not withdrawn.
     pub fn has_number(&self, id: &EngagementId, number: u64) -> bool {
         let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
-        campaign.is_some_and(|campaign| campaign.number == number && !campaign.is_taken_back())
+        campaign.is_some_and(|campaign| campaign.number == number && !campaign.is_withdrawn())
     }
 
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
@@ -379,7 +408,7 @@ impl Campaigns {
     /// Like [`Campaigns::count`], but selects the campaign by ID and number.
     pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl FnOnce(&mut Totals)) {
         let kept = self.by_id.get_mut(id);
-        if let Some(kept) = kept.filter(|kept| kept.snapshot.campaign.number == number && !kept.snapshot.campaign.is_taken_back()) {
+        if let Some(kept) = kept.filter(|kept| kept.snapshot.campaign.number == number && !kept.snapshot.campaign.is_withdrawn()) {
             change(&mut kept.snapshot.totals);
         }
     }
@@ -413,8 +442,7 @@ impl Campaigns {
     }
 
     pub fn restore(&mut self, snapshot: CampaignSnapshot) {
-        let content = Content::of(&snapshot.campaign.engagement());
-        self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign { snapshot, content });
+        self.by_id.insert(snapshot.campaign.id().clone(), StoredCampaign::new(snapshot));
         self.recompute_exist_since();
     }
 
@@ -458,18 +486,24 @@ pub(crate) enum Listable {
 }
 
 impl StoredCampaign {
+    fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
+        let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
+        StoredCampaign { snapshot, content, asks_for_responses }
+    }
+
     /// Updates the campaign to a later edition.
     fn take(&mut self, campaign: Arc<Campaign>, moment: Moment) {
         let CampaignSnapshot { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.snapshot;
         if campaign.round > before.round {
             *asks_since = moment.last_window;
         }
-        if campaign.is_taken_back() && !before.is_taken_back() {
+        if campaign.is_withdrawn() && !before.is_withdrawn() {
             totals.take_back();
         }
         *is_begun = has_started(&campaign, moment.at);
         if campaign.content_revision != before.content_revision {
             self.content = Content::of(&campaign.engagement());
+            self.asks_for_responses = campaign.asks_for_responses();
         }
         *before = campaign;
     }

@@ -1,7 +1,10 @@
 //! Tags: key-value pairs from a user's token, which a campaign's audience can select on.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fmt;
+
+use crate::ledger::model::engagement::Payload;
 
 /// Maximum combined size of all keys and values.
 pub const TAGS_MAX_BYTES: usize = 1024;
@@ -55,10 +58,27 @@ impl Tags {
         self.0.len() as u64
     }
 
+    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.split_terminator(BEHIND).filter_map(|pair| pair.split_once(BETWEEN))
+    }
+
     /// Returns the values of a key.
     pub fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
-        let pairs = self.0.split_terminator(BEHIND).filter_map(|pair| pair.split_once(BETWEEN));
-        pairs.filter(move |(known, _)| *known == key).map(|(_, value)| value)
+        self.pairs().filter(move |(known, _)| *known == key).map(|(_, value)| value)
+    }
+
+    /// Encodes the tags as a JSON object. A key with several values becomes a list.
+    pub(crate) fn to_json(&self) -> Payload {
+        #[derive(Serialize)]
+        #[serde(untagged)]
+        enum Values<'a> {
+            One(&'a str),
+            Many(Vec<&'a str>),
+        }
+        let mut lists: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        self.pairs().for_each(|(key, value)| lists.entry(key).or_default().push(value));
+        let fields = lists.into_iter().map(|(key, list)| (key, if let [one] = list[..] { Values::One(one) } else { Values::Many(list) }));
+        Payload(serde_json::to_vec(&fields.collect::<BTreeMap<_, _>>()).expect("strings always serialize").into())
     }
 }
 
@@ -78,6 +98,7 @@ mod tests {
         assert_eq!(tags.values("role").collect::<Vec<_>>(), ["admin", "editor"]);
         assert_eq!(tags.values("").collect::<Vec<_>>(), [""]);
         assert_eq!(tags.values("pro").count(), 0);
+        assert_eq!(tags.to_json().0, r#"{"":"","plan":"pro","role":["admin","editor"]}"#);
     }
 
     #[test]

@@ -25,8 +25,10 @@ use super::model::reply::{MergeReply, State};
 use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::outcomes::outcome::Reason;
+use super::responses::Cause;
 use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
+use super::user::due::NEVER;
 use super::user::profile::{GroupShown, Listing, Profile};
 use super::user::settled::Settled;
 use super::user::spread::Spread;
@@ -57,6 +59,11 @@ pub enum MergeStep {
     End,
     /// Target: cancels a merge that has transferred nothing.
     GiveUp,
+    /// Target: like `End`, but remembers the source permanently. The source has stored responses, which must be erased
+    /// and exported with the target.
+    EndAndKeep,
+    /// Target: removes the entry of a finished merge, because the source is being erased.
+    Unlink,
 }
 
 /// A batch of items that moves from the source to the target.
@@ -130,6 +137,7 @@ pub(crate) struct Merged {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Merge {
     pub from: UserId,
+    /// When the merge began, or `NEVER` for an entry that does not expire.
     pub at: LedgerTime,
     pub stage: Stage,
 }
@@ -187,8 +195,10 @@ impl User {
             MergeStep::Take(part) => self.take_in(context, other, part),
             MergeStep::Given => {
                 let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
-                if let Some(merged) = merged.filter(|merged| merged.into == *other) {
-                    merged.moving = None;
+                for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
+                    if let Moved::Delivery(delivery) = moved {
+                        context.remove_moved_response(&delivery);
+                    }
                 }
                 MergeReply::Done
             }
@@ -197,7 +207,7 @@ impl User {
                 self.forget(context);
                 MergeReply::Done
             }
-            MergeStep::End | MergeStep::GiveUp => self.end_merge(other, step),
+            MergeStep::End | MergeStep::EndAndKeep | MergeStep::GiveUp | MergeStep::Unlink => self.end_merge(other, step),
         }
     }
 
@@ -313,7 +323,10 @@ impl User {
         let Some(place) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
         match (merges[place].stage, step) {
             (Stage::Taking(_), MergeStep::End) => merges[place].stage = Stage::Over,
-            (Stage::Forgotten(_), MergeStep::End) | (Stage::Taking(0), MergeStep::GiveUp) => drop(merges.remove(place)),
+            (Stage::Taking(_), MergeStep::EndAndKeep) => (merges[place].stage, merges[place].at) = (Stage::Over, NEVER),
+            (Stage::Forgotten(_), MergeStep::End | MergeStep::EndAndKeep)
+            | (Stage::Taking(0), MergeStep::GiveUp)
+            | (Stage::Over, MergeStep::Unlink) => drop(merges.remove(place)),
             _ => {}
         }
         MergeReply::Done
@@ -322,7 +335,10 @@ impl User {
     fn take(&mut self, context: &mut Context<'_>, thing: Moved) {
         match thing {
             Moved::Settled(record) => self.take_record(context, record),
-            Moved::Delivery(delivery) => self.take_delivery(context, delivery),
+            Moved::Delivery(delivery) => {
+                self.record_progress(context, &delivery, Cause::Server);
+                self.take_delivery(context, delivery);
+            }
             Moved::Spread(spread) => self.take_spread(context, spread),
             Moved::Listing(listing) => self.take_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),

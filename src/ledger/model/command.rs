@@ -9,7 +9,7 @@ use super::limits::Settings;
 use super::time::Millis;
 use super::version::Version;
 use crate::ledger::campaign::tags::Tags;
-use crate::ledger::campaign::{Campaign, Change};
+use crate::ledger::campaign::{Campaign, CampaignEnd, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::storage::extensible::impl_extensible;
@@ -71,6 +71,9 @@ pub enum Command {
     SignOut { user: UserId, before: u64 },
     /// Applies one step of a merge to `user`. Returns [`super::reply::Reply::Merge`].
     Merge { user: UserId, other: UserId, step: MergeStep },
+    /// Blocks or unblocks the campaigns that collect responses. The ledger cannot tell by itself, because the limit
+    /// applies to all shards together. Returns [`super::reply::Reply::Done`].
+    ResponseStore { is_full: bool },
 }
 
 impl Command {
@@ -106,6 +109,7 @@ impl Command {
             | Command::ChangeCampaign { .. }
             | Command::BringCampaign(_)
             | Command::DropCampaign { .. }
+            | Command::ResponseStore { .. }
             | Command::Note { .. } => None,
         }
     }
@@ -152,6 +156,10 @@ impl Command {
             Command::Takeover { settings, .. } => settings.version,
             Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),
+            Command::ResponseStore { .. }
+            | Command::ChangeCampaign { change: Change::End, .. }
+            | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
+            Command::BringCampaign(campaign) if matches!(campaign.ended, Some(CampaignEnd::Stopped(_))) => Version::RESPONSE_STORE,
             Command::Reader { .. }
             | Command::Note { .. }
             | Command::ChangeCampaign { .. }

@@ -46,8 +46,27 @@ pub struct Settings {
     /// cluster, or from an earlier one, from being mistaken for a position in this ledger.
     #[serde(default)]
     pub outcomes_behind: u64,
+    /// The key for hashing the IDs of erased users. A ledger keeps the first key that it receives.
+    #[serde(default)]
+    pub hash_key: HashKey,
 }
-impl_extensible!(Settings, released: 10, first: u64, as_released: |settings| settings.version.uses_original_format() && settings.window_length.0 > 0);
+impl_extensible!(
+    Settings,
+    released: 10,
+    first: u64,
+    as_released: |settings| settings.version.uses_original_format() && settings.window_length.0 > 0,
+    until 14: |settings| !settings.version.hashes_erased_sign_outs()
+);
+
+/// A random key, or all zeros if none is set. `Debug` does not print it.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HashKey(pub [u8; 16]);
+
+impl std::fmt::Debug for HashKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("<key>")
+    }
+}
 
 /// The number of permanent records that are exempt from [`Settings::records_max`]. Permanent records never expire, so
 /// they would otherwise fill the limit and block all later publishes.
@@ -113,6 +132,7 @@ impl Default for Settings {
             outcomes_keep: Millis(7 * 24 * 3_600_000),
             outcomes_bytes_max: 32 * 1024 * 1024,
             outcomes_behind: 0,
+            hash_key: HashKey::default(),
         }
     }
 }

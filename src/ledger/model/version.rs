@@ -27,8 +27,10 @@ impl Version {
     pub const FIFTH: Version = Version(5);
     /// Rule version 6: merges handle device-scoped engagements per device, and a withdrawal waits for a merge.
     pub const SIXTH: Version = Version(6);
+    /// Rule version 7: the response store, ending a campaign, and complete erasure.
+    pub const SEVENTH: Version = Version(7);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::SIXTH;
+    pub const NEWEST: Version = Version::SEVENTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
@@ -357,6 +359,27 @@ impl Version {
     /// An incoming withdrawn spread ends the user's spread on every device.
     pub(crate) fn merge_withdraws_spread(self) -> bool {
         self >= Version::SIXTH
+    }
+}
+
+// Rule version 7 and later.
+impl Version {
+    /// The first version that has a response store, and that decodes the commands, queries and fields added with it.
+    pub(crate) const RESPONSE_STORE: Version = Version::SEVENTH;
+
+    /// Answers to campaigns are written to the response store, and only deleted campaigns are evicted.
+    pub(crate) fn stores_responses(self) -> bool {
+        self >= Version::RESPONSE_STORE
+    }
+
+    /// A delivery reports a limited number of corrected answers as outcomes.
+    pub(crate) fn limits_corrected_answers(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
+    /// The sign-out of an erased user is stored under a hash of the ID.
+    pub(crate) fn hashes_erased_sign_outs(self) -> bool {
+        self >= Version::SEVENTH
     }
 }
 

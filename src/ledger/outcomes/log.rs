@@ -47,6 +47,8 @@ pub struct OutcomeLog {
     /// The number of outcomes ever appended of each kind, indexed like [`OutcomeKind::ALL`].
     totals: [u64; OutcomeKind::ALL.len()],
     pub(crate) readers: Readers,
+    /// The number of outcomes that the current command evicted before their retention ended. 0 between commands.
+    pub(crate) evicted: u64,
 }
 
 /// The log's counters, as stored in a snapshot's header.
@@ -116,7 +118,7 @@ impl OutcomeLog {
         if !settings.version.expires_outcomes_on_timer() {
             return;
         }
-        self.make_room(settings);
+        self.make_room(settings, at);
         if self.next_due(settings, (at, exist_since)).is_none_or(|due| due > at) {
             return;
         }
@@ -152,7 +154,7 @@ impl OutcomeLog {
     /// Returns when the next batch of outcomes expires. If a reader still needs them, returns when a reader next times
     /// out instead. Returns `None` if the log is empty or a campaign needs the oldest outcome.
     pub(crate) fn next_due(&self, settings: &Settings, (at, exist_since): (LedgerTime, LedgerTime)) -> Option<LedgerTime> {
-        let oldest = self.sealed.front().map(|segment| segment.first_at).or_else(|| Some(self.open.first()?.at))?;
+        let oldest = self.oldest_at()?;
         if !settings.version.expires_outcomes_on_timer() || oldest >= exist_since {
             return None;
         }
@@ -165,6 +167,10 @@ impl OutcomeLog {
         // A reader may advance one outcome at a time, and every removal repacks the segment.
         let least = self.sealed.front().map_or(1, |segment| FORGOTTEN_MIN.min(segment.count.into()));
         if read_count >= least { Some(due) } else { self.readers.silent_at(at) }
+    }
+
+    fn oldest_at(&self) -> Option<LedgerTime> {
+        self.sealed.front().map(|segment| segment.first_at).or_else(|| Some(self.open.first()?.at))
     }
 
     /// Applies the retention of rule version 2: drops whole segments that are over a limit, or expired and read.
@@ -184,10 +190,16 @@ impl OutcomeLog {
         self.sealed_bytes + open_bytes > settings.outcomes_bytes_max || self.kept_count() > settings.outcomes_count_max()
     }
 
+    /// Returns whether the log has reached half of its size or count limit.
+    pub(crate) fn is_half_full(&self, settings: &Settings) -> bool {
+        self.bytes() > settings.outcomes_bytes_max / 2 || self.kept_count() > settings.outcomes_count_max() / 2
+    }
+
     /// Drops the oldest outcomes until the log is within its limits. A small log is trimmed in parts, because one
     /// segment may be most of it.
-    fn make_room(&mut self, settings: &Settings) {
+    fn make_room(&mut self, settings: &Settings, at: LedgerTime) {
         while self.is_too_much(settings) {
+            let dropped_before = self.dropped;
             let is_by_parts = settings.version.trims_outcomes_gradually() && self.sealed.len() < PARTS;
             match self.sealed.front() {
                 Some(oldest) if is_by_parts && oldest.count as usize > PART_COUNT => {
@@ -202,6 +214,10 @@ impl OutcomeLog {
                     self.dropped += gone_count as u64;
                 }
                 None => return,
+            }
+            // The oldest remaining outcome stands in for the ages of those just dropped.
+            if self.oldest_at().is_none_or(|oldest| oldest.plus(settings.outcomes_keep) > at) {
+                self.evicted += self.dropped - dropped_before;
             }
         }
     }
@@ -286,16 +302,27 @@ impl OutcomeLog {
         (self.memory_bytes, self.sealed_bytes - self.memory_bytes)
     }
 
+    /// Iterates over the segments, each with the sequence number before its first outcome.
+    fn numbered_segments(&self) -> impl Iterator<Item = (u64, &Segment)> {
+        self.segments().scan(self.dropped, |next, segment| {
+            let before = *next;
+            *next += u64::from(segment.count);
+            Some((before, segment))
+        })
+    }
+
+    /// Returns the segments that are in files.
+    #[must_use]
+    pub fn in_files(&self) -> Vec<Spillable> {
+        let in_files = self.numbered_segments().filter(|(_, segment)| !segment.is_in_memory);
+        in_files.map(|(before, segment)| Spillable { before, packed: segment.packed().clone() }).collect()
+    }
+
     /// Returns the oldest in-memory segments, up to about `bytes_max`.
     #[must_use]
     pub fn spillable(&self, bytes_max: u64) -> Vec<Spillable> {
         let mut bytes = 0;
-        let numbered = self.sealed.iter().scan(self.dropped, |next, segment| {
-            let before = *next;
-            *next += u64::from(segment.count);
-            Some((before, segment))
-        });
-        let in_memory = numbered.filter(|(_, segment)| segment.is_in_memory).take_while(|(_, segment)| {
+        let in_memory = self.numbered_segments().filter(|(_, segment)| segment.is_in_memory).take_while(|(_, segment)| {
             let has_room = bytes < bytes_max;
             bytes += segment.bytes();
             has_room
@@ -413,6 +440,14 @@ impl OutcomeLog {
         let is_of = |outcome: &Outcome| outcome.id == *id && outcome.user == *user && !outcome.is_anonymous;
         let sealed = self.segments().filter(|segment| segment.may_hold(user)).flat_map(unpack);
         sealed.filter(&is_of).chain(self.open.iter().filter(|outcome| is_of(outcome)).cloned()).collect()
+    }
+
+    /// Iterates over a user's outcomes after the sequence number `after`, each with its sequence number.
+    pub(crate) fn of_user<'a>(&'a self, user: &'a UserId, after: u64) -> impl Iterator<Item = (u64, Outcome)> + 'a {
+        let is_needed = move |(before, segment): &(u64, &Segment)| before + u64::from(segment.count) > after && segment.may_hold(user);
+        let sealed = self.numbered_segments().filter(is_needed).flat_map(|(before, segment)| (before + 1..).zip(unpack(segment)));
+        let open = (self.last() - self.open.len() as u64 + 1..).zip(self.open.iter().cloned());
+        sealed.chain(open).filter(move |(sequence, outcome)| *sequence > after && outcome.user == *user && !outcome.is_anonymous)
     }
 
     /// Converts an index among the retained outcomes to a segment index and an offset. The offset includes the outcomes

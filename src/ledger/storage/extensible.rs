@@ -37,7 +37,12 @@ pub(crate) trait Extensible: Sized {
 /// - `as_released`: returns whether the original form can represent the value.
 /// - `until N`: returns whether the first `N` fields can represent the value, so that a version with only those fields
 ///   can read it. List these in ascending order.
+///
+/// With only a name, the struct has no original form and is always written with its field count.
 macro_rules! impl_extensible {
+    ($name:ident) => {
+        impl_extensible!($name, released: 0, first: u64, as_released: |_| false);
+    };
     ($name:ident, released: $count:expr, first: $first:ty, as_released: $as_released:expr $(, until $later:literal: $says_all:expr)*) => {
         impl $crate::ledger::storage::extensible::Extensible for $name {
             const RELEASED_COUNT: usize = $count;

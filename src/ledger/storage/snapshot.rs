@@ -1,14 +1,16 @@
 //! Writes a ledger as a sequence of chunks and restores it.
 //!
-//! A snapshot has a header, followed by campaigns, users, outcome segments and unpacked outcomes. Equal ledgers give
-//! identical bytes. Derived state is not written.
+//! A snapshot has a header, followed by campaigns, sign-outs of erased users, users, outcome segments and unpacked
+//! outcomes. Equal ledgers give identical bytes. Derived state is not written.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 use super::content::RecentContents;
+use super::extensible::impl_extensible;
 use super::notes::Notes;
 use super::store::{KnownUser, Store};
+use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::engagement::Payload;
@@ -20,6 +22,7 @@ use crate::ledger::outcomes::log::{OutcomeLog, OutcomeLogMeta};
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
+use crate::ledger::privacy::sign_outs::ErasedSignOuts;
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
@@ -43,6 +46,8 @@ pub struct View {
     outcomes: OutcomeLog,
     notes: Notes,
     campaigns: Campaigns,
+    erased_sign_outs: ErasedSignOuts,
+    response_sequence: u64,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -65,6 +70,8 @@ impl View {
             outcomes: ledger.outcomes.clone(),
             notes: ledger.notes.clone(),
             campaigns: ledger.campaigns.clone(),
+            erased_sign_outs: ledger.erased_sign_outs.clone(),
+            response_sequence: ledger.response_sequence,
         }
     }
 
@@ -107,13 +114,21 @@ impl View {
                 campaign_count: self.campaigns.snapshots().len() as u64,
             }));
         }
+        if version.stores_responses() {
+            head.extend(encode(&HeadExtension {
+                response_sequence: self.response_sequence,
+                collection: self.campaigns.collection.clone(),
+                sign_out_count: self.erased_sign_outs.iter().len() as u64,
+            }));
+        }
         let head = std::iter::once(head);
+        let sign_outs = Chunked { items: self.erased_sign_outs.iter(), next: None };
         let campaigns = Chunked { items: self.campaigns.snapshots().filter(move |_| !is_released), next: None };
         let users = Chunked { items: self.users.iter().map(move |user| OneUser(user, version)), next: None };
         let segments = Chunked { items: self.outcomes.segments().filter(move |_| !is_released), next: None };
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
-        head.chain(campaigns).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
+        head.chain(campaigns).chain(sign_outs).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
     }
 }
 
@@ -127,6 +142,16 @@ struct Newer {
     campaigns: CampaignsMeta,
     campaign_count: u64,
 }
+
+/// The second header extension, present from rule version 7.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+struct HeadExtension {
+    response_sequence: u64,
+    collection: Collection,
+    sign_out_count: u64,
+}
+impl_extensible!(HeadExtension);
 
 /// Serializes a user with its ID, in the format of the given rule version.
 struct OneUser<'a>(KnownUser<'a>, Version);
@@ -230,6 +255,7 @@ impl std::error::Error for SnapshotError {}
 pub struct Restore {
     ledger: Ledger,
     campaigns_left: u64,
+    sign_outs_left: u64,
     users_left: u64,
     segments_left: u64,
     outcomes_left: u64,
@@ -248,6 +274,7 @@ impl Default for Restore {
         Restore {
             ledger: Ledger::default(),
             campaigns_left: 0,
+            sign_outs_left: 0,
             users_left: 0,
             segments_left: 0,
             outcomes_left: 0,
@@ -275,6 +302,12 @@ impl Restore {
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a campaign"))?;
                 self.ledger.campaigns.restore(snapshot);
                 self.campaigns_left -= 1;
+                rest = left;
+            } else if self.sign_outs_left > 0 {
+                let ((id, signed_out), left) =
+                    postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a sign-out"))?;
+                self.ledger.erased_sign_outs.restore(id, signed_out);
+                self.sign_outs_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
                 let damaged = |_| SnapshotError::Damaged("cannot decode a user");
@@ -326,6 +359,15 @@ impl Restore {
             self.ledger.outcomes.set_newer_totals(&newer.outcome_totals);
             (self.ledger.campaigns, self.campaigns_left) = (Campaigns::with_meta(newer.campaigns), newer.campaign_count);
         }
+        if version >= format_of(Version::RESPONSE_STORE) {
+            let extension: HeadExtension;
+            (extension, rest) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode the header"))?;
+            HeadExtension {
+                response_sequence: self.ledger.response_sequence,
+                collection: self.ledger.campaigns.collection,
+                sign_out_count: self.sign_outs_left,
+            } = extension;
+        }
         self.has_head = true;
         self.format = version;
         Ok(rest)
@@ -355,7 +397,8 @@ impl Restore {
     /// # Errors
     /// Returns [`SnapshotError::Damaged`] if chunks are missing.
     pub fn finish(self) -> Result<Ledger, SnapshotError> {
-        if !self.has_head || self.campaigns_left > 0 || self.users_left > 0 || self.segments_left > 0 || self.outcomes_left > 0 {
+        let left = [self.campaigns_left, self.sign_outs_left, self.users_left, self.segments_left, self.outcomes_left];
+        if !self.has_head || left.iter().any(|count| *count > 0) {
             return Err(SnapshotError::Damaged("unexpected end of data"));
         }
         Ok(self.ledger)

@@ -11,6 +11,11 @@ use crate::ledger::model::ids::DeviceId;
 use crate::ledger::model::reply::{AckReply, Confirm, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::Cause;
+
+/// Maximum number of outcomes per delivery for acks that repeat a step with other data. Without a limit, one user could
+/// fill the outcome log.
+const CORRECTIONS_MAX: u8 = 20;
 
 impl User {
     /// Applies an ack. If a merge replaced the delivery that the key refers to, the ack applies to its replacement.
@@ -46,6 +51,7 @@ impl User {
         let delivery = self.replay.get_mut(index);
         let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
         let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && data.is_some() && data != delivery.data();
+        let is_changed = step > step_before || data.is_some() && data != delivery.data();
         let state = delivery.advance_to(step, data);
         if context.settings.version.tracks_advancing_device() && step > step_before {
             delivery.note_brought_on(device);
@@ -59,7 +65,7 @@ impl User {
         if state_before < State::Shown {
             context.report(OutcomeKind::Shown, OutcomeSubject { step: 0, ..OutcomeSubject::delivery(delivery, Some(device)) });
         }
-        if step > step_before || (is_corrected && !state.is_settled()) {
+        if step > step_before || is_corrected && !state.is_settled() && count_correction(context, delivery) {
             context.report(
                 OutcomeKind::Step,
                 OutcomeSubject { data: delivery.data().cloned(), ..OutcomeSubject::delivery(delivery, Some(device)) },
@@ -74,6 +80,9 @@ impl User {
             answer.yours = true;
             self.settle(context, index, Ending::by_user(state, by));
         } else if step > step_before || data.is_some() {
+            if is_changed {
+                self.record_progress(context, self.replay.get(index), Cause::User);
+            }
             self.tell_progress(context, index, by);
         }
         AckReply::Confirm(answer)
@@ -121,8 +130,9 @@ impl User {
         if is_signed_out {
             return signed_out;
         }
-        if let Some(data) = data {
+        if let Some(data) = data.filter(|data| self.replay.get(index).data() != Some(data)) {
             self.replay.get_mut(index).answer(data);
+            self.record_progress(context, self.replay.get(index), Cause::User);
         }
         if !self.replay.get(index).is_seen() {
             let delivery = self.replay.get(index);
@@ -174,6 +184,13 @@ impl User {
             }
         }
     }
+}
+
+/// Returns whether a corrected answer is reported as an outcome, and counts it if so.
+fn count_correction(context: &Context<'_>, delivery: &mut Delivery) -> bool {
+    let is_reported = delivery.corrections < CORRECTIONS_MAX;
+    delivery.corrections += u8::from(is_reported && context.settings.version.limits_corrected_answers());
+    is_reported
 }
 
 fn confirm(context: &Context<'_>, delivery: &Delivery, state: State) -> Confirm {

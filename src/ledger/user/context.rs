@@ -9,6 +9,7 @@ use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
+use crate::ledger::responses::ResponseChange;
 use crate::ledger::storage::content::RecentContents;
 
 /// The time, settings and shared state for one command on one user.
@@ -20,6 +21,8 @@ pub(crate) struct Context<'a> {
     pub last_window: &'a mut WindowId,
     pub outcomes: &'a mut OutcomeLog,
     pub effects: &'a mut Vec<Effect>,
+    /// Changes for the response store.
+    pub responses: &'a mut Vec<ResponseChange>,
     /// Deduplicates content that is published to many users.
     pub recent: &'a mut RecentContents,
     pub campaigns: &'a mut Campaigns,

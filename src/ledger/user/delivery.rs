@@ -50,13 +50,17 @@ pub(crate) struct Delivery {
     /// at the cost of confusing two devices 1 time in 255.
     #[serde(default)]
     pub brought_on_by: u8,
+    /// The number of corrected answers that were reported as outcomes.
+    #[serde(default)]
+    pub corrections: u8,
 }
 impl_extensible!(
     Delivery,
     released: 11,
     first: u64,
-    as_released: |delivery| delivery.unseen_at == LedgerTime(0) && !delivery.was_put_off && delivery.brought_on_by == 0,
-    until 12: |delivery| !delivery.was_put_off && delivery.brought_on_by == 0
+    as_released: |delivery| delivery.unseen_at == LedgerTime(0) && !delivery.was_put_off && delivery.brought_on_by == 0 && delivery.corrections == 0,
+    until 12: |delivery| !delivery.was_put_off && delivery.brought_on_by == 0 && delivery.corrections == 0,
+    until 14: |delivery| delivery.corrections == 0
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -264,7 +268,8 @@ impl Delivery {
 
     /// Returns a copy without holders that is not offered before `at`.
     pub fn put_down(&self, at: LedgerTime) -> Delivery {
-        let mut delivery = Delivery { waits_until: self.waits_until.max(at), ..self.clone() };
+        // The target's shard may run older rules, which cannot decode `corrections`.
+        let mut delivery = Delivery { waits_until: self.waits_until.max(at), corrections: 0, ..self.clone() };
         delivery.touch(|touched| (touched.holders, touched.former) = (Vec::new(), Vec::new()));
         delivery
     }

@@ -17,7 +17,7 @@ pub const SIGN_OUT_KEPT: Millis = Millis(90 * 24 * 3_600_000);
 /// A user's state other than deliveries and devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Profile {
-    /// The tags from the newest token. Kept only while the user has a device.
+    /// The tags from the newest token. Kept only while the user has a device or may still answer a campaign.
     pub tags: Option<Tags>,
     pub listed: Vec<Listing>,
     pub groups: Vec<GroupShown>,
@@ -45,6 +45,13 @@ pub(crate) struct GroupShown {
     group: GroupName,
     last: (EngagementId, LedgerTime),
     before: Option<(EngagementId, LedgerTime)>,
+}
+
+impl GroupShown {
+    /// Returns each engagement with its group and the time at which it was shown.
+    pub fn entries(&self) -> impl Iterator<Item = (GroupName, EngagementId, LedgerTime)> {
+        [&self.last].into_iter().chain(&self.before).map(|(id, at)| (self.group.clone(), id.clone(), *at))
+    }
 }
 
 /// A sign-out. Tokens issued before it are rejected.

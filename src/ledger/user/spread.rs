@@ -70,6 +70,7 @@ impl Spread {
             unseen_at: unseen_at.unwrap_or_default(),
             was_put_off: false,
             brought_on_by: 0,
+            corrections: 0,
         }
     }
 

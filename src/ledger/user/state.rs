@@ -382,6 +382,7 @@ impl User {
             }
         }
         context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
+        self.record_ending(context, delivery, ending);
         // The user may receive the campaign again in its next window.
         self.evaluated_change = if delivery.is_of_campaign() { 0 } else { self.evaluated_change };
         let device = ending.by.as_ref().map(|by| &by.device);
@@ -477,10 +478,11 @@ impl User {
     }
 
     /// Drops the state that is needed only while the user has a device, and the profile if it is empty.
-    pub fn tidy(&mut self) {
+    pub fn tidy(&mut self, version: Version) {
         if self.devices.is_empty() {
             self.tags_issued_at = 0;
-            if let Some(profile) = &mut self.profile {
+            let needs_tags = version.stores_responses() && self.may_respond();
+            if let Some(profile) = self.profile.as_mut().filter(|_| !needs_tags) {
                 profile.tags = None;
             }
             self.evaluated_change =

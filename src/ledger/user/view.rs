@@ -34,6 +34,11 @@ impl User {
         self.views(at, |record| record.times.is_in_open_window(at), |_| true)
     }
 
+    /// Returns all stored deliveries, in publish order.
+    pub fn all_delivery_views(&self, at: LedgerTime) -> Vec<DeliveryView> {
+        self.views(at, |_| true, |_| true)
+    }
+
     /// Returns all stored deliveries of one engagement ID, in publish order.
     pub fn engagement_views(&self, id: &EngagementId, at: LedgerTime) -> Vec<DeliveryView> {
         self.views(at, |record| record.id == *id, |content| content.is_of(id))

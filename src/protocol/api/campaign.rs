@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, UNSEEN_AFTER, engagement_of, not_before};
-use crate::ledger::campaign::{Audience, CampaignSpec, Reached};
+use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::time::LedgerTime;
@@ -158,6 +158,23 @@ fn goals(goals: &RawValue) -> Result<Vec<(Reached, u64)>, BodyError> {
         goals.extend(count.map(|count| (what, count.cast_unsigned())));
     }
     Ok(goals)
+}
+
+/// Parses the body of a PATCH, which pauses, resumes or ends a campaign.
+///
+/// # Errors
+/// [`BodyError`], which names the field.
+pub fn patch(body: &[u8]) -> Result<Change, BodyError> {
+    let fields = Fields::read(body, &["paused", "ended"])?;
+    match fields.given().collect::<Vec<_>>()[..] {
+        [] => Err(BodyError::bad("paused", "is required; hint: to end the campaign, send `ended` instead")),
+        ["paused"] => Ok(Change::Pause(fields.flag("paused")?)),
+        ["ended"] if fields.flag("ended")? => Ok(Change::End),
+        ["ended"] => {
+            Err(BodyError::bad("ended", "must be true, because ending is permanent; hint: use `paused` to stop a campaign temporarily"))
+        }
+        _ => Err(BodyError::bad("ended", "cannot be combined with `paused`; hint: send only one of them")),
+    }
 }
 
 /// Parses the list of users to add to a campaign. Each invalid ID gets its own error.

@@ -1,4 +1,5 @@
-//! Streams a snapshot of a shard from its owner for a backup. The group's stored snapshot is not used or changed.
+//! Streams a snapshot of a shard and its responses from the owner for a backup. The group's stored snapshot is not used
+//! or changed.
 
 use std::io::{self, Write};
 
@@ -26,11 +27,14 @@ impl Backup for Shards {
         let confirmed = tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await;
         confirmed.ok().and_then(Result::ok).ok_or(BackupError::Unavailable)?;
         let (meta, view) = group.core.machine.freeze();
+        let section = group.responses.section();
         let (chunks, receiver) = mpsc::channel(CHUNKS_MAX);
         self.runtime.spawn_blocking(move || {
             let started = clock::monotonic();
             let mut out = ChunkWriter { chunks, next: Vec::with_capacity(CHUNK_BYTES) };
             let written = format::write(&mut out, &Header { shard, meta }, view.chunks());
+            drop(view);
+            let written = written.and_then(|bytes| Ok(bytes + section.map_or(Ok(0), |mut section| io::copy(&mut section, &mut out))?));
             let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
             match written.and_then(|bytes| out.flush().map(|()| bytes)) {
                 Ok(bytes) => info!(shard = shard.0, bytes, took_ms, "shard exported for a backup"),

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, BufReader};
+use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -20,8 +20,9 @@ use crate::shard::data_dir::files;
 use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
 use crate::shard::data_dir::set_aside::{self, SetAsideError};
 use crate::shard::error::{self, ShardError};
-use crate::shard::snapshot::format;
-use crate::shard::snapshot::store::SnapshotStore;
+use crate::shard::responses::ResponseStore;
+use crate::shard::snapshot::format::{self, ReadError};
+use crate::shard::snapshot::store::{RESPONSES_FOLDER, SnapshotStore};
 use crate::shard::state::content::{Content, DetachedState};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{LogId, Membership, Node, SnapshotMeta};
@@ -106,7 +107,7 @@ pub struct Summary {
 /// # Errors
 /// [`RestoreError::File`] and [`RestoreError::Shard`].
 pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    walk(path, |_| Ok(()), |_, _| Ok(()), done)
+    walk(path, |_| Ok(()), verify_responses, done)
 }
 
 /// Like [`check`], but also verifies that the backup has `shard_count` shards.
@@ -114,7 +115,7 @@ pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError
 /// # Errors
 /// The errors of [`check`], and [`RestoreError::ShardCount`].
 pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    walk(path, |header| fits(header, shard_count), |_, _| Ok(()), done)
+    walk(path, |header| fits(header, shard_count), verify_responses, done)
 }
 
 /// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
@@ -137,15 +138,17 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
     // exists.
     let restoring = node.data_dir.join(set_aside::RESTORING);
     let unfinished = restoring.join("snapshots");
-    match std::fs::remove_dir_all(&unfinished) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed("removing", &unfinished)(error).into()),
-        _ => {}
-    }
+    files::remove_folder(&unfinished).map_err(failed("removing", &unfinished))?;
     let moved_by: Vec<u64> = (0..node.shard_count).map(|_| rng().random_range(OUTCOMES_MOVED_BY)).collect();
-    let take = |shard: ShardId, ledger: Ledger| {
+    let take = |shard: ShardId, ledger: Ledger, mut section: &mut dyn Read| {
         let view = ledger.view().with_outcomes_moved(moved_by[usize::from(shard.0)]);
         let view = view.with_notes(|name, text| (node.new_note)(name, text, &moved_by));
-        Ok(save(&unfinished, shard, &view, node)?)
+        save(&unfinished, shard, &view, node)?;
+        let folder = unfinished.join(shard.0.to_string()).join(RESPONSES_FOLDER);
+        match ResponseStore::empty(Arc::new(empty()), Some(folder.clone())).install(&ledger, &mut section) {
+            Err(ReadError::Io(source)) if source.raw_os_error().is_some() => Err(failed("writing", &folder)(source).into()),
+            installed => Ok(installed),
+        }
     };
     let summary = walk(path, |header| fits(header, node.shard_count), take, done)?;
     // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
@@ -156,6 +159,13 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
     // The marker folder has no effect once `node.json` exists.
     std::fs::remove_dir_all(&restoring).ok();
     Ok(summary)
+}
+
+/// The result of reading a response section. The inner error means that the backup is damaged.
+type SectionResult = Result<Result<(), ReadError>, RestoreError>;
+
+fn verify_responses(_: ShardId, ledger: Ledger, mut section: &mut dyn Read) -> SectionResult {
+    Ok(format::read_section(&mut section, |_| Ok(())).and_then(|has_section| format::expect_section(has_section, &ledger)))
 }
 
 fn fits(header: &BackupHeader, configured: u16) -> Result<(), RestoreError> {
@@ -183,7 +193,7 @@ fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> ShardError +
 fn walk(
     path: &Path,
     fits: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
-    mut take: impl FnMut(ShardId, Ledger) -> Result<(), RestoreError>,
+    mut take: impl FnMut(ShardId, Ledger, &mut dyn Read) -> SectionResult,
     mut done: impl FnMut(u16),
 ) -> Result<Summary, RestoreError> {
     let of_file = |error| RestoreError::File { path: path.to_owned(), error };
@@ -192,13 +202,14 @@ fn walk(
     fits(&header)?;
     let mut summary = Summary { users: 0, buffered_deliveries: 0, header };
     for shard in (0..summary.header.shards).map(ShardId) {
-        // `format::read` consumes the whole shard and rejects trailing data.
         let unreadable = |reason: String| RestoreError::Shard { path: path.to_owned(), shard, reason };
-        let (_, state) = format::read(&mut reader.shard(), shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
+        let mut input = reader.shard();
+        let (_, state) =
+            format::read_before_section(&mut input, shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
         let DetachedState::Ledger(ledger) = state else { return Err(unreadable("snapshot does not contain a ledger".to_owned())) };
         summary.users += ledger.counts().users;
         summary.buffered_deliveries += ledger.counts().buffered_deliveries;
-        take(shard, *ledger)?;
+        take(shard, *ledger, &mut input)?.map_err(|error| unreadable(error.to_string()))?;
         done(shard.0 + 1);
     }
     reader.end().map_err(of_file)?;

@@ -42,6 +42,14 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
+/// Removes a folder with its contents, if it exists.
+pub fn remove_folder(path: &Path) -> io::Result<()> {
+    match std::fs::remove_dir_all(path) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
 /// Removes the temporary file of an interrupted [`replace`].
 pub fn remove_unfinished(path: &Path) -> io::Result<()> {
     match std::fs::remove_file(beside(path)) {

@@ -19,6 +19,7 @@ use crate::shard::log::high_water;
 use crate::shard::log::raft_log::LogDisk;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
+use crate::shard::log::swap::Swap;
 
 /// A node's data directory and identity. With `storage = "memory"` there is no directory, and every start creates a new
 /// node.
@@ -253,6 +254,7 @@ fn open(data_dir: &Path, ram: Option<&RamDisk>) -> Result<(Option<FolderLock>, O
         return Err(ShardError::RestoreCutShort { path: restoring });
     }
     let log = data_dir.join("log");
+    Swap::of(&log).recover()?;
     match (&stored, ram.map_or_else(|| log.exists(), RamDisk::is_used)) {
         // A log without an identity file belongs to some other node.
         (None, true) => {

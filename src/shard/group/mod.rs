@@ -9,6 +9,7 @@ pub(super) mod groups;
 pub(super) mod raft_group;
 pub mod meta_group;
 pub(super) mod maintenance;
+mod truncate;
 pub(super) mod ownership;
 pub(super) mod proposer;
 pub(super) mod queue;

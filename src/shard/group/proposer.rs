@@ -15,12 +15,12 @@ use tracing::{debug, info};
 use super::in_flight::{InFlight, Note, Waiter};
 use super::queue::{Queue, Queued};
 use crate::clock::{self, Stamper};
-use crate::ledger::Command;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::limits::Settings;
+use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::{Command, Ledger};
 use crate::ports::peers::Peers;
 use crate::ports::{CarryOut, ProposeError};
 use crate::rng::rng;
@@ -310,10 +310,14 @@ impl Proposer {
         let own = self.parts.ledger.read(|ledger| ledger.settings().version);
         let version = if is_new { self.parts.peers.version() } else { own };
         let outcomes_behind = if is_new { rng().random_range(OUTCOMES_BEHIND) } else { 0 };
-        let settings = Settings { version, outcomes_behind, ..self.parts.settings.clone() };
-        let takeover = Command::take_over(settings);
+        let takeover = Command::take_over(Settings { outcomes_behind, ..self.settings_for(version) });
         let at = self.stamp();
         self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }]).await;
+    }
+
+    /// Returns the settings to propose. The ledger ignores the hash key if it already has one.
+    fn settings_for(&self, version: Version) -> Settings {
+        Settings { version, hash_key: HashKey(rng().random()), ..self.parts.settings.clone() }
     }
 
     /// Whether the shard has never had an owner. Returns `None` while unapplied log entries could change the result.
@@ -375,7 +379,7 @@ impl Proposer {
             answers.push(Waiter::Advance(readers));
         }
         if let Some(version) = upgrade {
-            commands.push(Command::Upgrade { settings: Settings { version, ..self.parts.settings.clone() } });
+            commands.push(Command::Upgrade { settings: self.settings_for(version) });
             answers.push(Waiter::Upgrade { version });
         }
         // An entry is applied atomically, so the commands after the upgrade run under the new rules.
@@ -396,7 +400,7 @@ impl Proposer {
     }
 
     /// Returns the rule version to which the next entry upgrades the ledger, if any. An upgrade requires that all
-    /// members support the version, and that a command needs it or the upgrade delay is over.
+    /// members support the version, and that a command needs it, answers are at risk, or the upgrade delay is over.
     fn upgrade_for(&mut self, waiting: &[Queued]) -> Option<Version> {
         let version = self.version;
         if version >= Version::NEWEST {
@@ -411,7 +415,10 @@ impl Proposer {
         // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
         // upgrade.
         let is_optional = |command: &Command| matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. });
-        let is_needed = |command: &Command| command.version() > version && !is_optional(command);
+        // An erasure is complete only under the newest rules.
+        let is_needed =
+            |command: &Command| command.version() > version && !is_optional(command) || matches!(command, Command::Forget { .. });
+        self.is_upgrading |= newest.stores_responses() && self.parts.ledger.read(Ledger::may_evict_answers);
         self.is_upgrading |= is_delay_over || waiting.iter().any(|queued| is_needed(&queued.command));
         self.is_upgrading.then_some(newest)
     }

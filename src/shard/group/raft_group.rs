@@ -19,6 +19,7 @@ use crate::ledger::model::ids::ShardId;
 use crate::ports::CarryOut;
 use crate::ports::peers::{NodeId, Peers};
 use crate::shard::config::{ShardsConfig, Tuning};
+use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
@@ -31,6 +32,7 @@ use crate::shard::runtime;
 use crate::shard::snapshot::in_transit::Sending;
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::content::Content;
+use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::{Machine, MachineShared};
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Metrics, Node, Raft, SnapshotMeta, TypeConfig, Vote, group_name};
@@ -50,6 +52,31 @@ pub struct Common {
     pub ownership_changed: Arc<watch::Sender<u64>>,
     pub snapshot_turns: Arc<Semaphore>,
     pub refused: Arc<LogThrottle>,
+    pub erasures: Arc<Erasures>,
+}
+
+/// The state that a group replicates.
+#[derive(Clone)]
+pub enum GroupState {
+    Shard(Arc<LedgerCell>),
+    Meta(Arc<dyn Content>),
+}
+
+impl GroupState {
+    fn content(&self) -> Arc<dyn Content> {
+        match self {
+            GroupState::Shard(ledger) => ledger.clone(),
+            GroupState::Meta(content) => content.clone(),
+        }
+    }
+
+    /// Adds the response store to a shard's snapshots. Blocks.
+    fn complete(&self, snapshots: SnapshotStore, common: &Common) -> Result<Arc<SnapshotStore>, ShardError> {
+        match self {
+            GroupState::Shard(ledger) => snapshots.with_responses(ledger.clone(), common.erasures.clone()).map(Arc::new),
+            GroupState::Meta(_) => Ok(Arc::new(snapshots)),
+        }
+    }
 }
 
 /// One openraft instance with its log, state machine and snapshots.
@@ -65,8 +92,8 @@ pub struct RaftGroup {
     pub tuning: Tuning,
     /// Serializes membership changes and leadership transfers.
     pub changing: tokio::sync::Mutex<()>,
-    sending: Sending,
-    snapshot_turns: Arc<Semaphore>,
+    pub(super) sending: Sending,
+    pub(super) snapshot_turns: Arc<Semaphore>,
     is_failed: Arc<AtomicBool>,
     running: Mutex<Option<Running>>,
 }
@@ -107,17 +134,17 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
 }
 
 impl RaftGroup {
-    /// Opens a group and loads its snapshot into the empty `content`. An in-memory group starts empty, apart from the
+    /// Opens a group and loads its snapshot into the empty `state`. An in-memory group starts empty, apart from the
     /// state in `emptied`. Nothing runs until [`RaftGroup::run`]. The returned receiver holds the term in which this
     /// node leads, if any.
     pub async fn open(
         id: ShardId,
-        (content, emptied): (Arc<dyn Content>, Option<Emptied>),
+        (state, emptied): (GroupState, Option<Emptied>),
         common: &Arc<Common>,
     ) -> Result<(RaftGroup, watch::Receiver<Option<u64>>), ShardError> {
         let failed = |reason: String| ShardError::Raft { shard: id, reason };
-        let (opening, into) = (common.clone(), content.clone());
-        let opened = blocking::run(move || Opened::open(id, (into.as_ref(), emptied), &opening)).await;
+        let (opening, content) = (common.clone(), state.content());
+        let opened = blocking::run(move || Opened::open(id, (&state, emptied), &opening)).await;
         let Opened { log, leftover, snapshots, restored, guard } = opened.map_err(|error| failed(error.to_string()))??;
         if let Some(disk) = common.disk.as_ref().filter(|_| !leftover.is_empty()) {
             let request = Request::Leftover { shard: id, indexes: leftover };
@@ -297,15 +324,15 @@ pub struct Emptied {
 
 impl Opened {
     /// Reads and verifies the log and the snapshot. Blocks.
-    fn open(id: ShardId, (content, emptied): (&dyn Content, Option<Emptied>), common: &Common) -> Result<Opened, ShardError> {
+    fn open(id: ShardId, (state, emptied): (&GroupState, Option<Emptied>), common: &Common) -> Result<Opened, ShardError> {
         let (Some(disk), Some(data_dir)) = (&common.disk, &common.config.data_dir) else {
             let vote = emptied.and_then(|emptied| emptied.vote);
-            let (log, snapshots) = (GroupLog::in_memory(id, vote), Arc::new(SnapshotStore::in_memory(id)));
+            let (log, snapshots) = (GroupLog::in_memory(id, vote), state.complete(SnapshotStore::in_memory(id), common)?);
             let guard = RejoinGuard::in_memory(emptied.map(|emptied| emptied.left_at));
             return Ok(Opened { log, leftover: 0..0, snapshots, restored: None, guard });
         };
         let folder = data_dir.join("snapshots").join(group_name(id));
-        let (snapshots, restored) = SnapshotStore::open(id, &folder, content)?;
+        let (snapshots, restored) = SnapshotStore::open(id, &folder, state.content().as_ref())?;
         let (log, leftover) = GroupLog::load(id, disk.clone(), common.config.tuning.tail_bytes_max)?;
         let restored_to = restored.as_ref().and_then(|meta| meta.last_log_id);
         if is_behind(log.shared().vote(), restored_to) {
@@ -317,7 +344,10 @@ impl Opened {
             Some(before) if restored_to < purged || restored_to.is_none_or(|restored| restored.index < before) => {
                 Err(ShardError::SnapshotMissing { path: snapshots.path(), shard: id, purged: before })
             }
-            _ => Ok(Opened { log, leftover, snapshots: Arc::new(snapshots), restored, guard: RejoinGuard::open(id, Some(data_dir))? }),
+            _ => {
+                let (snapshots, guard) = (state.complete(snapshots, common)?, RejoinGuard::open(id, Some(data_dir))?);
+                Ok(Opened { log, leftover, snapshots, restored, guard })
+            }
         }
     }
 }

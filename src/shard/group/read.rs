@@ -6,6 +6,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use openraft::ReadPolicy;
 use tokio::sync::watch;
+use tracing::error;
 
 use super::shard_group::Group;
 use crate::blocking;
@@ -20,6 +21,8 @@ use crate::ledger::model::view::{DeliveryView, EngagementView, FeedState, MergeV
 use crate::ledger::outcomes::log::OutcomePart;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
+use crate::ledger::privacy::export::ExportPage;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
 use crate::ports::{Read, ReadError, ShardStatus};
 use crate::shard::hash;
 use crate::shard::shards::Shards;
@@ -134,6 +137,30 @@ impl Read for Shards {
             blocking::run(move || view.users_with(&part, limit)).await.map_err(|_| ReadError)
         };
         tokio::time::timeout(self.read_timeout, searching).await.unwrap_or(Err(ReadError))
+    }
+
+    async fn responses(&self, shard: ShardId, query: &ResponseQuery) -> Result<ResponseReply, ReadError> {
+        let (group, query) = (self.served(shard)?, query.clone());
+        let reading = async {
+            confirm_ownership(&group).await?;
+            if !group.ledger.read(|ledger| ledger.settings().version.stores_responses()) {
+                return Ok(ResponseReply::NoStore);
+            }
+            let is_scan = matches!(query, ResponseQuery::Campaign { .. } | ResponseQuery::Summary { .. });
+            let _turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
+            let store = group.responses.clone();
+            blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?.map_err(|error| {
+                error!(shard = shard.0, %error, "cannot read the response store");
+                ReadError
+            })
+        };
+        tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
+    }
+
+    async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
+        let read = |ledger: &Ledger| (if after == 0 { ledger.user_state(user) } else { None }, ledger.outcomes().clone());
+        let ((state, outcomes), user) = (self.read_user(user, read).await?, user.clone());
+        blocking::run(move || Some(ExportPage::new(state, &outcomes, &user, after))).await.map_err(|_| ReadError)
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::proposer::{Leadership, Proposer, ProposerParts};
 use super::queue::Queue;
-use super::raft_group::{Common, Emptied, RaftGroup};
+use super::raft_group::{Common, Emptied, GroupState, RaftGroup};
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
@@ -16,12 +16,14 @@ use crate::ports::ShardStatus;
 use crate::shard::error::ShardError;
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::replication::members;
+use crate::shard::responses::ResponseStore;
 use crate::shard::state::ledger_cell::LedgerCell;
 
 /// A running shard group.
 pub struct Group {
     pub core: RaftGroup,
     pub ledger: Arc<LedgerCell>,
+    pub responses: Arc<ResponseStore>,
     pub queue: Arc<Queue>,
     serving: watch::Receiver<Option<Leadership>>,
     holds: mpsc::Sender<Hold>,
@@ -62,7 +64,8 @@ impl Group {
             StartState::Emptied(emptied) => Some(emptied),
         };
         let ledger = Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
-        let (core, leading) = RaftGroup::open(shard, (ledger.clone(), emptied), &common).await?;
+        let (core, leading) = RaftGroup::open(shard, (GroupState::Shard(ledger.clone()), emptied), &common).await?;
+        let responses = core.snapshots.responses().expect("a shard has a response store").clone();
         let queue = Arc::new(Queue::new(&common.config.tuning));
         let (serving_sender, serving) = watch::channel(None);
         let (holds, holds_receiver) = mpsc::channel(1);
@@ -91,7 +94,7 @@ impl Group {
             done.send(()).ok();
         }));
         let stopping = Mutex::new(Some(Stopping { stop, proposer_done }));
-        let group = Group { core, ledger, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
+        let group = Group { core, ledger, responses, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
         let begun = match start_state {
             StartState::First => group.core.begin(&common).await,
             // A wiped replica waits to be added again.

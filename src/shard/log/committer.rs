@@ -73,6 +73,10 @@ pub enum Request {
         shard: ShardId,
         done: oneshot::Sender<io::Result<()>>,
     },
+    /// Rewrites the store once all purged entries are deleted. All writes wait meanwhile.
+    Rewrite {
+        done: oneshot::Sender<io::Result<()>>,
+    },
     /// Writes all earlier requests and ends the thread.
     Stop,
 }
@@ -99,7 +103,7 @@ impl Committer {
         store.write(Write { durability: Durability::Synced, sync_count: Some(count), ..Write::default() })?;
         let sync_count = Arc::new(AtomicU64::new(count));
         let committer = Committer { requests, sync_count: Arc::clone(&sync_count) };
-        let worker = Worker { store, receiver, sync_count, deletions: BTreeMap::new(), leaving: Vec::new(), failure: None };
+        let worker = Worker { store, receiver, sync_count, deletions: BTreeMap::new(), leaving: Vec::new(), rewrite: None, failure: None };
         if clock::is_simulated() {
             return Ok((committer, CommitterThread::Task(tokio::spawn(worker.run_as_task()))));
         }
@@ -144,6 +148,8 @@ struct Worker {
     deletions: BTreeMap<ShardId, Range<u64>>,
     /// Groups being wiped that are waiting for their deletions to finish.
     leaving: Vec<(ShardId, oneshot::Sender<io::Result<()>>)>,
+    /// A requested rewrite that is waiting for the deletions to finish.
+    rewrite: Option<oneshot::Sender<io::Result<()>>>,
     /// The error of the first failed write.
     failure: Option<String>,
 }
@@ -185,6 +191,7 @@ impl Worker {
             thread::sleep(self.store.pause());
             let waiting = self.write(batch);
             self.answer_all(waiting);
+            self.rewrite_if_ready();
         }
     }
 
@@ -204,6 +211,7 @@ impl Worker {
             let waiting = self.write(batch);
             tokio::time::sleep(half).await;
             self.answer_all(waiting);
+            self.rewrite_if_ready();
         }
     }
 
@@ -254,6 +262,7 @@ impl Worker {
                 batch.waiting.push(AwaitsSync::Mark(done));
             }
             Request::ForgetPurged { shard, done } => self.leaving.push((shard, done)),
+            Request::Rewrite { done } => self.rewrite = Some(done),
             Request::Stop => {}
         }
     }
@@ -313,6 +322,14 @@ impl Worker {
         let ends = batch.ends.into_iter().collect();
         self.store(Write { entries, marks, ends, durability, sync_count: None });
         batch.waiting
+    }
+
+    fn rewrite_if_ready(&mut self) {
+        if let Some(done) = self.rewrite.take_if(|_| self.deletions.is_empty()) {
+            let result = self.failure.clone().map_or_else(|| Ok(self.store.rewrite()?), |reason| Err(io::Error::other(reason)));
+            // The receiver is gone if the node is stopping.
+            done.send(result).ok();
+        }
     }
 
     fn answer_all(&self, waiting: Vec<AwaitsSync>) {

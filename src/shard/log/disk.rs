@@ -1,10 +1,10 @@
 //! Stores the logs of all groups in one fjall database. Entries are keyed by (shard, index) and marks by (shard, kind).
 //! Every read is verified.
 
-use std::ops::{Range, RangeInclusive};
+use std::ops::{Deref, Range, RangeInclusive};
 use std::path::{Path, PathBuf};
-use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{RwLock, RwLockReadGuard};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode, Readable, Slice};
 
@@ -13,6 +13,7 @@ use super::record;
 use super::recovery::{MarkKind, Records, Recovery, encode_mark, entry_key, index_of};
 use super::slow_disk;
 use super::store::{Change, Durability, Loaded, LogStore, Write};
+use super::swap::Swap;
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::{LogPlace, ShardError};
@@ -42,42 +43,64 @@ pub struct Disk {
     writing_since_ms: AtomicU64,
 }
 
-#[derive(Clone)]
 struct Open {
     database: Database,
     entries: Keyspace,
     marks: Keyspace,
 }
 
-impl Disk {
-    /// Opens or creates the database in `path`.
-    pub fn open(path: &Path) -> Result<Disk, ShardError> {
-        let failed = |error: fjall::Error| ShardError::of_log(path, &error);
+/// Shared access to the open database. A rewrite waits until all guards are dropped.
+struct OpenGuard<'d>(RwLockReadGuard<'d, Option<Open>>);
+
+impl Deref for OpenGuard<'_> {
+    type Target = Open;
+
+    fn deref(&self) -> &Open {
+        self.0.as_ref().expect("a guard is created only for an open database")
+    }
+}
+
+impl Open {
+    fn new(path: &Path) -> fjall::Result<Open> {
         let database = Database::builder(path)
             .cache_size(CACHE_BYTES)
             .max_journaling_size(JOURNAL_MAX_BYTES)
             .worker_threads(workers(std::thread::available_parallelism().map_or(1, usize::from)))
             // The committer decides when to flush the journal.
             .manual_journal_persist(true)
-            .open()
-            .map_err(failed)?;
+            .open()?;
         let keyspace = |name: &str, max_bytes: u64| {
-            let options = || KeyspaceCreateOptions::default().manual_journal_persist(true).max_memtable_size(max_bytes);
-            database.keyspace(name, options).map_err(failed)
+            database.keyspace(name, || KeyspaceCreateOptions::default().manual_journal_persist(true).max_memtable_size(max_bytes))
         };
-        let entries = keyspace("entries", ENTRIES_MAX_BYTES)?;
-        let marks = keyspace("marks", MARKS_MAX_BYTES)?;
-        let open = Open { database, entries, marks };
+        Ok(Open { entries: keyspace("entries", ENTRIES_MAX_BYTES)?, marks: keyspace("marks", MARKS_MAX_BYTES)?, database })
+    }
+
+    /// Copies the current records into a new database, and syncs and closes it.
+    fn copy_to(&self, path: &Path) -> fjall::Result<()> {
+        let copy = Open::new(path)?;
+        for (from, to) in [(&self.entries, &copy.entries), (&self.marks, &copy.marks)] {
+            for pair in from.iter() {
+                let (key, value) = pair.into_inner()?;
+                to.insert(key, value)?;
+            }
+        }
+        copy.database.persist(PersistMode::SyncAll)
+    }
+}
+
+impl Disk {
+    /// Opens or creates the database in `path`.
+    pub fn open(path: &Path) -> Result<Disk, ShardError> {
         Ok(Disk {
             path: path.to_owned(),
-            open: RwLock::new(Some(open)),
+            open: RwLock::new(Some(Open::new(path).map_err(|error| ShardError::of_log(path, &error))?)),
             high_water: HighWaterMark::open(path),
             writing_since_ms: AtomicU64::new(0),
         })
     }
 
-    fn opened(&self) -> Result<Open, ShardError> {
-        self.open.read().expect("lock poisoned").clone().ok_or(ShardError::Stopped)
+    fn opened(&self) -> Result<OpenGuard<'_>, ShardError> {
+        Some(self.open.read().expect("lock poisoned")).filter(|open| open.is_some()).map(OpenGuard).ok_or(ShardError::Stopped)
     }
 
     fn failed(&self, error: fjall::Error) -> ShardError {
@@ -96,7 +119,7 @@ fn workers(cores: usize) -> usize {
 /// Read access to the database for recovery.
 struct DiskRecords<'d> {
     disk: &'d Disk,
-    open: Open,
+    open: OpenGuard<'d>,
 }
 
 impl Records for DiskRecords<'_> {
@@ -212,6 +235,23 @@ impl LogStore for Disk {
         }
     }
 
+    /// fjall cannot be told to drop its journal, so this copies the records into a new database.
+    fn rewrite(&self) -> Result<(), ShardError> {
+        let swap = Swap::of(&self.path);
+        swap.recover()?;
+        let copied = self.opened()?.copy_to(swap.new_path());
+        if let Err(error) = copied {
+            swap.recover()?;
+            return Err(ShardError::of_log(swap.new_path(), &error));
+        }
+        let mut open = self.open.write().expect("lock poisoned");
+        drop(open.take().ok_or(ShardError::Stopped)?);
+        let swapped = swap.swap();
+        swap.recover()?;
+        *open = Some(Open::new(&self.path).map_err(|error| self.failed(error))?);
+        swapped
+    }
+
     fn is_slow(&self) -> bool {
         let since_ms = self.writing_since_ms.load(Ordering::Acquire);
         since_ms != 0 && clock::monotonic_ms().saturating_sub(since_ms) >= SLOW_MS
@@ -220,7 +260,7 @@ impl LogStore for Disk {
     /// fjall stalls writes while table flushes lag. If a flush then fails, the stalled write never returns, and only
     /// other calls report the error.
     fn is_stuck(&self) -> bool {
-        let has_failed = |open: Open| matches!(open.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned));
+        let has_failed = |open: OpenGuard<'_>| matches!(open.database.persist(PersistMode::Buffer), Err(fjall::Error::Poisoned));
         self.is_slow() && self.opened().is_ok_and(has_failed)
     }
 
@@ -257,7 +297,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log");
         let disk = Arc::new(Disk::open(&path).unwrap());
-        let entries = disk.opened().unwrap().entries;
+        let entries = disk.opened().unwrap().entries.clone();
         // Holding this lock blocks flushes, and four pending flushes stall writes.
         let tables_wait = entries.tree.get_flush_lock();
         for number in 0..4_u8 {

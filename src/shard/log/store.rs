@@ -19,6 +19,11 @@ pub trait LogStore: Send + Sync + 'static {
     fn write(&self, write: Write) -> Result<(), ShardError>;
     /// Reads consecutive synced entries from `range`, up to `bytes_max` but at least one.
     fn read(&self, shard: ShardId, range: Range<u64>, bytes_max: u64) -> Result<Vec<Entry>, ShardError>;
+    /// Rewrites the files so that they keep no trace of deleted entries. If this fails, later writes show whether the
+    /// store is still usable.
+    fn rewrite(&self) -> Result<(), ShardError> {
+        Ok(())
+    }
     /// Closes the files. All later calls fail.
     fn close(&self);
     /// Whether the current write is taking unusually long.

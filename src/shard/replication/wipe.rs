@@ -114,7 +114,15 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     // Persist the guard before deleting anything.
     blocking(move || guard.note(left_at)).await.map_err(failed)?;
     if let Some(disk) = &common.disk {
+        // This node will not learn of later erasures, so the deleted entries must leave the log's files. The first call
+        // covers a crash, and the second a scrub that began in between.
+        let note_erasure = || {
+            let erasures = common.erasures.clone();
+            blocking(move || erasures.note())
+        };
+        note_erasure().await.map_err(failed)?;
         empty_log(&disk.committer, &old.core.log).await.map_err(failed)?;
+        note_erasure().await.map_err(failed)?;
     }
     let snapshots = old.core.snapshots.clone();
     blocking(move || snapshots.remove()).await.map_err(failed)?;

@@ -6,18 +6,24 @@ use std::path::Path;
 
 use bytes::{Buf, Bytes};
 
+/// Maximum size of a transfer. A sender announces this length if the real one is not known in advance.
+pub const LENGTH_MAX_BYTES: u64 = 1 << 41;
+
 /// A snapshot's bytes, to be read once from the start.
 pub enum SnapshotData {
     Memory(Bytes),
     File(File),
+    /// A snapshot followed by a response section, which is produced while it is read.
+    Stream(Box<dyn Read + Send>),
 }
 
 impl SnapshotData {
-    /// The size in bytes.
+    /// The size in bytes, or [`LENGTH_MAX_BYTES`] for a stream.
     pub fn length(&self) -> io::Result<u64> {
         match self {
             SnapshotData::Memory(bytes) => Ok(bytes.len() as u64),
             SnapshotData::File(file) => Ok(file.metadata()?.len()),
+            SnapshotData::Stream(_) => Ok(LENGTH_MAX_BYTES),
         }
     }
 
@@ -33,6 +39,7 @@ impl SnapshotData {
                 file.rewind()?;
                 Ok((SnapshotData::File(file), result))
             }
+            SnapshotData::Stream(_) => Err(io::Error::other("a streamed snapshot cannot be read twice")),
         }
     }
 
@@ -40,6 +47,7 @@ impl SnapshotData {
         match self {
             SnapshotData::Memory(bytes) => Box::new(bytes.reader()),
             SnapshotData::File(file) => Box::new(BufReader::with_capacity(256 * 1024, file)),
+            SnapshotData::Stream(stream) => stream,
         }
     }
 }

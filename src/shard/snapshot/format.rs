@@ -1,17 +1,22 @@
 //! The snapshot format: a header, checksummed chunks of state, then an overall checksum. Files, memory and network
 //! transfers all use it.
+//!
+//! In a transfer or a backup, a shard's responses follow its snapshot. That section has the same framing, with its own
+//! magic number and no header.
 
 use std::io::{self, Read, Write};
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use crate::ledger::Ledger;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::storage::snapshot::SnapshotError;
 use crate::shard::state::content::{DetachedState, Rebuild};
 use crate::shard::types::SnapshotMeta;
 
 const MAGIC: [u8; 4] = *b"ENGS";
+const SECTION_MAGIC: [u8; 4] = *b"ENGR";
 const VERSION: u16 = 1;
 /// Far above any real chunk size. A longer chunk indicates damage.
 const CHUNK_BYTES_MAX: u32 = 64 * 1024 * 1024;
@@ -66,9 +71,13 @@ pub fn write(out: &mut (impl Write + ?Sized), header: &Header, chunks: impl Iter
     for chunk in chunks.filter(|chunk| !chunk.is_empty()) {
         bytes += write_chunk(out, &mut all, &chunk)?;
     }
-    out.write_all(&0u32.to_le_bytes())?;
-    out.write_all(&all.digest().to_le_bytes())?;
+    write_trailer(out, &all)?;
     Ok(bytes + 12)
+}
+
+fn write_trailer(out: &mut (impl Write + ?Sized), all: &Xxh3) -> io::Result<()> {
+    out.write_all(&0u32.to_le_bytes())?;
+    out.write_all(&all.digest().to_le_bytes())
 }
 
 fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) -> io::Result<u64> {
@@ -84,28 +93,106 @@ fn write_chunk(out: &mut (impl Write + ?Sized), all: &mut Xxh3, chunk: &[u8]) ->
     Ok(12 + u64::from(length))
 }
 
-/// Reads and verifies a whole snapshot of `shard`.
-pub fn read(input: &mut impl Read, shard: ShardId, mut rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
-    let (mut reader, header) = ChunkReader::begin(input)?;
-    if header.shard != shard {
-        return Err(ReadError::OtherShard(header.shard));
-    }
-    while let Some(chunk) = reader.chunk("chunk")? {
-        rebuild.push(&chunk)?;
-    }
-    reader.end()?;
-    Ok((header.meta, rebuild.finish()?))
+/// Produces a response section from chunks, as it is read.
+pub struct SectionStream<F> {
+    /// Returns an empty chunk at the end.
+    next_chunk: F,
+    /// `None` once the trailer is in the buffer.
+    all: Option<Xxh3>,
+    buffer: io::Cursor<Vec<u8>>,
 }
 
-/// Verifies all checksums and returns the snapshot's metadata, without decoding the state.
+impl<F> SectionStream<F> {
+    pub fn new(next_chunk: F) -> SectionStream<F> {
+        SectionStream { next_chunk, all: Some(Xxh3::new()), buffer: io::Cursor::new([&SECTION_MAGIC[..], &VERSION.to_le_bytes()].concat()) }
+    }
+}
+
+impl<F: FnMut() -> io::Result<Vec<u8>>> Read for SectionStream<F> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if self.buffer.position() == self.buffer.get_ref().len() as u64
+            && let Some(all) = &mut self.all
+        {
+            let (chunk, mut framed) = ((self.next_chunk)()?, Vec::new());
+            if chunk.is_empty() {
+                write_trailer(&mut framed, all)?;
+                self.all = None;
+            } else {
+                write_chunk(&mut framed, all, &chunk)?;
+            }
+            self.buffer = io::Cursor::new(framed);
+        }
+        self.buffer.read(into)
+    }
+}
+
+/// Reads and verifies a snapshot of `shard` that nothing follows.
+pub fn read(input: &mut impl Read, shard: ShardId, rebuild: Box<dyn Rebuild>) -> Result<(SnapshotMeta, DetachedState), ReadError> {
+    let snapshot = read_before_section(input, shard, rebuild)?;
+    expect_end(input)?;
+    Ok(snapshot)
+}
+
+/// Reads and verifies a snapshot of `shard`, and leaves any response section unread.
+pub fn read_before_section(
+    input: &mut impl Read,
+    shard: ShardId,
+    mut rebuild: Box<dyn Rebuild>,
+) -> Result<(SnapshotMeta, DetachedState), ReadError> {
+    let meta = read_snapshot(input, shard, |chunk| rebuild.push(chunk))?;
+    Ok((meta, rebuild.finish()?))
+}
+
+/// Verifies all checksums, including those of a response section, and returns the snapshot's metadata. Decodes nothing
+/// else.
 pub fn verify(input: &mut impl Read, shard: ShardId) -> Result<SnapshotMeta, ReadError> {
-    let (mut reader, header) = ChunkReader::begin(input)?;
+    let meta = read_snapshot(input, shard, |_| Ok(()))?;
+    read_section(input, |_| Ok(()))?;
+    Ok(meta)
+}
+
+fn read_snapshot(
+    input: &mut impl Read,
+    shard: ShardId,
+    take: impl FnMut(&[u8]) -> Result<(), ReadError>,
+) -> Result<SnapshotMeta, ReadError> {
+    let mut reader = ChunkReader { input, all: Xxh3::new() };
+    if reader.bytes::<4>()? != MAGIC {
+        return Err(ReadError::NoSnapshot);
+    }
+    reader.version()?;
+    let header = reader.chunk("header")?.ok_or(ReadError::NoSnapshot)?;
+    let header: Header = postcard::from_bytes(&header).map_err(|error| ReadError::Encoding(error.to_string()))?;
     if header.shard != shard {
         return Err(ReadError::OtherShard(header.shard));
     }
-    while reader.chunk("chunk")?.is_some() {}
-    reader.end()?;
+    reader.rest(take)?;
     Ok(header.meta)
+}
+
+/// Reads the rest of the input after a snapshot, and passes the chunks of its response section to `take`. Returns
+/// whether there was a section.
+pub fn read_section(input: &mut impl Read, take: impl FnMut(&[u8]) -> Result<(), ReadError>) -> Result<bool, ReadError> {
+    let mut magic = Vec::new();
+    input.by_ref().take(SECTION_MAGIC.len() as u64).read_to_end(&mut magic)?;
+    if magic != SECTION_MAGIC {
+        return if magic.is_empty() { Ok(false) } else { Err(ReadError::TooLong) };
+    }
+    let mut reader = ChunkReader { input, all: Xxh3::new() };
+    reader.version()?;
+    reader.rest(take)?;
+    expect_end(input)?;
+    Ok(true)
+}
+
+/// Fails if a ledger that has stored responses came without its section.
+pub fn expect_section(has_section: bool, ledger: &Ledger) -> Result<(), ReadError> {
+    if has_section || ledger.response_sequence() == 0 { Ok(()) } else { Err(ReadError::Encoding("the responses are missing".to_owned())) }
+}
+
+/// Fails if the input has more data.
+pub fn expect_end(input: &mut impl Read) -> Result<(), ReadError> {
+    if input.read(&mut [0])? == 0 { Ok(()) } else { Err(ReadError::TooLong) }
 }
 
 struct ChunkReader<'i, R> {
@@ -113,19 +200,12 @@ struct ChunkReader<'i, R> {
     all: Xxh3,
 }
 
-impl<'i, R: Read> ChunkReader<'i, R> {
-    fn begin(input: &'i mut R) -> Result<(Self, Header), ReadError> {
-        let mut reader = ChunkReader { input, all: Xxh3::new() };
-        if reader.bytes::<4>()? != MAGIC {
-            return Err(ReadError::NoSnapshot);
+impl<R: Read> ChunkReader<'_, R> {
+    fn version(&mut self) -> Result<(), ReadError> {
+        match u16::from_le_bytes(self.bytes()?) {
+            VERSION => Ok(()),
+            other => Err(ReadError::Version(other)),
         }
-        match u16::from_le_bytes(reader.bytes()?) {
-            VERSION => {}
-            other => return Err(ReadError::Version(other)),
-        }
-        let header = reader.chunk("header")?.ok_or(ReadError::NoSnapshot)?;
-        let header = postcard::from_bytes(&header).map_err(|error| ReadError::Encoding(error.to_string()))?;
-        Ok((reader, header))
     }
 
     fn bytes<const COUNT: usize>(&mut self) -> Result<[u8; COUNT], ReadError> {
@@ -153,13 +233,11 @@ impl<'i, R: Read> ChunkReader<'i, R> {
         Ok(Some(chunk))
     }
 
-    fn end(mut self) -> Result<(), ReadError> {
-        if self.bytes::<8>()? != self.all.digest().to_le_bytes() {
-            return Err(ReadError::Checksum("trailer"));
+    /// Passes the remaining chunks to `take` and verifies the trailer.
+    fn rest(mut self, mut take: impl FnMut(&[u8]) -> Result<(), ReadError>) -> Result<(), ReadError> {
+        while let Some(chunk) = self.chunk("chunk")? {
+            take(&chunk)?;
         }
-        match self.input.read(&mut [0])? {
-            0 => Ok(()),
-            _ => Err(ReadError::TooLong),
-        }
+        if self.bytes::<8>()? == self.all.digest().to_le_bytes() { Ok(()) } else { Err(ReadError::Checksum("trailer")) }
     }
 }

@@ -10,7 +10,7 @@ use openraft::Snapshot;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tracing::{info, warn};
 
-use super::data::{SnapshotData, Spool};
+use super::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
 use super::format::{self, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer};
@@ -23,8 +23,6 @@ use crate::shard::types::group_name;
 const INCOMING_MAX: usize = 2;
 /// A transfer that is idle for this long is dropped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-/// Maximum size of a snapshot.
-const LENGTH_MAX_BYTES: u64 = 64 * 1024 * 1024 * 1024;
 /// The channel never fills, because a sender waits for each response.
 const STEPS_MAX: usize = 2;
 
@@ -78,7 +76,8 @@ impl SnapshotReceiver {
         })?;
         let (steps, receiver) = mpsc::channel(STEPS_MAX);
         let id = begin.id;
-        info!(shard = group_name(group), node = from.0, bytes = begin.length_bytes, "receiving snapshot");
+        let bytes = Some(begin.length_bytes).filter(|bytes| *bytes < LENGTH_MAX_BYTES);
+        info!(shard = group_name(group), node = from.0, bytes, "receiving snapshot");
         let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, _permit: permit };
         self.incoming().insert(group, Incoming { id, from, steps });
         tokio::spawn(self.clone().receive(transfer, receiver));
@@ -174,7 +173,7 @@ impl Transfer {
     /// Verifies the snapshot first, because an invalid one would be fatal to the group inside openraft.
     async fn install(self) -> Result<Bytes, GroupRefusal> {
         let Transfer { begin, group, endpoint, spool, received_bytes, _permit } = self;
-        if received_bytes != begin.length_bytes {
+        if received_bytes != begin.length_bytes && begin.length_bytes != LENGTH_MAX_BYTES {
             return Err(GroupRefusal::Damaged);
         }
         let checked = blocking(move || spool.finish()?.read_ahead(|mut input| format::verify(&mut input, group))).await;

@@ -88,11 +88,11 @@ impl SnapshotSender {
         let length_bytes = data.length().map_err(unreadable)?;
         let begin = SnapshotBegin { id: self.id, vote, meta, length_bytes };
         self.announce(wire::question(self.network.group, Kind::SnapshotBegin, &begin)).await?;
-        self.send_chunks(data.into_reader(), length_bytes).await?;
+        let bytes = self.send_chunks(data.into_reader()).await?;
         let end = wire::question(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
         let vote = self.ask(end, self.install_timeout).await?;
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
-        info!(shard = group_name(self.network.group), node = self.target.0, bytes = length_bytes, took_ms, "snapshot sent");
+        info!(shard = group_name(self.network.group), node = self.target.0, bytes, took_ms, "snapshot sent");
         Ok(SnapshotResponse::new(vote))
     }
 
@@ -110,22 +110,25 @@ impl SnapshotSender {
         }
     }
 
-    async fn send_chunks(&self, mut input: Box<dyn Read + Send>, length_bytes: u64) -> Result<(), StreamingError<TypeConfig>> {
+    /// Returns the number of bytes sent.
+    async fn send_chunks(&self, mut input: Box<dyn Read + Send>) -> Result<u64, StreamingError<TypeConfig>> {
         let mut offset_bytes = 0;
-        while offset_bytes < length_bytes {
+        loop {
             let (rest, chunk) = blocking(move || {
                 let mut chunk = Vec::with_capacity(CHUNK_BYTES);
                 input.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
-                if chunk.is_empty() { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok((input, chunk)) }
+                Ok((input, chunk))
             })
             .await
             .map_err(unreadable)?;
+            if chunk.is_empty() {
+                return Ok(offset_bytes);
+            }
             input = rest;
             let body = SnapshotChunk::encode(self.network.group, self.id, offset_bytes, &chunk);
             self.ask::<()>(body, CHUNK_TIMEOUT).await?;
             offset_bytes += chunk.len() as u64;
         }
-        Ok(())
     }
 
     async fn ask<R: DeserializeOwned>(&self, body: Bytes, timeout: Duration) -> Result<R, StreamingError<TypeConfig>> {

@@ -1,10 +1,10 @@
-//! Stores a group's current snapshot, in an atomically replaced file or in memory. File operations block and must run
-//! outside the Raft runtime's threads.
+//! Stores a group's current snapshot, in an atomically replaced file or in memory, and keeps a shard's response store
+//! in step with it. File operations block and must run outside the Raft runtime's threads.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 
@@ -12,9 +12,15 @@ use super::data::{SnapshotData, Spool};
 use super::format::{self, Header, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::shard::data_dir::files;
+use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
+use crate::shard::responses::ResponseStore;
 use crate::shard::state::content::{Content, DetachedState, Rebuild};
+use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::SnapshotMeta;
+
+/// The folder of a shard's response store, next to its snapshot.
+pub const RESPONSES_FOLDER: &str = "responses";
 
 pub struct SnapshotStore {
     shard: ShardId,
@@ -26,6 +32,14 @@ pub struct SnapshotStore {
     file: Mutex<()>,
     /// Serializes writers. Set to `true` when the group stops, after which writes fail.
     writing: Mutex<bool>,
+    /// `None` for the metadata group.
+    user_data: Option<UserData>,
+}
+
+/// The parts of a shard's storage that the metadata group does not have.
+struct UserData {
+    responses: Arc<ResponseStore>,
+    erasures: Arc<Erasures>,
 }
 
 #[derive(Clone)]
@@ -37,7 +51,7 @@ struct Current {
 
 impl SnapshotStore {
     pub fn in_memory(shard: ShardId) -> SnapshotStore {
-        SnapshotStore { shard, path: None, current: Mutex::new(None), file: Mutex::new(()), writing: Mutex::new(false) }
+        SnapshotStore { shard, path: None, current: Mutex::new(None), file: Mutex::new(()), writing: Mutex::new(false), user_data: None }
     }
 
     /// Opens or creates a group's snapshot folder, and loads any snapshot in it into `content`.
@@ -60,7 +74,46 @@ impl SnapshotStore {
         };
         let current = restored.clone().map(|meta| Current { meta, bytes: None });
         let (current, file, writing) = (Mutex::new(current), Mutex::new(()), Mutex::new(false));
-        Ok((SnapshotStore { shard, path: Some(path), current, file, writing }, restored))
+        Ok((SnapshotStore { shard, path: Some(path), current, file, writing, user_data: None }, restored))
+    }
+
+    /// Opens a shard's response store, which must match the snapshot that `ledger` was loaded from.
+    pub fn with_responses(self, ledger: Arc<LedgerCell>, erasures: Arc<Erasures>) -> Result<SnapshotStore, ShardError> {
+        let folder = self.path.as_ref().map(|path| path.with_file_name(RESPONSES_FOLDER));
+        let path = folder.clone().unwrap_or_default();
+        let responses = ResponseStore::open(ledger, folder).map_err(|source| match source.kind() {
+            io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof => {
+                ShardError::ResponsesDamaged { path, shard: self.shard, reason: source.to_string() }
+            }
+            _ => ShardError::Io { what: "opening", path, source },
+        })?;
+        Ok(SnapshotStore { user_data: Some(UserData { responses: Arc::new(responses), erasures }), ..self })
+    }
+
+    /// The shard's response store. `None` for the metadata group.
+    pub fn responses(&self) -> Option<&Arc<ResponseStore>> {
+        self.user_data.as_ref().map(|data| &data.responses)
+    }
+
+    /// Whether [`SnapshotStore::persist_storage_effects`] has work to do. Does not block.
+    pub fn has_storage_effects(&self) -> bool {
+        self.responses().is_some_and(|responses| responses.ledger.has_storage_effects())
+    }
+
+    /// Applies the ledger's response changes, and schedules a scrub if it has erased a user.
+    pub fn persist_storage_effects(&self) -> io::Result<()> {
+        let Some(responses) = self.responses() else { return Ok(()) };
+        responses.catch_up().map_err(|source| self.write_failed(source))?;
+        if responses.ledger.take_erasure() { self.note_erasure() } else { Ok(()) }
+    }
+
+    /// Schedules a scrub of the node's files.
+    pub fn note_erasure(&self) -> io::Result<()> {
+        self.user_data.as_ref().map_or(Ok(()), |data| data.erasures.note())
+    }
+
+    fn write_failed(&self, source: io::Error) -> io::Error {
+        ShardError::Io { what: "writing", path: self.path().with_file_name(RESPONSES_FOLDER), source }.into()
     }
 
     /// The snapshot's path. Empty with in-memory storage.
@@ -72,7 +125,7 @@ impl SnapshotStore {
         self.current().as_ref().map(|current| current.meta.clone())
     }
 
-    /// Opens the current snapshot, if there is one.
+    /// Opens the current snapshot for a transfer, if there is one.
     pub fn read_current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotData)>> {
         let _file = self.file.lock().expect("lock poisoned");
         let Some(Current { meta, bytes }) = self.current().clone() else { return Ok(None) };
@@ -81,12 +134,18 @@ impl SnapshotStore {
             (None, Some(path)) => SnapshotData::File(File::open(path)?),
             (None, None) => return Err(io::Error::other("in-memory snapshot is missing")),
         };
-        Ok(Some((meta, data)))
+        Ok(Some(match self.responses().and_then(ResponseStore::section) {
+            Some(section) => (meta, SnapshotData::Stream(Box::new(data.into_reader().chain(section)))),
+            None => (meta, data),
+        }))
     }
 
     /// Saves a snapshot, unless the current one is newer.
     pub fn save(&self, meta: &SnapshotMeta, chunks: impl Iterator<Item = Vec<u8>>) -> io::Result<u64> {
         let header = Header { shard: self.shard, meta: meta.clone() };
+        if let Some(responses) = self.responses().filter(|_| !mutant!(ResponsesNotFlushed)) {
+            responses.flush().map_err(|source| self.write_failed(source))?;
+        }
         self.replace(meta, |out| format::write(out, &header, chunks))
     }
 
@@ -103,8 +162,9 @@ impl SnapshotStore {
         let mut input = data.into_reader();
         let mut read = Err(ReadError::Stale);
         let written = self.replace(meta, |out| {
-            read = format::read(&mut Copying { input: &mut input, out }, self.shard, rebuild)
-                .and_then(|(found, state)| if found == *meta { Ok(state) } else { Err(ReadError::OtherEntry) });
+            read = format::read_before_section(&mut Copying { input: &mut input, out }, self.shard, rebuild)
+                .and_then(|(found, state)| if found == *meta { Ok(state) } else { Err(ReadError::OtherEntry) })
+                .and_then(|state| self.install_responses(&state, &mut input).map(|()| state));
             match &read {
                 Ok(_) => Ok(0),
                 Err(_) => Err(io::Error::other("invalid snapshot")),
@@ -115,15 +175,24 @@ impl SnapshotStore {
         Ok(state)
     }
 
+    fn install_responses(&self, state: &DetachedState, input: &mut impl Read) -> Result<(), ReadError> {
+        let (Some(responses), DetachedState::Ledger(ledger)) = (self.responses(), state) else { return format::expect_end(input) };
+        // The entries that the snapshot skips may include erasures.
+        self.note_erasure()?;
+        responses.install(ledger, input)
+    }
+
     /// Waits for a write in progress and rejects later ones.
     pub fn close(&self) {
         *self.writing.lock().expect("lock poisoned") = true;
+        self.responses().into_iter().for_each(|responses| responses.close());
     }
 
-    /// Deletes the snapshot when the replica is wiped.
+    /// Deletes the snapshot and the responses when the replica is wiped.
     pub fn remove(&self) -> io::Result<()> {
-        let _writing = self.writing.lock().expect("lock poisoned");
-        self.change_file(None, || self.path.as_deref().map_or(Ok(()), files::remove))
+        self.close();
+        self.change_file(None, || self.path.as_deref().map_or(Ok(()), files::remove))?;
+        self.responses().map_or(Ok(()), |responses| responses.remove_files())
     }
 
     /// Runs `change` on the file and records `holds` as its new metadata. `None` means that the file was removed.

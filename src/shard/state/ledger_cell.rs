@@ -2,23 +2,26 @@
 //!
 //! The lock is held for one entry or one read, never across I/O, an await or work that grows with the ledger.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::{io, mem};
 
 use bytes::Bytes;
 use metrics::{Counter, counter};
 use tokio::sync::watch;
+use tracing::warn;
 
 use super::content::{Content, DetachedState, Frozen, Proposed, Rebuild};
 use crate::clock;
-use crate::ledger::Ledger;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::log::Spillable;
 use crate::ledger::outcomes::outcome::OutcomeKind;
+use crate::ledger::responses::{ResponseChange, StorageEffects};
 use crate::ledger::storage::snapshot::{Restore, View};
+use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::snapshot::format::ReadError;
+use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, Data, Replies};
 use crate::telemetry::names;
 
@@ -37,7 +40,14 @@ pub struct LedgerCell {
     outcomes_changed: Arc<watch::Sender<u64>>,
     /// Outcomes of the commands that this process proposed, by [`OutcomeKind`]. Shared by all shards.
     outcomes_made: [Counter; OutcomeKind::ALL.len()],
+    /// Numbered changes that the response store has not taken yet. The state machine drains them after a few entries.
+    response_changes: Mutex<Vec<(u64, ResponseChange)>>,
+    /// Whether a user was erased since the last call to [`LedgerCell::take_erasure`].
+    has_erased: AtomicBool,
 }
+
+/// Shared by all shards, which tend to evict at the same time.
+static EVICTION_WARNINGS: LazyLock<LogThrottle> = LazyLock::new(LogThrottle::default);
 
 impl LedgerCell {
     /// Creates an empty ledger.
@@ -49,6 +59,8 @@ impl LedgerCell {
             told_outcome: AtomicU64::new(0),
             outcomes_changed,
             outcomes_made: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
+            response_changes: Mutex::default(),
+            has_erased: AtomicBool::new(false),
         }
     }
 
@@ -65,6 +77,40 @@ impl LedgerCell {
     /// See [`Ledger::outcomes_spilled`].
     pub fn outcomes_spilled(&self, copies: Vec<(Spillable, Bytes)>) {
         self.ledger().outcomes_spilled(copies);
+    }
+
+    /// Whether there are response changes or an erasure to persist.
+    pub fn has_storage_effects(&self) -> bool {
+        self.has_erased.load(Ordering::Acquire) || !self.response_changes().is_empty()
+    }
+
+    /// Returns the response changes since the last call, each with its number.
+    pub fn take_response_changes(&self) -> Vec<(u64, ResponseChange)> {
+        mem::take(&mut self.response_changes())
+    }
+
+    /// Returns whether a user was erased since the last call.
+    pub fn take_erasure(&self) -> bool {
+        self.has_erased.swap(false, Ordering::AcqRel)
+    }
+
+    fn response_changes(&self) -> MutexGuard<'_, Vec<(u64, ResponseChange)>> {
+        self.response_changes.lock().expect("lock poisoned")
+    }
+
+    /// Applies a command and queues its storage effects. Adds the number of evicted outcomes to `evicted`.
+    fn apply_command(&self, ledger: &mut Ledger, (command, at): (Command, LedgerTime), evicted: &mut u64) -> Applied {
+        let first_sequence = ledger.response_sequence() + 1;
+        let applied = ledger.apply(command, at);
+        let StorageEffects { responses, has_erased, evicted_outcomes } = ledger.take_storage_effects();
+        if !responses.is_empty() {
+            self.response_changes().extend((first_sequence..).zip(responses));
+        }
+        if has_erased {
+            self.has_erased.store(true, Ordering::Release);
+        }
+        *evicted += evicted_outcomes;
+        applied
     }
 
     /// The time of the ledger's next timer.
@@ -97,6 +143,19 @@ fn totals(ledger: &Ledger) -> [u64; OutcomeKind::ALL.len()] {
     OutcomeKind::ALL.map(|what| ledger.outcomes().total(what))
 }
 
+fn report_eviction(count: u64) {
+    if count == 0 {
+        return;
+    }
+    counter!(names::OUTCOMES_EVICTED_TOTAL).increment(count);
+    if EVICTION_WARNINGS.is_due() {
+        warn!(
+            count,
+            "outcome feed is full and evicts outcomes before outcomes.keep; hint: raise outcomes.max_bytes or lower outcomes.keep"
+        );
+    }
+}
+
 impl Content for LedgerCell {
     fn apply(&self, data: Data, proposed: Proposed) -> io::Result<Replies> {
         let Data::Commands(Batch { at, commands }) = data else {
@@ -105,11 +164,13 @@ impl Content for LedgerCell {
         let at = if mutant!(OwnClockInApply) { LedgerTime(clock::wall_ms()) } else { at };
         let mut ledger = self.ledger();
         let before = totals(&ledger);
-        let applied = commands.iter().map(|command| ledger.apply(command.clone(), at)).collect();
+        let mut evicted = 0;
+        let applied = commands.iter().map(|command| self.apply_command(&mut ledger, (command.clone(), at), &mut evicted)).collect();
         if proposed == Proposed::Here {
             for ((counter, after), before) in self.outcomes_made.iter().zip(totals(&ledger)).zip(before) {
                 counter.increment(after - before);
             }
+            report_eviction(evicted);
         }
         self.note(&ledger);
         Ok(Replies::Applied(applied))

@@ -66,6 +66,18 @@ impl Machine {
         let apply_seconds = histogram!(names::APPLY_SECONDS, "shard" => group_name(shard));
         (Machine { shared: shared.clone(), snapshots, apply_seconds }, shared)
     }
+
+    /// Publishes the applied index, and persists the storage effects of the entries so far. openraft reports entries
+    /// as applied only afterwards, so linearizable reads and snapshots see those effects.
+    async fn finish_batch(&self) -> io::Result<()> {
+        self.shared.content.applied();
+        self.shared.tell_applied();
+        if !self.snapshots.has_storage_effects() {
+            return Ok(());
+        }
+        let snapshots = self.snapshots.clone();
+        blocking(move || snapshots.persist_storage_effects()).await
+    }
 }
 
 impl Marks {
@@ -170,11 +182,11 @@ impl RaftStateMachine<TypeConfig> for Machine {
             }
             applied_count += 1;
             if applied_count % ENTRIES_PER_YIELD == 0 {
+                self.finish_batch().await?;
                 tokio::task::yield_now().await;
             }
         }
-        self.shared.content.applied();
-        self.shared.tell_applied();
+        self.finish_batch().await?;
         self.apply_seconds.record(clock::monotonic().saturating_duration_since(started));
         Ok(())
     }
@@ -193,10 +205,13 @@ impl RaftStateMachine<TypeConfig> for Machine {
         *self.shared.marks() = Marks::of(meta.clone());
         self.shared.content.applied();
         self.shared.tell_applied();
+        // Noted again, because a scrub that began during the installation does not cover the new snapshot's index.
+        let snapshots = self.snapshots.clone();
+        let responses = blocking(move || snapshots.note_erasure().map(|()| snapshots.responses().map(|store| store.count()))).await?;
         counter!(names::SNAPSHOTS_INSTALLED_TOTAL).increment(1);
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
         let index = self.shared.applied_index();
-        info!(shard = group_name(self.shared.shard), index, took_ms, "snapshot installed");
+        info!(shard = group_name(self.shared.shard), index, responses, took_ms, "snapshot installed");
         // Dropping a whole ledger is slow, so do it in the background.
         tokio::spawn(crate::blocking::run(move || drop(old)));
         Ok(())

@@ -14,6 +14,7 @@ use tracing::{info, warn};
 
 use super::ledger_cell::LedgerCell;
 use crate::blocking;
+use crate::ledger::outcomes::log::Spillable;
 use crate::shard::group::groups::Groups;
 
 const ROUND: Duration = Duration::from_secs(2);
@@ -55,7 +56,18 @@ fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
     if waiting < bytes_min(kept_max) {
         return Ok(false);
     }
-    let spillable = ledger.read(|ledger| ledger.outcomes().spillable(BYTES_MAX));
+    write(ledger, folder, ledger.read(|ledger| ledger.outcomes().spillable(BYTES_MAX)))?;
+    Ok(true)
+}
+
+/// Copies all spilled outcomes to a new file. This frees the old files, which may still hold outcomes that were
+/// replaced when a user was erased. Blocks.
+pub(crate) fn rewrite(ledger: &LedgerCell, folder: &Path) -> io::Result<()> {
+    let in_files = ledger.read(|ledger| ledger.outcomes().in_files());
+    if in_files.is_empty() { Ok(()) } else { write(ledger, folder, in_files) }
+}
+
+fn write(ledger: &LedgerCell, folder: &Path, spillable: Vec<Spillable>) -> io::Result<()> {
     let mut file = BufWriter::new(tempfile::tempfile_in(folder)?);
     spillable.iter().try_for_each(|outcomes| file.write_all(&outcomes.packed))?;
     let mapped = Bytes::from_owner(map(&file.into_inner()?)?);
@@ -67,7 +79,7 @@ fn spill(ledger: &LedgerCell, folder: &Path) -> io::Result<bool> {
         (outcomes, copy)
     });
     ledger.outcomes_spilled(copies.collect());
-    Ok(true)
+    Ok(())
 }
 
 /// Returns the spill threshold for a shard that retains up to `kept_max` bytes. Assumes 16 shards per node, although

@@ -1,12 +1,12 @@
-//! Hashes a replica's ledger at an exact log index. Different hashes at the same index reveal diverged replicas, which
-//! nothing else detects early.
+//! Hashes a replica's ledger and responses at an exact log index. Different hashes at the same index reveal diverged
+//! replicas, which nothing else detects early.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use xxhash_rust::xxh3::Xxh3;
 
-use super::content::Frozen;
 use crate::blocking;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::replicas::{ReplicaBusy, ReplicaState, ReplicaStates, Replicas};
@@ -24,9 +24,7 @@ impl Shards {
     /// simulation steps.
     #[must_use]
     pub fn state_hash(&self, shard: ShardId) -> Option<ReplicaState> {
-        let group = self.member_of(shard)?;
-        let (applied_index, view) = group.core.machine.freeze_at_entry()?;
-        Some(ReplicaState { shard, applied_index, state_hash: hash_of(view.as_ref()) })
+        hash_of(self.member_of(shard)?.as_ref())
     }
 
     /// Hashes all replicas on this node, each at its own applied index.
@@ -37,34 +35,36 @@ impl Shards {
         let mut states = Vec::new();
         for shard in (0..self.count()).map(ShardId) {
             let Some(group) = self.member_of(shard) else { continue };
-            let (applied_index, view) = freeze(&group).await.ok_or(ReplicaBusy(shard))?;
-            let state_hash = blocking::run(move || hash_of(view.as_ref())).await.map_err(|_| ReplicaBusy(shard))?;
-            states.push(ReplicaState { shard, applied_index, state_hash });
+            states.push(hash_when_idle(&group).await.ok_or(ReplicaBusy(shard))?);
         }
         Ok(states)
     }
 
-    fn member_of(&self, shard: ShardId) -> Option<std::sync::Arc<Group>> {
+    fn member_of(&self, shard: ShardId) -> Option<Arc<Group>> {
         let group = self.groups.shard(shard)?;
         let is_member = group.core.members().is_some_and(|members| members.has(self.common.me));
         (is_member && !group.core.is_failed()).then_some(group)
     }
 }
 
-async fn freeze(group: &Group) -> Option<(u64, Box<dyn Frozen>)> {
+async fn hash_when_idle(group: &Arc<Group>) -> Option<ReplicaState> {
     for _ in 0..TRIES_MAX {
-        if let Some(frozen) = group.core.machine.freeze_at_entry() {
-            return Some(frozen);
+        let group = Arc::clone(group);
+        if let Some(state) = blocking::run(move || hash_of(&group)).await.ok()? {
+            return Some(state);
         }
         tokio::time::sleep(BETWEEN_TRIES).await;
     }
     None
 }
 
-fn hash_of(view: &dyn Frozen) -> u64 {
+/// Returns `None` while an entry is being applied. Blocks.
+fn hash_of(group: &Group) -> Option<ReplicaState> {
+    let ((applied_index, view), responses) = group.responses.digest_with(|| group.core.machine.freeze_at_entry())?;
     let mut hash = Xxh3::new();
     view.chunks().for_each(|chunk| hash.update(&chunk));
-    hash.digest()
+    // Without responses, the hash equals that of older releases.
+    Some(ReplicaState { shard: group.shard(), applied_index, state_hash: hash.digest() ^ responses })
 }
 
 #[async_trait]

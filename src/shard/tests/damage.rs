@@ -157,6 +157,7 @@ async fn disk_failure_stops_the_group_without_committing() {
         peers: Arc::new(NoPeers),
         ownership_changed: Arc::new(watch::channel(0).0),
         refused: Arc::default(),
+        erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
         disk: Some(LogDisk { store, committer: committer.clone() }),
         effects: Arc::new(Kept::default()),
         outcomes_changed: Arc::new(watch::channel(0).0),

@@ -95,6 +95,7 @@ impl Held {
             peers: Arc::new(NoPeers),
             ownership_changed: Arc::new(watch::channel(0).0),
             refused: Arc::default(),
+            erasures: Arc::new(crate::shard::erasure::Erasures::open(None)),
             disk: Some(LogDisk { store: store.clone(), committer: committer.clone() }),
             effects: Arc::new(Kept::default()),
             outcomes_changed: Arc::new(watch::channel(0).0),

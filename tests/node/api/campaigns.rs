@@ -46,7 +46,9 @@ async fn it_reaches_who_is_there_and_who_comes_is_edited_counted_and_taken_back(
     let mut first = tagged(&ann, "phone", &id).await;
     first.expect("caught_up").await;
     let begun = put(&api, &id, &for_tag(&id, &json!({"payload": {"q": 1}, "steps": 2}))).await.ok(201);
-    assert_eq!(keys(&begun), words("id state revision audience engagement starts_at ends_at stop_after ended_by created_at totals"));
+    let fields =
+        "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals";
+    assert_eq!(keys(&begun), words(fields));
     assert_eq!((&begun["state"], &begun["revision"], &begun["engagement"]["window"]), (&json!("running"), &json!(1), &json!("forever")));
     let offer = first.expect("offer").await;
     assert_eq!((&offer["id"], &offer["revision"]), (&json!(id), &json!(1)));

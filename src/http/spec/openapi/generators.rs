@@ -22,7 +22,7 @@ pub(super) fn finish(document: &mut Value) {
     }
     document["components"]["headers"] = json!({
         "RequestId": {"description": "The caller's request ID if it has at most 128 printable characters, otherwise a generated ID.", "schema": {"type": "string"}},
-        "Warning": {"description": "Lists unknown query parameters, which were ignored.", "schema": {"type": "string"}},
+        "Warning": {"description": "Lists unknown query parameters, which were ignored. Also reports that a PUT replaced a deleted campaign, or that an erased ID was merged into another user. Non-ASCII characters are percent-encoded.", "schema": {"type": "string"}},
     });
     let mut bodies = BTreeSet::new();
     for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {

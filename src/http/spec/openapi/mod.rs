@@ -20,7 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas};
 use crate::http::api::{
-    bulk, campaign_answers, campaigns, delivery_responses, merge, outcomes, publish, readers, user_search, users, webhooks,
+    bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, merge, outcomes, publish, readers,
+    user_export, user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -38,6 +39,7 @@ use crate::http::problem;
         user_search::find,
         users::user,
         users::forget,
+        user_export::get,
         users::deliveries,
         users::engagement,
         users::withdraw,
@@ -50,6 +52,8 @@ use crate::http::problem;
         campaigns::delete,
         campaigns::users,
         campaign_answers::answers,
+        campaign_responses::list,
+        campaign_summary::summary,
         users::sign_out,
         merge::merge,
         readers::list,
@@ -85,7 +89,7 @@ use crate::http::problem;
     servers((url = "/", description = "The node that serves this document. Any node in the cluster accepts any request.")),
     tags(
         (name = "publish", description = "Publish, withdraw and reset engagements. Requires role `publish` or `admin`."),
-        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read`, sign-out and merge require `publish`, and erasing requires `admin`. Role `admin` can use every route."),
+        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read`, sign-out and merge require `publish`, and erasing and exporting require `admin`. Role `admin` can use every route."),
         (name = "outcomes", description = "Read the outcomes of deliveries. Requires role `read` or `admin`."),
         (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request."),
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`."),

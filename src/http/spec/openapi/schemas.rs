@@ -96,11 +96,14 @@ pub struct Goals {
     dismissed: Option<i64>,
 }
 
-/// Whether a campaign is paused.
+/// A change to a campaign's state. Give exactly one field.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CampaignPause {
-    paused: bool,
+    /// `true` pauses the campaign, and `false` resumes it.
+    paused: Option<bool>,
+    /// Must be `true`. Ends the campaign permanently and keeps its results.
+    ended: Option<bool>,
 }
 
 /// Users to add to a campaign.
@@ -148,6 +151,38 @@ pub struct AnswersQuery {
     #[param(pattern = "^(fields|questions)$")]
     columns: Option<String>,
 }
+
+/// Query parameters that select responses by the time of their last answer.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct TimeRangeQuery {
+    /// Include only responses whose `at` is this time or later, in milliseconds since the Unix epoch. Must not be after
+    /// `to`. A value that looks like seconds or a date is rejected.
+    #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
+    from: Option<i64>,
+    /// Include only responses whose `at` is before this time, in milliseconds since the Unix epoch.
+    #[param(minimum = 0, maximum = 9_007_199_254_740_991_i64)]
+    to: Option<i64>,
+}
+
+/// Query parameters that group a summary.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct SummaryQuery {
+    /// Group by `day`, ISO `week` or `month`, in UTC.
+    #[param(pattern = "^(day|week|month)$")]
+    interval: Option<String>,
+    /// Group by the attribute with this name.
+    #[param(min_length = 1, max_length = 1024)]
+    by: Option<String>,
+}
+
+/// Responses as CSV, with a header row. The columns are `user`, `window`, `state`, `step`, `revision`, `started_at` and
+/// `at`, one per question, `attributes.<name>` for up to 100 attributes, and `data` and `attributes` as JSON. Text that
+/// a spreadsheet could interpret as a formula is prefixed with an apostrophe. The JSON columns have the exact values.
+#[derive(ToSchema)]
+#[schema(value_type = String)]
+pub struct ResponseTable(String);
 
 /// One engagement for up to 10,000 users, or up to 10,000 separate items.
 #[derive(Deserialize, ToSchema)]

@@ -133,6 +133,14 @@ pub fn audience() -> OneOfBuilder {
     OneOfBuilder::new().item(words).item(tags).description(Some(about))
 }
 
+/// Schema of a user's tags, or of the attributes of a response.
+pub fn attributes() -> Object {
+    let text = || ObjectBuilder::new().schema_type(Type::String);
+    let values = Schema::OneOf(OneOfBuilder::new().item(text()).item(ArrayBuilder::new().items(text())).build());
+    let about = "The user's token tags. A response has the tags that the user had when it began.";
+    ObjectBuilder::new().schema_type(Type::Object).additional_properties(Some(values)).description(Some(about)).build()
+}
+
 /// Schema of a delivery's state.
 pub fn state() -> Ref {
     Ref::from_schema_name("State")

@@ -1,0 +1,204 @@
+//! Response bodies for campaigns, built from ledger views. The OpenAPI schemas derive from these types.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::campaigns::Storage;
+use crate::clock;
+use crate::ledger::campaign::registry::CampaignView;
+use crate::ledger::campaign::totals::Totals;
+use crate::ledger::campaign::{Audience, CampaignEnd, CampaignState, Reached};
+use crate::ledger::model::engagement::{Engagement, SettleOn, Targets};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::protocol::api::publish::FOREVER;
+use crate::protocol::duration;
+
+use super::delivery_responses::raw_json;
+use crate::http::spec::openapi::words;
+
+/// A campaign and its progress.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct CampaignAnswer {
+    pub id: String,
+    #[schema(schema_with = words::campaign_state)]
+    pub state: CampaignState,
+    /// Increases with each edit.
+    pub revision: u64,
+    #[schema(schema_with = words::audience)]
+    pub audience: AudienceAnswer,
+    /// The engagement delivered to each user. Omitted in lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub engagement: Option<CampaignEngagement>,
+    pub starts_at: Option<u64>,
+    pub ends_at: Option<u64>,
+    /// The campaign is not offered to new users once any of these counts is reached.
+    pub stop_after: Option<BTreeMap<&'static str, u64>>,
+    /// Why the campaign ended: `publisher` (it was ended or deleted), `ends_at` or `stop_after`. `null` if it has not
+    /// ended.
+    pub ended_by: Option<&'static str>,
+    pub created_at: u64,
+    /// When the campaign was deleted. Its results are removed `outcomes.keep` later.
+    pub deleted_at: Option<u64>,
+    /// `storage` if the campaign is not offered to more users because the response store is full. Otherwise `null`.
+    pub blocked_by: Option<&'static str>,
+    /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
+    pub responses: Option<u64>,
+    pub totals: TotalsAnswer,
+}
+
+/// A campaign's audience.
+#[derive(Clone, Debug, Serialize)]
+#[serde(untagged)]
+pub enum AudienceAnswer {
+    Word(&'static str),
+    Tags { tags: BTreeMap<String, BTreeSet<String>> },
+}
+
+/// A campaign's engagement, in a form that can be sent back unchanged in a PUT.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct CampaignEngagement {
+    #[schema(schema_with = words::payload)]
+    pub payload: Option<Box<RawValue>>,
+    pub steps: u8,
+    #[schema(schema_with = words::settle_on)]
+    pub settle_on: SettleOn,
+    #[schema(schema_with = words::targets)]
+    pub targets: Targets,
+    /// Lifetime of each user's delivery: a duration or `forever`.
+    pub window: String,
+    pub ttl: Option<String>,
+    /// Always `null`, because a `not_before` in a PUT is stored as the campaign's `starts_at`.
+    pub not_before: Option<u64>,
+    pub priority: i8,
+    pub max_offers: u32,
+    pub snooze: Option<String>,
+    pub group: Option<String>,
+    pub spacing: Option<String>,
+    pub unseen_after: Option<String>,
+}
+
+/// User counts. `waiting`, `open` and the settled states count each user once, by current delivery state. `offered`,
+/// `shown` and `steps` are cumulative.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct TotalsAnswer {
+    /// Users added to a `listed` audience.
+    pub listed: i64,
+    /// Users whose delivery has not been offered yet.
+    pub waiting: i64,
+    /// Users whose delivery was offered and is not settled.
+    pub open: i64,
+    /// Users who were offered the engagement at least once.
+    pub offered: i64,
+    /// Users who were shown the engagement at least once.
+    pub shown: i64,
+    pub completed: i64,
+    pub dismissed: i64,
+    pub expired: i64,
+    pub withdrawn: i64,
+    pub dropped: i64,
+    /// Number of users who completed each step, starting with step 1.
+    pub steps: Vec<i64>,
+}
+
+impl From<Totals> for TotalsAnswer {
+    fn from(totals: Totals) -> TotalsAnswer {
+        let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps } = totals;
+        TotalsAnswer { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps }
+    }
+}
+
+/// All campaigns.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct CampaignsAnswer {
+    pub campaigns: Vec<CampaignAnswer>,
+    pub storage: StorageAnswer,
+}
+
+/// The size of the response store.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+pub struct StorageAnswer {
+    /// The size of all responses, on all shards together.
+    pub bytes: u64,
+    /// The configured limit.
+    pub max_bytes: u64,
+    /// Whether campaigns that collect responses are blocked.
+    pub full: bool,
+}
+
+impl CampaignsAnswer {
+    pub(super) fn new(views: Vec<CampaignView>, storage: &Storage) -> CampaignsAnswer {
+        CampaignsAnswer {
+            campaigns: views.into_iter().map(|view| answer(view, storage, Detail::Brief)).collect(),
+            storage: StorageAnswer { bytes: storage.bytes(), max_bytes: storage.max_bytes, full: storage.is_full() },
+        }
+    }
+}
+
+impl CampaignAnswer {
+    pub(super) fn new(view: CampaignView, storage: &Storage) -> CampaignAnswer {
+        answer(view, storage, Detail::Whole)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Whole,
+    Brief,
+}
+
+fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnswer {
+    let CampaignView { campaign, totals } = view;
+    let (spec, now) = (&campaign.wanted, LedgerTime(clock::cluster_ms()));
+    let state = campaign.state(now);
+    let ended_by = match campaign.ended {
+        Some(CampaignEnd::TakenBack(_) | CampaignEnd::Stopped(_)) => Some("publisher"),
+        Some(CampaignEnd::Reached(_)) => Some("stop_after"),
+        None => (state == CampaignState::Ended).then_some("ends_at"),
+    };
+    let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
+    let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
+    CampaignAnswer {
+        id: campaign.id().to_string(),
+        state,
+        revision: campaign.revision,
+        audience: match &spec.audience {
+            Audience::Everyone => AudienceAnswer::Word("everyone"),
+            Audience::Listed => AudienceAnswer::Word("listed"),
+            Audience::Tags(tags) => AudienceAnswer::Tags { tags: tags.clone() },
+        },
+        engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
+        starts_at: spec.starts_at.map(|at| at.0),
+        ends_at: spec.ends_at.map(|at| at.0),
+        stop_after: (!goals.is_empty()).then_some(goals),
+        ended_by,
+        created_at: campaign.created_at.0,
+        deleted_at: if let Some(CampaignEnd::TakenBack(at)) = campaign.ended { Some(at.0) } else { None },
+        blocked_by: (state != CampaignState::Ended && storage.blocks(&campaign)).then_some("storage"),
+        responses: storage.responses_of(&campaign),
+        totals: totals.into(),
+    }
+}
+
+impl CampaignEngagement {
+    fn of(engagement: &Engagement) -> CampaignEngagement {
+        let span = |span: Option<Millis>| span.map(duration::format);
+        CampaignEngagement {
+            payload: raw_json(&engagement.payload),
+            steps: engagement.steps,
+            settle_on: engagement.settle_on,
+            targets: engagement.targets,
+            window: if engagement.is_forever { FOREVER.to_owned() } else { span(engagement.window).unwrap_or_default() },
+            ttl: span(engagement.ttl),
+            not_before: engagement.not_before.map(|at| at.0),
+            priority: engagement.priority,
+            max_offers: engagement.max_offers,
+            snooze: span(engagement.snooze),
+            group: engagement.group.as_ref().map(ToString::to_string),
+            spacing: span(engagement.spacing),
+            unseen_after: span(engagement.unseen_after),
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! `GET /v1/users/{user}/export`: everything held about one user, as one JSON document. The lists of responses and
+//! outcomes are streamed, because only the size of the stores limits them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use actix_web::http::header::CACHE_CONTROL;
+use actix_web::{HttpRequest, HttpResponse, web};
+use bytes::Bytes;
+use futures_util::stream::{self, LocalBoxStream};
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use serde::Serialize;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::campaigns::Campaigns;
+use crate::clock;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::view::DeliveryView;
+use crate::ledger::outcomes::outcome::Outcome;
+use crate::ledger::privacy::export::UserState;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::responses::{Response, ResponseKey};
+use crate::ports::{Read, ReadError};
+use crate::protocol::api::cursor::Cursor;
+use crate::protocol::code::Code;
+
+use super::campaign_responses::{ResponseLine, empty_object};
+use super::delivery_responses::{DeliveryAnswer, OutcomeLine, raw_json};
+use super::outcomes::json_line;
+use super::responses::DeviceAnswer;
+use super::users::device_answer;
+use crate::http::export::{self, json};
+use crate::http::problem::Problem;
+use crate::http::request::input;
+use crate::http::spec::openapi::{schemas, words};
+use crate::http::state::{Api, CallError};
+
+/// Everything held about one user.
+// The last three lists are always empty here. They describe the fields that `document` appends.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct UserExport<'a> {
+    #[schema(value_type = String)]
+    pub user: &'a UserId,
+    pub exported_at: u64,
+    /// The ID that this user was merged into. Export that ID to get the rest of the user's data.
+    #[schema(value_type = Option<String>)]
+    pub merged_into: Option<UserId>,
+    /// The IDs that were merged into this user. Their responses and outcomes are included.
+    #[schema(value_type = Vec<String>)]
+    pub merged_ids: Vec<UserId>,
+    #[schema(schema_with = words::attributes)]
+    pub tags: Box<RawValue>,
+    /// Tokens issued before this time are rejected.
+    pub signed_out_before: Option<u64>,
+    /// The campaigns that list the user.
+    #[schema(value_type = Vec<String>)]
+    pub listed_in: Vec<EngagementId>,
+    /// The engagements of each group that the user saw last.
+    pub shown: Vec<ShownInGroup>,
+    pub devices: Vec<DeviceAnswer>,
+    pub deliveries: Vec<ExportedDelivery>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub responses: Vec<ExportedResponse>,
+    /// Stored records of surveys that the user dismissed or finished without sending data.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub unanswered: Vec<ExportedResponse>,
+    /// The retained outcomes, oldest first for each ID. Only the part of a cursor before the dot is significant.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub outcomes: Vec<OutcomeLine<'a>>,
+}
+
+/// When an engagement of a group was shown.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ShownInGroup {
+    pub group: String,
+    pub id: String,
+    pub at: u64,
+}
+
+/// A delivery in a user's export.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ExportedDelivery {
+    #[serde(flatten)]
+    pub delivery: DeliveryAnswer,
+    /// Present while the delivery is open, unless it belongs to a campaign.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = words::any_json)]
+    pub payload: Option<Box<RawValue>>,
+}
+
+/// A response in a user's export.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct ExportedResponse {
+    /// The campaign's ID.
+    pub campaign: String,
+    #[serde(flatten)]
+    pub response: ResponseLine,
+}
+
+/// Export a user
+///
+/// Returns everything that the cluster holds about the user, including the responses and outcomes of merged IDs. It
+/// also works for a user of whom only responses or outcomes remain.
+#[utoipa::path(
+    get, path = "/v1/users/{user}/export", tag = "users", operation_id = "exportUser",
+    params(schemas::UserPath),
+    responses(
+        (status = 200, description = "The user's data.", body = UserExport),
+        (status = 404, description = "`not_found`: nothing is held about this ID."),
+    ),
+)]
+pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let permit = api.limits.feeds.enter()?;
+    let user = input::user(&request)?;
+    let (state, sources) = export::scan(find(&api, &campaigns, &user)).await?;
+    let chunks = document(json::line(&UserExport::new(&api, &user, state)), &sources);
+    let mut response = HttpResponse::Ok();
+    response.insert_header((CACHE_CONTROL, "no-store")).content_type("application/json");
+    Ok(export::streamed(response, chunks, permit))
+}
+
+/// Reads the user's state, and checks that there is something to export.
+async fn find(api: &Api, campaigns: &Campaigns, user: &UserId) -> Result<(UserState, Sources), Problem> {
+    let first = api.read.export(user, 0).await?.ok_or_else(|| api.unavailable(CallError::TooNew))?;
+    let is_known = first.state.is_some() || !first.outcomes.is_empty();
+    let state = first.state.unwrap_or_default();
+    let sources = Sources {
+        read: Arc::clone(&api.read),
+        ids: std::iter::once(user).chain(&state.merged_ids).cloned().collect(),
+        campaigns: Arc::new(campaigns.all().await?.iter().map(|view| (view.campaign.number, view.campaign.id().to_string())).collect()),
+    };
+    if !is_known && sources.records(|_| true).try_next().await?.is_none() {
+        return Err(Problem::new(Code::NotFound, format!("no data is held about user {user:?}")));
+    }
+    Ok((state, sources))
+}
+
+impl<'a> UserExport<'a> {
+    fn new(api: &Api, user: &'a UserId, state: UserState) -> UserExport<'a> {
+        let UserState { merged_into, merged_ids, tags, signed_out_before, listed_in, shown, devices, deliveries, payloads } = state;
+        let delivery = |view: &DeliveryView| {
+            let payload = payloads.iter().find(|(id, _)| *id == view.id && !view.state.is_settled());
+            ExportedDelivery { delivery: DeliveryAnswer::from(view), payload: payload.and_then(|(_, payload)| raw_json(payload)) }
+        };
+        UserExport {
+            user,
+            exported_at: clock::cluster_ms(),
+            merged_into,
+            merged_ids,
+            tags: tags.as_ref().and_then(raw_json).unwrap_or_else(empty_object),
+            signed_out_before: signed_out_before.map(|seconds| seconds.saturating_mul(1_000)),
+            listed_in,
+            shown: shown
+                .into_iter()
+                .map(|(group, id, at)| ShownInGroup { group: group.to_string(), id: id.to_string(), at: at.0 })
+                .collect(),
+            devices: devices.into_iter().map(|device| device_answer(api, device)).collect(),
+            deliveries: deliveries.iter().map(delivery).collect(),
+            responses: Vec::new(),
+            unanswered: Vec::new(),
+            outcomes: Vec::new(),
+        }
+    }
+}
+
+/// Parts of the document, read on demand.
+type Parts<T> = LocalBoxStream<'static, Result<T, ReadError>>;
+
+/// Appends the streamed lists to the JSON object `head`.
+fn document(mut head: String, sources: &Sources) -> Parts<Bytes> {
+    head.pop();
+    let parts = [
+        literal(head),
+        array("responses", sources.records(|response| response.record.data.is_some())),
+        array("unanswered", sources.records(|response| response.record.data.is_none())),
+        array("outcomes", sources.outcomes()),
+        literal("}".to_owned()),
+    ];
+    stream::iter(parts).flatten().boxed_local()
+}
+
+fn literal(text: String) -> Parts<Bytes> {
+    stream::iter([Ok(Bytes::from(text))]).boxed_local()
+}
+
+/// Encodes a field whose value is an array of JSON texts.
+fn array(name: &str, items: Parts<String>) -> Parts<Bytes> {
+    let items = items.enumerate().map(|(index, item)| item.map(|item| Bytes::from(if index == 0 { item } else { format!(",{item}") })));
+    literal(format!(",\"{name}\":[")).chain(items).chain(literal("]".to_owned())).boxed_local()
+}
+
+/// Reads the responses and outcomes of a user's IDs.
+struct Sources {
+    read: Arc<dyn Read>,
+    ids: Vec<UserId>,
+    /// Campaign IDs by number.
+    campaigns: Arc<BTreeMap<u64, String>>,
+}
+
+impl Sources {
+    /// Encodes the selected records of the response store.
+    fn records(&self, is_selected: fn(&Response) -> bool) -> Parts<String> {
+        let campaigns = Arc::clone(&self.campaigns);
+        let encode = move |response: Response| {
+            // The records of a removed campaign are about to be removed too.
+            let campaign = campaigns.get(&response.key.campaign).filter(|_| is_selected(&response))?.clone();
+            Some(json::line(&ExportedResponse { campaign, response: ResponseLine::from(&response) }))
+        };
+        let read = Arc::clone(&self.read);
+        let responses = stream::iter(self.ids.clone()).flat_map(move |user| responses_of(Arc::clone(&read), user));
+        responses.try_filter_map(move |response| std::future::ready(Ok(encode(response)))).boxed_local()
+    }
+
+    /// Encodes the outcomes.
+    fn outcomes(&self) -> Parts<String> {
+        let read = Arc::clone(&self.read);
+        stream::iter(self.ids.clone()).flat_map(move |user| outcomes_of(Arc::clone(&read), user)).boxed_local()
+    }
+}
+
+fn responses_of(read: Arc<dyn Read>, user: UserId) -> Parts<Response> {
+    paged(None, move |after: Option<ResponseKey>| {
+        let (read, user) = (Arc::clone(&read), user.clone());
+        async move {
+            match read.responses(read.shard_of(&user), &ResponseQuery::User { user, after }).await? {
+                ResponseReply::Page { responses, next } => Ok((responses, next.map(Some))),
+                // Until the shard has a store, its outcomes contain the answers.
+                ResponseReply::NoStore => Ok((Vec::new(), None)),
+                _ => Err(ReadError),
+            }
+        }
+    })
+}
+
+fn outcomes_of(read: Arc<dyn Read>, user: UserId) -> Parts<String> {
+    paged(0, move |after: u64| {
+        let (read, user) = (Arc::clone(&read), user.clone());
+        async move {
+            let page = read.export(&user, after).await?.ok_or(ReadError)?;
+            let shard = read.shard_of(&user);
+            let encode = |(sequence, outcome): &(u64, Outcome)| {
+                let mut positions = vec![0; usize::from(read.shard_count())];
+                positions[usize::from(shard.0)] = *sequence;
+                json_line(&Cursor::new(shard, positions), outcome)
+            };
+            Ok((page.outcomes.iter().map(encode).collect(), page.next))
+        }
+    })
+}
+
+/// Streams the items of all pages. `read_page` returns a page and the position of the next one.
+fn paged<T, P, F>(start: P, mut read_page: impl FnMut(P) -> F + 'static) -> Parts<T>
+where
+    T: 'static,
+    P: 'static,
+    F: Future<Output = Result<(Vec<T>, Option<P>), ReadError>> + 'static,
+{
+    let pages = stream::try_unfold(Some(start), move |position: Option<P>| {
+        let page = position.map(&mut read_page);
+        async move {
+            match page {
+                Some(page) => page.await.map(Some),
+                None => Ok(None),
+            }
+        }
+    });
+    pages.map_ok(|items: Vec<T>| stream::iter(items).map(Ok::<T, ReadError>)).try_flatten().boxed_local()
+}

@@ -1,0 +1,85 @@
+//! Tracks which campaigns collect responses, and blocks them while the response store is full.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::registry::{Campaigns, StoredCampaign};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::responses::import::Collector;
+use crate::ledger::storage::content::Content;
+use crate::ledger::storage::extensible::impl_extensible;
+
+/// The part of a shard's campaign state that concerns responses.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Collection {
+    pub is_full: bool,
+    /// The numbers of the campaigns that have stored a response. An app may send data for any engagement.
+    answered: BTreeSet<u64>,
+}
+impl_extensible!(Collection);
+
+impl Collection {
+    pub(super) fn forget(&mut self, campaign: u64) {
+        self.answered.remove(&campaign);
+    }
+}
+
+impl Campaigns {
+    /// Returns the number of the campaign that a delivery's answers belong to, and whether it asks for responses. A
+    /// direct publish under a campaign's ID counts for that campaign.
+    pub fn collector_of(&self, content: &Content) -> Option<(u64, bool)> {
+        if self.by_id.is_empty() {
+            return None;
+        }
+        let kept = self.by_id.get(&content.id())?;
+        let number = kept.snapshot.campaign.number;
+        content.campaign().is_none_or(|own| own == number).then_some((number, kept.asks_for_responses))
+    }
+
+    /// Records that a campaign has stored a response.
+    pub fn note_response(&mut self, campaign: u64) {
+        self.collection.answered.insert(campaign);
+    }
+
+    /// Blocks or unblocks the campaigns that collect responses.
+    pub fn set_store_full(&mut self, is_full: bool) {
+        if std::mem::replace(&mut self.collection.is_full, is_full) && !is_full {
+            self.start_sweep();
+        }
+    }
+
+    /// Returns whether a full store keeps the campaign from reaching more users.
+    pub(super) fn is_blocked(&self, kept: &StoredCampaign) -> bool {
+        self.collection.is_full && self.collects(kept)
+    }
+
+    fn collects(&self, kept: &StoredCampaign) -> bool {
+        kept.asks_for_responses || self.collection.answered.contains(&kept.snapshot.campaign.number)
+    }
+
+    /// Returns each campaign's number, and whether it collects responses.
+    pub fn collecting(&self) -> impl Iterator<Item = (u64, bool)> {
+        self.by_id.values().map(|kept| (kept.snapshot.campaign.number, self.collects(kept)))
+    }
+
+    /// Returns the numbers of the deleted campaigns.
+    pub fn deleted(&self) -> impl Iterator<Item = u64> {
+        self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| campaign.is_taken_back()).map(|campaign| campaign.number)
+    }
+
+    /// Describes all campaigns for an import.
+    pub fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
+        let collector = |kept: &StoredCampaign| {
+            let campaign = &kept.snapshot.campaign;
+            Collector {
+                number: campaign.number,
+                created_at: campaign.created_at,
+                asks_for_responses: kept.asks_for_responses,
+                only_revision: u64::from(campaign.content_revision == 1),
+            }
+        };
+        self.by_id.iter().map(|(id, kept)| (id.clone(), collector(kept))).collect()
+    }
+}

@@ -1,0 +1,56 @@
+//! The shard-wide part of erasing a user. `User::forget` erases the user's own state.
+
+use crate::ledger::ledger::{Ledger, UserTotals};
+use crate::ledger::model::command::{Command, Key};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
+use crate::ledger::responses::ResponseChange;
+
+impl Ledger {
+    /// Removes what remains of a user after `User::forget`: outcomes, responses and the ID in a sign-out.
+    pub(crate) fn finish_erasure(&mut self, id: &UserId) {
+        self.storage_effects.has_erased = true;
+        if self.settings.version.erase_anonymizes_outcomes() {
+            self.outcomes.make_anonymous(id);
+        }
+        if !mutant!(ErasureKeepsResponses) {
+            self.remove_responses(ResponseChange::EraseUser(id.clone()));
+        }
+        if self.settings.version.hashes_erased_sign_outs() {
+            self.hash_sign_out(id);
+        }
+    }
+
+    fn hash_sign_out(&mut self, id: &UserId) {
+        let Some(user) = self.users.get_mut(id) else { return };
+        let before = UserTotals::of(user);
+        let Some(signed_out) = user.profile.as_mut().and_then(|profile| profile.signed_out.take()) else { return };
+        self.erased_sign_outs.insert(self.settings.hash_key, id, signed_out);
+        user.tidy(self.settings.version);
+        user.due = user.next_due(self.now, &self.settings);
+        let after = UserTotals::of(user);
+        if user.is_empty() {
+            self.users.remove(id);
+        }
+        self.update_indexes(id, before, after);
+    }
+
+    /// Returns the rejection for a command whose token was signed out before its user was erased.
+    pub(crate) fn reject_erased_token(&mut self, command: &Command) -> Option<Reply> {
+        if self.erased_sign_outs.is_empty() {
+            return None;
+        }
+        let ack = |Key { id, window }| Reply::Ack(AckReply::SignedOut { id, window });
+        let (issued_at, reply) = match command {
+            Command::Attach { attach, .. } => (attach.issued_at, Reply::Attach(AttachReply::SignedOut)),
+            Command::Ack { by, ack: sent, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: sent.id.clone(), window: sent.window })),
+            Command::Dismiss { by, id, window, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: id.clone(), window: *window })),
+            Command::DismissWithData { by, key, .. } if by.issued_at > 0 => (by.issued_at, ack(key.clone())),
+            _ => return None,
+        };
+        let before = self.erased_sign_outs.before(self.settings.hash_key, command.user()?, self.now)?;
+        // The rejected command has written the ID to the log again.
+        self.storage_effects.has_erased |= issued_at < before;
+        (issued_at < before).then_some(reply)
+    }
+}

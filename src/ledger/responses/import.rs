@@ -1,0 +1,54 @@
+//! Derives responses from outcomes. Before rule version 7, the outcome log was the only place that held answers.
+
+use std::collections::BTreeMap;
+
+use super::record::is_worth_storing;
+use super::{Cause, Response, ResponseKey, ResponseRecord};
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::outcomes::log::OutcomeLog;
+use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
+
+/// A shard's outcomes and campaigns at the time of the upgrade. Cheap to create; the store pays for the scan.
+#[derive(Clone, Debug)]
+pub struct Import {
+    pub(super) outcomes: OutcomeLog,
+    pub(super) campaigns: BTreeMap<EngagementId, Collector>,
+}
+
+/// The facts about a campaign that an import needs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Collector {
+    pub number: u64,
+    pub created_at: LedgerTime,
+    pub asks_for_responses: bool,
+    /// The revision that every user saw, or 0 if the engagement was edited.
+    pub only_revision: u64,
+}
+
+impl Import {
+    /// Returns the updates to store, oldest first.
+    pub fn responses(&self) -> impl Iterator<Item = (Response, Cause)> + '_ {
+        self.outcomes.iter().filter_map(|outcome| self.response_of(outcome))
+    }
+
+    fn response_of(&self, outcome: Outcome) -> Option<(Response, Cause)> {
+        let Outcome { at, what, user, id, window, step, reason, data, is_anonymous, .. } = outcome;
+        // An earlier campaign may have used the same ID.
+        let campaign = self.campaigns.get(&id).filter(|campaign| at >= campaign.created_at && !is_anonymous)?;
+        let (state, cause) = match what {
+            OutcomeKind::Step => (State::InProgress, Cause::User),
+            OutcomeKind::Completed => (State::Completed, Cause::User),
+            OutcomeKind::Dismissed => (State::Dismissed, Cause::User),
+            OutcomeKind::Expired => (State::Expired, Cause::Server),
+            OutcomeKind::Withdrawn => (State::Withdrawn, Cause::Server),
+            OutcomeKind::Dropped => (State::Dropped, Cause::Server),
+            _ => return None,
+        };
+        let (revision, is_superseded) = (campaign.only_revision, reason == Some(Reason::Merged));
+        let record = ResponseRecord { state, step, data, attributes: None, revision, started_at: at, at, changed_at: at, is_superseded };
+        let key = ResponseKey { campaign: campaign.number, user, window: window? };
+        is_worth_storing(&record, campaign.asks_for_responses).then_some((Response { key, record }, cause))
+    }
+}

@@ -1,0 +1,40 @@
+//! Reads the fields of a JSON object without building a tree, because a summary parses millions of small objects.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use serde::Deserialize;
+use serde::de::{Deserializer as _, MapAccess, Visitor};
+use serde_json::value::RawValue;
+
+/// A JSON string that is borrowed unless it contains escapes.
+#[derive(Deserialize)]
+pub(super) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
+
+/// Returns the fields of a JSON object in order. Any other value has no fields.
+pub(super) fn fields(json: &[u8]) -> Vec<(Text<'_>, &RawValue)> {
+    serde_json::Deserializer::from_slice(json).deserialize_map(Fields).unwrap_or_default()
+}
+
+/// Returns the value of a field. If the name repeats, the last value wins, as in JavaScript.
+pub(super) fn field<'a>(fields: &[(Text<'a>, &'a RawValue)], name: &str) -> Option<&'a RawValue> {
+    fields.iter().rev().find(|(Text(known), _)| known == name).map(|(_, value)| *value)
+}
+
+struct Fields;
+
+impl<'a> Visitor<'a> for Fields {
+    type Value = Vec<(Text<'a>, &'a RawValue)>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        let mut fields = Vec::with_capacity(8);
+        while let Some(field) = map.next_entry()? {
+            fields.push(field);
+        }
+        Ok(fields)
+    }
+}

@@ -1,0 +1,135 @@
+//! Responses: what a user answered in one delivery of a campaign (G11).
+//!
+//! Responses are too numerous to keep in the ledger. The ledger decides what to store and emits a [`ResponseChange`]
+//! for each decision, and every replica applies those changes to its own response store. The ledger never reads the
+//! store, so it stays pure.
+//!
+//! - `record` decides when a delivery changes its response.
+//! - [`import`] derives responses from outcomes, for the upgrade to rule version 7.
+//! - [`query`] defines the reads of a shard's store.
+//! - [`questions`] and [`summary`] count answers. Commands do not call them.
+
+pub(super) mod record;
+pub mod import;
+pub mod query;
+pub mod questions;
+pub mod summary;
+mod json;
+
+use serde::{Deserialize, Serialize};
+
+use self::import::Import;
+use super::model::engagement::Payload;
+use super::model::ids::{UserId, WindowId};
+use super::model::reply::State;
+use super::model::time::LedgerTime;
+use super::storage::extensible::impl_extensible;
+
+/// Identifies a response within a shard. Keys sort by campaign, then by user, then by delivery.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ResponseKey {
+    /// The campaign's number.
+    pub campaign: u64,
+    pub user: UserId,
+    pub window: WindowId,
+}
+
+impl ResponseKey {
+    /// Encodes the key in a form that sorts like the key. The zero byte cannot occur in an ID.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = ResponseKey::prefix(self.campaign, &self.user);
+        bytes.extend(self.window.0.to_be_bytes());
+        bytes
+    }
+
+    /// Returns the prefix that all keys of one user in one campaign share.
+    #[must_use]
+    pub fn prefix(campaign: u64, user: &UserId) -> Vec<u8> {
+        [&campaign.to_be_bytes(), user.as_bytes(), &[0]].concat()
+    }
+
+    /// Decodes the output of [`ResponseKey::to_bytes`].
+    #[must_use]
+    pub fn from_bytes(bytes: &[u8]) -> Option<ResponseKey> {
+        let (campaign, rest) = bytes.split_first_chunk()?;
+        let (user, window) = rest.split_last_chunk()?;
+        let user = UserId::parse(std::str::from_utf8(user.strip_suffix(&[0])?).ok()?).ok()?;
+        Some(ResponseKey { campaign: u64::from_be_bytes(*campaign), user, window: WindowId(u64::from_be_bytes(*window)) })
+    }
+}
+
+/// The stored value of a response.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct ResponseRecord {
+    /// `InProgress` or a settled state.
+    pub state: State,
+    pub step: u32,
+    /// The answers as JSON. A record without data is not a response: it only lets `/answers` list a user who dismissed
+    /// or finished a survey without answering.
+    pub data: Option<Payload>,
+    /// The user's tags when the response began, as a JSON object.
+    pub attributes: Option<Payload>,
+    /// The revision of the engagement at the last answer, or 0 if unknown.
+    pub revision: u64,
+    pub started_at: LedgerTime,
+    /// The time of the user's last answer.
+    pub at: LedgerTime,
+    /// The time of the last change, which is later than `at` if the delivery expired or was withdrawn.
+    pub changed_at: LedgerTime,
+    /// Whether a merge discarded this delivery in favour of the other ID's copy.
+    pub is_superseded: bool,
+}
+impl_extensible!(ResponseRecord);
+
+/// A response with its key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Response {
+    pub key: ResponseKey,
+    pub record: ResponseRecord,
+}
+
+/// What caused a response to change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// The user sent an ack or a dismiss.
+    User,
+    /// The delivery ended or moved without input from the user.
+    Server,
+}
+
+impl ResponseRecord {
+    /// Combines this update with the stored record, keeping the fields that the ledger does not remember.
+    #[must_use]
+    pub fn after(self, stored: ResponseRecord, cause: Cause) -> ResponseRecord {
+        let (at, revision) = if cause == Cause::User { (self.at, self.revision) } else { (stored.at, stored.revision) };
+        ResponseRecord { attributes: stored.attributes, started_at: stored.started_at, at, revision, ..self }
+    }
+}
+
+/// A change to a shard's response store. Applying a sequence of changes again gives the same result.
+#[derive(Clone, Debug)]
+pub enum ResponseChange {
+    /// Stores a response, or updates it with [`ResponseRecord::after`].
+    Put(Response, Cause),
+    /// Removes a response that a merge has moved to another ID.
+    Remove(ResponseKey),
+    /// Removes all responses of a user.
+    EraseUser(UserId),
+    /// Removes all responses of the campaign with this number.
+    DropCampaign(u64),
+    /// Stores the responses that the outcome log contains.
+    Import(Box<Import>),
+}
+
+/// The results of one command that concern the replica's storage instead of a connection.
+#[derive(Clone, Debug, Default)]
+pub struct StorageEffects {
+    /// In order. The last one has the number [`crate::ledger::Ledger::response_sequence`].
+    pub responses: Vec<ResponseChange>,
+    /// Whether the log now contains data of an erased user, which must be removed from the files.
+    pub has_erased: bool,
+    /// The number of outcomes that were evicted before their retention ended.
+    pub evicted_outcomes: u64,
+}

@@ -1,0 +1,78 @@
+//! Reads of one shard's response store. Each reply has a limited size and cost, so long reads take several queries.
+
+use serde::{Deserialize, Serialize};
+
+use super::summary::{SummarySpec, Tally};
+use super::{Response, ResponseKey};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::LedgerTime;
+
+/// A read of a shard's responses. `after` is the `next` of the previous reply, or `None` at the start.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ResponseQuery {
+    /// Returns [`ResponseReply::Usage`].
+    Usage,
+    /// Returns a [`ResponseReply::Page`] of a campaign's records whose `at` is in `range`, including those without data.
+    Campaign { campaign: u64, range: TimeRange, after: Option<ResponseKey> },
+    /// Returns a [`ResponseReply::Page`] of a user's records in all campaigns.
+    User { user: UserId, after: Option<ResponseKey> },
+    /// Returns [`ResponseReply::Tally`].
+    Summary { spec: SummarySpec, after: Option<ResponseKey> },
+}
+
+/// The result of a [`ResponseQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ResponseReply {
+    /// The shard runs older rules and keeps answers only in its outcomes.
+    NoStore,
+    Usage(StoreUsage),
+    /// Records in key order. The page may be empty even if `next` is set.
+    Page {
+        responses: Vec<Response>,
+        next: Option<ResponseKey>,
+    },
+    /// The counts of a part of the campaign. `digest` is the campaign's digest after the scan.
+    Tally {
+        tally: Tally,
+        digest: u64,
+        next: Option<ResponseKey>,
+    },
+}
+
+/// The contents of one shard's store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreUsage {
+    /// The size of all keys and values before compression, without those of deleted campaigns.
+    pub bytes: u64,
+    /// Whether the shard currently blocks campaigns that collect responses.
+    pub is_full: bool,
+    pub campaigns: Vec<CampaignUsage>,
+}
+
+/// One campaign's part of a shard's store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CampaignUsage {
+    /// The campaign's number.
+    pub campaign: u64,
+    /// The number of records with data.
+    pub responses: u64,
+    /// A hash of all records. It is equal on all replicas and changes with every change.
+    pub digest: u64,
+    /// Whether a full store blocks the campaign.
+    pub collects: bool,
+}
+
+/// A range of times that includes `from` and excludes `to`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimeRange {
+    pub from: Option<LedgerTime>,
+    pub to: Option<LedgerTime>,
+}
+
+impl TimeRange {
+    /// Returns whether `at` is in the range.
+    #[must_use]
+    pub fn contains(&self, at: LedgerTime) -> bool {
+        self.from.is_none_or(|from| from <= at) && self.to.is_none_or(|to| at < to)
+    }
+}

@@ -1,0 +1,136 @@
+//! Decides when a delivery creates, updates or removes its response.
+
+use std::collections::BTreeSet;
+
+use super::import::Import;
+use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::State;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::{Delivery, Ending};
+use crate::ledger::user::state::User;
+
+/// Returns whether a delivery has anything to store. Progress without data is stored only if the campaign asks for
+/// responses, so that banners and tours do not fill the store.
+pub(super) fn is_worth_storing(record: &ResponseRecord, asks_for_responses: bool) -> bool {
+    let has_progress = record.step > 0 || matches!(record.state, State::Completed | State::Dismissed);
+    record.data.is_some() || has_progress && asks_for_responses
+}
+
+impl User {
+    /// Stores the current answers of an open delivery.
+    pub(crate) fn record_progress(&self, context: &mut Context<'_>, delivery: &Delivery, cause: Cause) {
+        self.record(context, delivery, (State::InProgress, false), cause);
+    }
+
+    /// Stores the final state of a delivery's response.
+    pub(crate) fn record_ending(&self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
+        let is_lost = mutant!(ResponseEndNotStored) && ending.state == State::Completed;
+        if ending.reason != Some(Reason::UserForgotten) && !is_lost {
+            let cause = if ending.by.is_some() { Cause::User } else { Cause::Server };
+            self.record(context, delivery, (ending.state, ending.reason == Some(Reason::Merged)), cause);
+        }
+    }
+
+    fn record(&self, context: &mut Context<'_>, delivery: &Delivery, (state, is_superseded): (State, bool), cause: Cause) {
+        if !context.settings.version.stores_responses() {
+            return;
+        }
+        let Some((campaign, asks_for_responses)) = context.campaigns.collector_of(&delivery.content) else { return };
+        let mut record = ResponseRecord {
+            state,
+            step: u32::from(delivery.step),
+            data: delivery.data().cloned(),
+            attributes: None,
+            revision: delivery.content.revision(),
+            started_at: context.at,
+            at: context.at,
+            changed_at: context.at,
+            is_superseded,
+        };
+        if is_worth_storing(&record, asks_for_responses) {
+            record.attributes = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Tags::to_json);
+            context.campaigns.note_response(campaign);
+            let key = ResponseKey { campaign, user: context.user.clone(), window: delivery.window };
+            context.responses.push(ResponseChange::Put(Response { key, record }, cause));
+        }
+    }
+
+    /// Returns whether the user may still answer a campaign. The tags are then kept after the last device leaves,
+    /// because the answer can arrive over HTTP or in the next hello.
+    pub(crate) fn may_respond(&self) -> bool {
+        self.replay.copies_count() > 0 && self.replay.iter().any(|delivery| delivery.is_of_campaign() && delivery.state > State::Queued)
+    }
+}
+
+impl Context<'_> {
+    /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
+    pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
+        let has_response = self.settings.version.stores_responses() && (delivery.step > 0 || delivery.data().is_some());
+        if let Some((campaign, _)) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
+            self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
+        }
+    }
+}
+
+impl Ledger {
+    /// Queues a removal, unless the store has never held anything.
+    pub(crate) fn remove_responses(&mut self, removal: ResponseChange) {
+        if self.response_sequence > 0 || !self.storage_effects.responses.is_empty() {
+            self.storage_effects.responses.push(removal);
+        }
+    }
+
+    /// Fills the store at the upgrade to rule version 7, from the retained outcomes and the open deliveries.
+    pub(crate) fn import_responses(&mut self) {
+        let campaigns = self.campaigns.collectors();
+        if campaigns.is_empty() {
+            return;
+        }
+        self.storage_effects.responses.push(ResponseChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns })));
+        // The outcomes of an open delivery may have been evicted, and a snooze has none.
+        let has_data = |user: &User| user.replay.iter().any(|delivery| delivery.data().is_some());
+        let open: Vec<(UserId, User)> =
+            self.users.iter_hot().filter(|(_, user)| has_data(user)).map(|(id, user)| (id.clone(), user.clone())).collect();
+        for (id, user) in open {
+            self.with_context(&id, &mut Vec::new(), |context| {
+                user.replay.iter().for_each(|delivery| user.record_progress(context, delivery, Cause::Server));
+            });
+        }
+    }
+
+    /// Returns whether answers exist only in an outcome log that is about to evict them. The shard should then upgrade
+    /// its rules without waiting.
+    #[must_use]
+    pub fn may_evict_answers(&self) -> bool {
+        let is_filling = self.outcomes.is_half_full(&self.settings);
+        !self.settings.version.stores_responses() && is_filling && self.campaigns.collecting().any(|(_, collects)| collects)
+    }
+
+    /// Returns the number of [`ResponseChange`]s that this ledger has emitted.
+    #[must_use]
+    pub fn response_sequence(&self) -> u64 {
+        self.response_sequence
+    }
+
+    /// Returns whether the response store was reported as full.
+    #[must_use]
+    pub fn is_response_store_full(&self) -> bool {
+        self.campaigns.collection.is_full
+    }
+
+    /// Returns the numbers of the campaigns that are deleted but still readable.
+    #[must_use]
+    pub fn deleted_campaigns(&self) -> BTreeSet<u64> {
+        self.campaigns.deleted().collect()
+    }
+
+    /// Returns the number of each stored campaign, and whether it collects responses.
+    #[must_use]
+    pub fn collecting_campaigns(&self) -> Vec<(u64, bool)> {
+        self.campaigns.collecting().collect()
+    }
+}

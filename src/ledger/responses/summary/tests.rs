@@ -1,0 +1,124 @@
+use serde_json::json;
+
+use super::*;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::{UserId, WindowId};
+use crate::ledger::responses::{ResponseKey, ResponseRecord};
+
+fn payload(value: &Value) -> Payload {
+    Payload(value.to_string().into())
+}
+
+fn spec(questions: &Value) -> SummarySpec {
+    SummarySpec { questions: Question::all_of(&payload(&json!({"kind": "survey", "questions": questions}))), ..SummarySpec::default() }
+}
+
+fn response(at: u64, data: &Value) -> Response {
+    let at = LedgerTime(at);
+    let record = ResponseRecord {
+        state: State::Completed,
+        step: 1,
+        data: Some(payload(data)),
+        attributes: None,
+        revision: 1,
+        started_at: at,
+        at,
+        changed_at: at,
+        is_superseded: false,
+    };
+    Response { key: ResponseKey { campaign: 1, user: UserId::checked("ann"), window: WindowId(at.0) }, record }
+}
+
+fn tally(spec: &SummarySpec, responses: &[Response]) -> Tally {
+    let mut tally = Tally::default();
+    responses.iter().for_each(|response| tally.count(spec, response));
+    tally
+}
+
+/// Counts the answers to one question. Returns its tally and score.
+fn answered(mut question: Value, answers: &Value) -> (QuestionTally, Option<f64>) {
+    question["id"] = json!("q");
+    let spec = spec(&json!([question]));
+    let responses: Vec<Response> = answers.as_array().unwrap().iter().map(|answer| response(1, &json!({"q": answer}))).collect();
+    let counted = tally(&spec, &responses).groups[&GroupKey::default()].questions[0].clone();
+    let score = spec.questions[0].score(&counted.counts);
+    (counted, score)
+}
+
+#[test]
+fn ratings_are_scored() {
+    let score = |score: &str, answers: Value| answered(json!({"type": "rating", "score": score}), &answers).1;
+    assert_eq!(score("nps", json!([10, 9, 9, 8, 7, 6, 0])), Some(14.3));
+    assert_eq!(score("csat", json!([5, 4, 3])), Some(66.7));
+    assert_eq!(score("ces", json!([1, 7, 2.0])), Some(3.33));
+    assert_eq!(score("ces", json!(["n/a"])), None);
+}
+
+#[test]
+fn invalid_answers_affect_no_count_or_score() {
+    let answers = json!([3, 9999, 0, -1, 2.5, "3", "n/a", [3], {"a": 3}, true, null]);
+    let (counted, score) = answered(json!({"type": "rating", "score": "ces"}), &answers);
+    assert_eq!((counted, score), (QuestionTally { count: 1, invalid: 9, counts: vec![0, 0, 1] }, Some(3.0)));
+    let choices = json!([{"id": "a"}, {"id": "b"}]);
+    let (one, _) = answered(json!({"type": "one", "choices": choices}), &json!(["b", "other", ["a"], 1]));
+    assert_eq!(one, QuestionTally { count: 1, invalid: 3, counts: vec![0, 1] });
+    let (some, _) =
+        answered(json!({"type": "some", "choices": choices, "other": true}), &json!([["a", "a", "other"], ["b", "x"], "a", []]));
+    assert_eq!(some, QuestionTally { count: 1, invalid: 2, counts: vec![1, 0, 1] });
+    assert_eq!(answered(json!({"type": "text"}), &json!(["fine", 5, {}])).0, QuestionTally { count: 1, invalid: 2, counts: vec![] });
+}
+
+#[test]
+fn periods_use_utc_and_iso_weeks() {
+    // 2027-01-01 is a Friday in the last week of 2026.
+    let new_year = 1_798_761_600_000;
+    let label = |interval: Interval, at: u64| interval.label(interval.start_of(LedgerTime(at)));
+    assert_eq!([label(Interval::Day, new_year - 1), label(Interval::Day, new_year)], ["2026-12-31", "2027-01-01"]);
+    assert_eq!([label(Interval::Month, new_year - 1), label(Interval::Month, new_year + 30 * DAY_MS)], ["2026-12", "2027-01"]);
+    assert_eq!([label(Interval::Week, new_year + 3 * DAY_MS - 1), label(Interval::Week, new_year + 3 * DAY_MS)], ["2026-W53", "2027-W01"]);
+}
+
+#[test]
+fn list_attribute_counts_in_each_value() {
+    let spec = SummarySpec { by: Some("role".to_owned()), ..SummarySpec::default() };
+    let responses = [json!({"role": ["a", "b", "a"]}), json!({"role": "a"}), json!({"plan": "pro"})].map(|attributes| {
+        let mut response = response(1, &json!({}));
+        response.record.attributes = Some(payload(&attributes));
+        response
+    });
+    let tally = tally(&spec, &responses);
+    let groups: Vec<_> = tally.groups.iter().map(|(key, group)| (key.value.as_deref(), group.responses)).collect();
+    assert_eq!(groups, [(None, 1), (Some("a"), 2), (Some("b"), 1)]);
+    assert_eq!(Vec::from_iter(tally.attributes), ["plan", "role"]);
+}
+
+#[test]
+fn progress_follows_branches() {
+    let rating = json!({"id": "nps", "type": "rating", "score": "nps", "next": [{"min": 9, "to": "why"}]});
+    let spec = spec(&json!([rating, {"id": "fix", "type": "text"}, {"id": "why", "type": "text"}]));
+    let stopped = |state: State, data: Value| {
+        let mut response = response(1, &data);
+        response.record.state = state;
+        response
+    };
+    let responses = [
+        stopped(State::Dismissed, json!({"nps": 10})),
+        stopped(State::InProgress, json!({"nps": 3})),
+        stopped(State::Expired, json!({"nps": 3, "fix": null})),
+    ];
+    let progress: Vec<_> =
+        tally(&spec, &responses).progress.iter().map(|progress| (progress.skipped, progress.left, progress.open)).collect();
+    assert_eq!(progress, [(0, 0, 0), (1, 0, 1), (0, 2, 0)]);
+}
+
+#[test]
+fn added_parts_equal_the_whole() {
+    let range = TimeRange { from: Some(LedgerTime(DAY_MS)), to: Some(LedgerTime(10 * DAY_MS)) };
+    let spec = SummarySpec { range, interval: Some(Interval::Week), newest: 3, ..spec(&json!([{"id": "q", "type": "rating"}])) };
+    let responses: Vec<Response> = (0..12).map(|day| response(day * 5 % 12 * DAY_MS, &json!({"q": day % 7}))).collect();
+    let mut added = tally(&spec, &responses[..5]);
+    added.add(&spec, &tally(&spec, &responses[5..]));
+    assert_eq!(added, tally(&spec, &responses));
+    assert_eq!(added.groups.values().map(|group| group.responses).sum::<u64>(), 9);
+    assert_eq!(added.newest.iter().map(|response| response.record.at.0 / DAY_MS).collect::<Vec<_>>(), [9, 8, 7]);
+}

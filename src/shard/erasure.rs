@@ -1,0 +1,143 @@
+//! Removes the data of erased users from this node's files.
+//!
+//! Applying an erasure changes only the current state. The user remains in old snapshots, log entries and store files
+//! until those are rewritten, which this module calls a scrub. One scrub covers all erasures since the last one.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::time::{Duration, Instant};
+
+use metrics::gauge;
+use rand::RngExt as _;
+use tokio::sync::oneshot;
+use tracing::{error, info};
+
+use super::data_dir::files;
+use super::error::ShardError;
+use super::group::groups::Groups;
+use super::group::raft_group::Common;
+use super::log::committer::Request;
+use super::state::machine::blocking;
+use super::state::spill;
+use crate::clock;
+use crate::rng::rng;
+use crate::telemetry::names;
+
+const CHECK_EVERY: Duration = Duration::from_millis(250);
+/// The part of `privacy.erase_within` that a scrub waits for more erasures. The rest is for the work and for retries.
+/// It is random, so that the nodes do not all pause their log writes at the same time.
+const DELAY_FRACTION: std::ops::Range<f64> = 0.125..0.25;
+const RETRY_MAX: Duration = Duration::from_secs(60);
+/// Time for the followers to receive the entries that are about to be purged. Otherwise they need a snapshot.
+const FOLLOWER_GRACE: Duration = Duration::from_millis(500);
+
+/// Tracks whether this node's files need a scrub.
+pub struct Erasures {
+    /// A file that exists while a scrub is needed. `None` with in-memory storage, which has no files.
+    marker: Option<PathBuf>,
+    /// Held while the marker changes.
+    marking: Mutex<()>,
+    /// Never held during I/O.
+    pending: Mutex<Option<Pending>>,
+}
+
+#[derive(Clone, Copy)]
+struct Pending {
+    since: Instant,
+    /// Counts the erasures, to detect those that arrive during a scrub.
+    count: u64,
+    /// Whether an earlier run of this node left the marker. The erasure's real age is then unknown.
+    is_inherited: bool,
+}
+
+impl Erasures {
+    /// Reads the marker in a data directory.
+    pub fn open(data_dir: Option<&Path>) -> Erasures {
+        let marker = data_dir.map(|data_dir| data_dir.join("snapshots").join("erasure.pending"));
+        let pending =
+            marker.as_deref().filter(|marker| marker.exists()).map(|_| Pending { since: clock::monotonic(), count: 0, is_inherited: true });
+        Erasures { marker, marking: Mutex::new(()), pending: Mutex::new(pending) }
+    }
+
+    /// Durably records that a scrub is needed. Call this before a snapshot covers the erasure, because a restart then
+    /// no longer replays it. Blocks.
+    pub fn note(&self) -> io::Result<()> {
+        let Some(marker) = &self.marker else { return Ok(()) };
+        let _marking = self.marking.lock().expect("lock poisoned");
+        if self.pending().is_none() {
+            File::create(marker)?;
+            files::sync_folder(marker)?;
+        }
+        self.pending().get_or_insert(Pending { since: clock::monotonic(), count: 0, is_inherited: false }).count += 1;
+        Ok(())
+    }
+
+    /// Records that a scrub covered the erasures up to `count`. Blocks.
+    fn finish(&self, count: u64, started: Instant) -> io::Result<()> {
+        let _marking = self.marking.lock().expect("lock poisoned");
+        let later = self.pending().filter(|pending| pending.count != count);
+        if later.is_none() {
+            self.marker.as_deref().map_or(Ok(()), files::remove)?;
+        }
+        *self.pending() = later.map(|later| Pending { since: started, is_inherited: false, ..later });
+        Ok(())
+    }
+
+    fn pending(&self) -> MutexGuard<'_, Option<Pending>> {
+        self.pending.lock().expect("lock poisoned")
+    }
+}
+
+/// Scrubs the node's files whenever that is due, until the groups are dropped.
+pub(super) async fn scrub_when_due(groups: Weak<Groups>, common: Weak<Common>, (erase_within, spill_folder): (Duration, Option<PathBuf>)) {
+    gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
+    let age_gauge = gauge!(names::ERASURE_PENDING_SECONDS);
+    let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
+    let mut not_before = clock::monotonic();
+    loop {
+        let (Some(groups), Some(common)) = (groups.upgrade(), common.upgrade()) else { return };
+        let (pending, started) = (*common.erasures.pending(), clock::monotonic());
+        let age = pending.map_or(Duration::ZERO, |pending| started.saturating_duration_since(pending.since));
+        age_gauge.set(age.as_secs_f64());
+        if let Some(Pending { count, .. }) = pending.filter(|pending| (pending.is_inherited || age >= delay) && started >= not_before) {
+            let erasures = common.erasures.clone();
+            let result = match scrub(&groups, &common, spill_folder.clone()).await {
+                Ok(()) => blocking(move || erasures.finish(count, started)).await,
+                failed => failed,
+            };
+            let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
+            match result {
+                Ok(()) => info!(took_ms, "erased users removed from the data directory"),
+                // The node is stopping, or a replica is being wiped.
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => error!(%error, "cannot remove erased users from the data directory; retrying"),
+            }
+            not_before = clock::monotonic() + (delay / 2).min(RETRY_MAX);
+        }
+        drop((groups, common));
+        tokio::time::sleep(CHECK_EVERY).await;
+    }
+}
+
+async fn scrub(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) -> io::Result<()> {
+    let targets: Vec<_> = groups.iter().map(|group| (group.core.machine.applied_index(), group)).collect();
+    for (index, group) in &targets {
+        group.core.snapshot_through(*index).await?;
+    }
+    tokio::time::sleep(FOLLOWER_GRACE).await;
+    for (index, group) in &targets {
+        group.core.purge_through(*index).await?;
+    }
+    if let Some(disk) = &common.disk {
+        let (done, is_done) = oneshot::channel();
+        disk.committer.send(Request::Rewrite { done }).await?;
+        is_done.await.map_err(|_| ShardError::Stopped)??;
+    }
+    for (_, group) in targets {
+        let (store, ledger, folder) = (Arc::clone(&group.responses), Arc::clone(&group.ledger), spill_folder.clone());
+        blocking(move || store.scrub().and_then(|()| folder.map_or(Ok(()), |folder| spill::rewrite(&ledger, &folder)))).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,118 @@
+//! Serves queries from a replica's response store. Each query scans a limited number of records.
+
+use std::io;
+
+use super::ResponseStore;
+use super::store::{Totals, damaged, decode};
+use crate::ledger::Ledger;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage, TimeRange};
+use crate::ledger::responses::summary::{SummarySpec, Tally};
+use crate::ledger::responses::{Response, ResponseKey};
+
+/// The number of records that one query scans.
+const SCANNED_MAX: usize = 16_384;
+/// A reply ends at about this size, well below the limit for a message between nodes.
+const REPLY_BYTES: usize = 512 * 1024;
+/// A summary checks its size after every batch of this many records.
+const BATCH_LEN: usize = 64;
+
+impl ResponseStore {
+    /// Runs a query. Blocks.
+    pub fn query(&self, query: &ResponseQuery) -> io::Result<ResponseReply> {
+        match query {
+            ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage())),
+            ResponseQuery::Campaign { campaign, range, after } => page(self.responses(&campaign.to_be_bytes(), after.as_ref()), *range),
+            ResponseQuery::User { user, after } => self.page_of_user(user, after.as_ref()),
+            ResponseQuery::Summary { spec, after } => self.tally(spec, after.as_ref()),
+        }
+    }
+
+    /// Calls `freeze`, and returns its result with a hash of all responses at that moment. Returns `None` if `freeze`
+    /// does, or if the store does not match the ledger because changes are in flight or being replayed.
+    pub fn digest_with<T>(&self, freeze: impl FnOnce() -> Option<T>) -> Option<(T, u64)> {
+        let totals = self.totals();
+        let is_in_step = || self.ledger.read(Ledger::response_sequence) == totals.sequence;
+        let frozen = is_in_step().then(freeze)?.filter(|_| is_in_step())?;
+        Some((
+            frozen,
+            totals.campaigns.values().filter(|campaign| !campaign.is_dropped).fold(0, |digest, campaign| digest ^ campaign.digest),
+        ))
+    }
+
+    /// Returns the number of responses.
+    pub fn count(&self) -> u64 {
+        self.totals().campaigns.values().map(|campaign| campaign.responses).sum()
+    }
+
+    fn usage(&self) -> StoreUsage {
+        let (campaigns, deleted, is_full) =
+            self.ledger.read(|ledger| (ledger.collecting_campaigns(), ledger.deleted_campaigns(), ledger.is_response_store_full()));
+        let totals = self.totals();
+        let mut usage = StoreUsage { is_full, ..StoreUsage::default() };
+        for (campaign, collects) in campaigns {
+            let stored = totals.campaigns.get(&campaign).copied().unwrap_or_default();
+            // Deleting a campaign must unblock the others immediately, although its results stay readable for days.
+            usage.bytes += if deleted.contains(&campaign) { 0 } else { stored.bytes };
+            usage.campaigns.push(CampaignUsage { campaign, responses: stored.responses, digest: stored.digest, collects });
+        }
+        usage
+    }
+
+    fn page_of_user(&self, user: &UserId, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {
+        let live = |totals: &Totals| {
+            totals
+                .campaigns
+                .iter()
+                .filter(|(_, campaign)| !campaign.is_dropped)
+                .map(|(number, _)| ResponseKey::prefix(*number, user))
+                .collect()
+        };
+        let prefixes: Vec<Vec<u8>> = live(&self.totals());
+        let unread = prefixes.iter().filter(|prefix| after.is_none_or(|after| **prefix >= ResponseKey::prefix(after.campaign, user)));
+        page(unread.flat_map(|prefix| self.responses(prefix, after)), TimeRange::default())
+    }
+
+    fn tally(&self, spec: &SummarySpec, after: Option<&ResponseKey>) -> io::Result<ResponseReply> {
+        let (mut tally, mut next) = (Tally::default(), None);
+        for (response, count) in self.responses(&spec.campaign.to_be_bytes(), after).zip(1..) {
+            let (response, _) = response?;
+            tally.count(spec, &response);
+            if count == SCANNED_MAX || count % BATCH_LEN == 0 && tally.bytes() > REPLY_BYTES {
+                next = Some(response.key);
+                break;
+            }
+        }
+        let digest = self.totals().campaigns.get(&spec.campaign).map_or(0, |campaign| campaign.digest);
+        Ok(ResponseReply::Tally { tally, digest, next })
+    }
+
+    /// Iterates over decoded records, each with its size.
+    fn responses<'a>(
+        &'a self,
+        prefix: &'a [u8],
+        after: Option<&ResponseKey>,
+    ) -> impl Iterator<Item = io::Result<(Response, usize)>> + use<'a> {
+        self.scan(prefix, after.map(ResponseKey::to_bytes).as_deref()).map(|pair| {
+            let (key, value) = pair?;
+            let response =
+                Response { key: ResponseKey::from_bytes(&key).ok_or_else(|| damaged("a key cannot be decoded"))?, record: decode(&value)? };
+            Ok((response, key.len() + value.len()))
+        })
+    }
+}
+
+fn page(scanned: impl Iterator<Item = io::Result<(Response, usize)>>, range: TimeRange) -> io::Result<ResponseReply> {
+    let (mut responses, mut page_bytes) = (Vec::new(), 0);
+    for (scanned, count) in scanned.zip(1..) {
+        let (response, bytes) = scanned?;
+        let is_wanted = range.contains(response.record.at);
+        page_bytes += if is_wanted { bytes } else { 0 };
+        let next = (count == SCANNED_MAX || page_bytes > REPLY_BYTES).then(|| response.key.clone());
+        responses.extend(is_wanted.then_some(response));
+        if next.is_some() {
+            return Ok(ResponseReply::Page { responses, next });
+        }
+    }
+    Ok(ResponseReply::Page { responses, next: None })
+}

@@ -1,0 +1,306 @@
+//! Applies the ledger's response changes, and keeps the totals of each campaign. All methods may block.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use super::table::{Pair, Table};
+use crate::ledger::Ledger;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use crate::shard::data_dir::files;
+use crate::shard::state::ledger_cell::LedgerCell;
+
+/// The key of the [`Totals`]. It sorts after all responses, whose keys start with a small campaign number.
+const TOTALS_KEY: &[u8] = b"\xfftotals-1";
+/// The size of unflushed writes at which the background task flushes, and (below) at which the writer must do so.
+const FLUSH_BYTES: u64 = 2 * 1024 * 1024;
+const UNFLUSHED_BYTES_MAX: u64 = 4 * FLUSH_BYTES;
+/// The number of records that a background removal deletes before it lets other writes through.
+const REMOVALS_AT_A_TIME: usize = 512;
+
+/// One replica's responses.
+pub struct ResponseStore {
+    pub(in crate::shard) ledger: Arc<LedgerCell>,
+    /// `None` with in-memory storage.
+    folder: Option<PathBuf>,
+    /// Created at the first write, so that a shard without responses has no files.
+    table: OnceLock<Table>,
+    /// Held while writing, which keeps the totals consistent with the records.
+    totals: Mutex<Totals>,
+    /// Locked for reading while files change. Once `true`, the folder may belong to another instance.
+    is_closed: RwLock<bool>,
+}
+
+/// The store's own state, written with each flush.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Totals {
+    /// The number of the last change that the store contains.
+    pub sequence: u64,
+    pub campaigns: BTreeMap<u64, CampaignTotals>,
+    /// The number of records ever removed, and its value when the files were last rewritten.
+    removed: u64,
+    rewritten: u64,
+    /// Whether anything changed since the last flush.
+    #[serde(skip)]
+    pub is_dirty: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct CampaignTotals {
+    /// The size of all keys and values. The entry is removed when this reaches 0.
+    pub bytes: u64,
+    /// The number of records with data.
+    pub responses: u64,
+    /// The XOR of the hashes of all records.
+    pub digest: u64,
+    /// Whether the campaign is gone, and its records are being removed in the background.
+    pub is_dropped: bool,
+}
+
+impl ResponseStore {
+    /// Opens the store that belongs to the ledger's current state, which was just loaded from a snapshot or is empty.
+    ///
+    /// # Errors
+    /// Fails with [`io::ErrorKind::InvalidData`] if the store is damaged or older than the ledger.
+    pub fn open(ledger: Arc<LedgerCell>, folder: Option<PathBuf>) -> io::Result<ResponseStore> {
+        let needed = ledger.read(Ledger::response_sequence);
+        let store = ResponseStore::empty(ledger, folder);
+        if needed == 0 {
+            // Replaying the log restores whatever the folder held.
+            store.remove_files()?;
+            return Ok(store);
+        }
+        if store.folder.as_deref().is_some_and(Path::exists)
+            && let Some(totals) = store.table_for_writing()?.get(TOTALS_KEY)?
+        {
+            *store.totals() = decode(&totals)?;
+        }
+        let found = store.totals().sequence;
+        if found < needed {
+            return Err(damaged(format!("it has {found} of the {needed} changes that the snapshot covers")));
+        }
+        Ok(store)
+    }
+
+    /// Creates an empty store without looking at the folder.
+    pub fn empty(ledger: Arc<LedgerCell>, folder: Option<PathBuf>) -> ResponseStore {
+        ResponseStore { ledger, folder, table: OnceLock::new(), totals: Mutex::default(), is_closed: RwLock::new(false) }
+    }
+
+    /// Applies all changes that the ledger has emitted so far.
+    pub fn catch_up(&self) -> io::Result<()> {
+        let mut totals = self.totals();
+        for (sequence, change) in self.ledger.take_response_changes() {
+            if sequence > totals.sequence {
+                self.apply(&mut totals, change)?;
+                (totals.sequence, totals.is_dirty) = (sequence, true);
+            }
+        }
+        Ok(())
+    }
+
+    fn apply(&self, totals: &mut Totals, change: ResponseChange) -> io::Result<()> {
+        match change {
+            ResponseChange::Put(response, cause) => self.put(totals, response, cause),
+            ResponseChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause)),
+            ResponseChange::Remove(key) => {
+                let key = key.to_bytes();
+                let stored = self.table_for_writing()?.get(&key)?;
+                self.replace(totals, &key, stored.as_deref(), None)
+            }
+            ResponseChange::EraseUser(user) => self.erase(totals, &user),
+            ResponseChange::DropCampaign(campaign) => {
+                totals.campaigns.entry(campaign).and_modify(|campaign| campaign.is_dropped = true);
+                Ok(())
+            }
+        }
+    }
+
+    fn put(&self, totals: &mut Totals, Response { key, record }: Response, cause: Cause) -> io::Result<()> {
+        let key = key.to_bytes();
+        let stored = self.table_for_writing()?.get(&key)?;
+        let record = match &stored {
+            Some(stored) => record.after(decode(stored)?, cause),
+            None => record,
+        };
+        self.replace(totals, &key, stored.as_deref(), Some(&encode(&record)))
+    }
+
+    fn erase(&self, totals: &mut Totals, user: &UserId) -> io::Result<()> {
+        for campaign in totals.campaigns.keys().copied().collect::<Vec<u64>>() {
+            for pair in self.scan(&ResponseKey::prefix(campaign, user), None) {
+                let (key, value) = pair?;
+                self.replace(totals, &key, Some(&value), None)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Changes the value of a key from `old` to `new`, where `None` means absent, and updates the totals.
+    pub(super) fn replace(&self, totals: &mut Totals, key: &[u8], old: Option<&[u8]>, new: Option<&[u8]>) -> io::Result<()> {
+        if old == new {
+            return Ok(());
+        }
+        let number = campaign_of(key)?;
+        let campaign = totals.campaigns.entry(number).or_default();
+        let (old_share, new_share) = (share_of(key, old)?, share_of(key, new)?);
+        campaign.bytes = campaign.bytes + new_share.bytes - old_share.bytes;
+        campaign.responses = campaign.responses + new_share.responses - old_share.responses;
+        campaign.digest ^= old_share.digest ^ new_share.digest;
+        if campaign.bytes == 0 {
+            totals.campaigns.remove(&number);
+        }
+        totals.removed += u64::from(new.is_none());
+        totals.is_dirty = true;
+        let table = self.table_for_writing()?;
+        table.set(key, new);
+        if table.unsealed_bytes() > UNFLUSHED_BYTES_MAX {
+            self.seal(totals)?;
+            self.change_files(Table::flush)?;
+        }
+        Ok(())
+    }
+
+    /// Makes everything that the store has applied durable. Does nothing if nothing changed.
+    pub fn flush(&self) -> io::Result<()> {
+        self.seal(&mut self.totals())?;
+        self.change_files(Table::flush)
+    }
+
+    fn seal(&self, totals: &mut Totals) -> io::Result<()> {
+        if totals.is_dirty {
+            let table = self.table_for_writing()?;
+            table.set(TOTALS_KEY, Some(&encode(totals)));
+            table.seal();
+            totals.is_dirty = false;
+        }
+        Ok(())
+    }
+
+    /// Does a limited amount of background work: removes dropped campaigns, flushes and compacts.
+    pub fn tidy(&self) -> io::Result<()> {
+        self.remove_dropped()?;
+        if self.table.get().is_some_and(|table| table.unsealed_bytes() > FLUSH_BYTES) {
+            self.flush()?;
+        }
+        self.change_files(Table::compact)
+    }
+
+    /// Returns whether the store has ever been written to. If not, [`ResponseStore::tidy`] has nothing to do.
+    pub fn is_used(&self) -> bool {
+        self.table.get().is_some()
+    }
+
+    fn remove_dropped(&self) -> io::Result<()> {
+        const BATCHES_MAX: usize = 64;
+        let dropped = self.totals().campaigns.iter().find(|(_, campaign)| campaign.is_dropped).map(|(number, _)| *number);
+        let Some(campaign) = dropped else { return Ok(()) };
+        let prefix = campaign.to_be_bytes();
+        // Scan without the lock, because skipping the records that were already removed can take long.
+        let mut pairs = self.scan(&prefix, None);
+        for _ in 0..BATCHES_MAX {
+            let batch = pairs.by_ref().take(REMOVALS_AT_A_TIME).collect::<io::Result<Vec<Pair>>>()?;
+            let mut totals = self.totals();
+            for (key, _) in &batch {
+                let stored = self.table_for_writing()?.get(key)?;
+                self.replace(&mut totals, key, stored.as_deref(), None)?;
+            }
+            if batch.len() < REMOVALS_AT_A_TIME {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Rewrites the files if they may still contain removed records.
+    pub fn scrub(&self) -> io::Result<()> {
+        let Totals { removed, rewritten, .. } = *self.totals();
+        if removed > rewritten {
+            self.flush()?;
+            self.change_files(Table::rewrite)?;
+            let mut totals = self.totals();
+            (totals.rewritten, totals.is_dirty) = (removed, true);
+        }
+        Ok(())
+    }
+
+    /// Waits for file operations in progress and rejects later ones.
+    pub fn close(&self) {
+        *self.is_closed.write().expect("lock poisoned") = true;
+    }
+
+    /// Deletes the store's folder.
+    pub fn remove_files(&self) -> io::Result<()> {
+        self.folder.as_deref().map_or(Ok(()), files::remove_folder)
+    }
+
+    fn change_files(&self, change: impl FnOnce(&Table) -> io::Result<()>) -> io::Result<()> {
+        let is_closed = self.is_closed.read().expect("lock poisoned");
+        if *is_closed {
+            return Err(stopped());
+        }
+        self.table.get().map_or(Ok(()), change)
+    }
+
+    /// Returns the table, creating it if necessary. The caller holds the lock on the totals, or is the only user.
+    fn table_for_writing(&self) -> io::Result<&Table> {
+        if let Some(table) = self.table.get() {
+            return Ok(table);
+        }
+        let is_closed = self.is_closed.read().expect("lock poisoned");
+        if *is_closed {
+            return Err(stopped());
+        }
+        let table = Table::open(self.folder.as_deref())?;
+        self.folder.as_deref().map_or(Ok(()), files::sync_folder)?;
+        Ok(self.table.get_or_init(|| table))
+    }
+
+    /// Iterates over the records whose keys start with `prefix` and sort after `after`.
+    pub(super) fn scan<'a>(&'a self, prefix: &'a [u8], after: Option<&[u8]>) -> impl Iterator<Item = io::Result<Pair>> + use<'a> {
+        let pairs = self.table.get().map(|table| table.scan(prefix, after));
+        pairs.into_iter().flatten().filter(|pair| !matches!(pair, Ok((key, _)) if **key == *TOTALS_KEY))
+    }
+
+    pub(super) fn totals(&self) -> MutexGuard<'_, Totals> {
+        self.totals.lock().expect("lock poisoned")
+    }
+}
+
+/// Returns one record's contribution to its campaign's totals.
+fn share_of(key: &[u8], value: Option<&[u8]>) -> io::Result<CampaignTotals> {
+    let Some(value) = value else { return Ok(CampaignTotals::default()) };
+    let responses = u64::from(decode::<ResponseRecord>(value)?.data.is_some());
+    Ok(CampaignTotals {
+        bytes: (key.len() + value.len()) as u64,
+        responses,
+        digest: xxh3_64_with_seed(value, xxh3_64(key)),
+        is_dropped: false,
+    })
+}
+
+pub(super) fn campaign_of(key: &[u8]) -> io::Result<u64> {
+    key.first_chunk().map(|number| u64::from_be_bytes(*number)).ok_or_else(|| damaged("a key is too short"))
+}
+
+pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_stdvec(value).expect("responses always serialize")
+}
+
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
+    postcard::from_bytes(bytes).map_err(|error| damaged(format!("a record cannot be decoded: {error}")))
+}
+
+pub(super) fn damaged(reason: impl Into<String>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason.into())
+}
+
+fn stopped() -> io::Error {
+    io::Error::new(io::ErrorKind::Interrupted, "the group has stopped")
+}

@@ -1,0 +1,170 @@
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio::sync::watch;
+
+use super::ResponseStore;
+use crate::ledger::campaign::{Audience, CampaignSpec, Change};
+use crate::ledger::model::command::{Ack, Attach, By};
+use crate::ledger::model::effect::Action;
+use crate::ledger::model::engagement::{Engagement, Payload, SettleOn};
+use crate::ledger::model::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId};
+use crate::ledger::model::limits::Settings;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::version::Version;
+use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
+use crate::ledger::{Applied, Command, Ledger};
+use crate::shard::state::content::{Content, DetachedState, Proposed};
+use crate::shard::state::ledger_cell::LedgerCell;
+use crate::shard::types::{Batch, Data, Replies};
+
+/// A ledger with its store, and the commands that it has applied.
+struct Replica {
+    cell: Arc<LedgerCell>,
+    store: Arc<ResponseStore>,
+    log: Vec<Command>,
+}
+
+fn survey() -> EngagementId {
+    EngagementId::parse("nps").unwrap()
+}
+
+fn user(name: &str) -> UserId {
+    UserId::parse(name).unwrap()
+}
+
+impl Replica {
+    fn open(ledger: Ledger, folder: Option<&Path>) -> std::io::Result<Replica> {
+        let cell = Arc::new(LedgerCell::new(Arc::new(watch::Sender::new(0))));
+        cell.replace(DetachedState::Ledger(Box::new(ledger)))?;
+        Ok(Replica { store: Arc::new(ResponseStore::open(cell.clone(), folder.map(Path::to_owned))?), cell, log: Vec::new() })
+    }
+
+    fn with_survey(folder: Option<&Path>) -> Replica {
+        let mut replica = Replica::open(Ledger::default(), folder).unwrap();
+        replica.apply(Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() }));
+        let engagement = Engagement {
+            steps: 2,
+            settle_on: SettleOn::Completed,
+            window: Some(Millis(60_000)),
+            ..Engagement::new(survey(), Payload("{}".into()))
+        };
+        let spec =
+            CampaignSpec { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false };
+        replica.apply(Command::ChangeCampaign { id: survey(), change: Change::Put(Box::new(spec)) });
+        replica
+    }
+
+    fn apply(&mut self, command: Command) -> Applied {
+        self.log.push(command.clone());
+        let batch = Batch { at: LedgerTime(1_000), commands: Arc::new(vec![command]) };
+        let Replies::Applied(mut applied) = self.cell.apply(Data::Commands(batch), Proposed::Elsewhere).unwrap() else { panic!() };
+        self.store.catch_up().unwrap();
+        applied.remove(0)
+    }
+
+    /// Answers the first question.
+    fn answer(&mut self, name: &str, data: &str) {
+        let device = DeviceId::parse("phone").unwrap();
+        let attach = Attach::new(device.clone(), ConnectionId { edge: EdgeId(1), number: self.log.len() as u64 });
+        let effects = self.apply(Command::Attach { user: user(name), attach }).effects;
+        let window = effects.iter().find_map(|effect| if let Action::Offer(offer) = &effect.action { Some(offer.window) } else { None });
+        let ack = Ack { id: survey(), window: window.unwrap(), step: 1, data: Some(Payload(data.to_owned().into())) };
+        self.apply(Command::Ack { user: user(name), by: By::posted(device), ack });
+    }
+
+    fn ledger(&self) -> Ledger {
+        self.cell.read(Ledger::clone)
+    }
+
+    fn answers(&self) -> Vec<String> {
+        let (mut answers, mut after) = (Vec::new(), None);
+        loop {
+            let query = ResponseQuery::Campaign { campaign: 1, range: TimeRange::default(), after };
+            let ResponseReply::Page { responses, next } = self.store.query(&query).unwrap() else { panic!() };
+            answers.extend(
+                responses.into_iter().map(|one| format!("{} {}", one.key.user, String::from_utf8_lossy(&one.record.data.unwrap().0))),
+            );
+            if next.is_none() {
+                return answers;
+            }
+            after = next;
+        }
+    }
+
+    fn digest(&self) -> u64 {
+        self.store.digest_with(|| Some(())).unwrap().1
+    }
+
+    fn section(&self) -> Vec<u8> {
+        let mut section = Vec::new();
+        self.store.section().unwrap().read_to_end(&mut section).unwrap();
+        section
+    }
+}
+
+#[test]
+fn pages_cover_every_response_once() {
+    let folder = tempfile::tempdir().unwrap();
+    for folder in [None, Some(folder.path().join("responses"))] {
+        let mut replica = Replica::with_survey(folder.as_deref());
+        let expected: Vec<String> = (100..400).map(|number| format!("{number} {}", "7".repeat(4_000))).collect();
+        expected.iter().filter_map(|line| line.split_once(' ')).for_each(|(name, data)| replica.answer(name, data));
+        assert!(replica.answers() == expected);
+    }
+}
+
+#[test]
+fn replay_after_a_crash_restores_the_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("responses");
+    let mut before = Replica::with_survey(Some(&path));
+    before.answer("ann", "1");
+    let (snapshot, covered) = (before.ledger(), before.log.len());
+    before.answer("bob", "2");
+    before.store.flush().unwrap();
+    before.answer("ann", "3");
+    let (digest, log) = (before.digest(), before.log.split_off(covered));
+    drop(before);
+
+    let mut after = Replica::open(snapshot, Some(&path)).unwrap();
+    assert_eq!(after.answers(), ["ann 1", "bob 2"]);
+    log.into_iter().for_each(|command| drop(after.apply(command)));
+    assert_eq!((after.answers(), after.digest()), (vec!["ann 3".to_owned(), "bob 2".to_owned()], digest));
+    let error = Replica::open(after.ledger(), Some(&path)).err().expect("the store lacks the last change");
+    assert_eq!(error.kind(), std::io::ErrorKind::InvalidData);
+}
+
+#[test]
+fn copy_newer_than_its_snapshot_converges() {
+    let mut sender = Replica::with_survey(None);
+    ["ann", "bob", "cat"].iter().for_each(|name| sender.answer(name, "1"));
+    let mut receiver = Replica::open(Ledger::default(), None).unwrap();
+    sender.log.iter().for_each(|command| drop(receiver.apply(command.clone())));
+    sender.apply(Command::Forget { user: user("ann") });
+    sender.answer("bob", "2");
+    let (snapshot, covered) = (sender.ledger(), sender.log.len());
+    sender.answer("dan", "3");
+    sender.apply(Command::Forget { user: user("cat") });
+    let section = sender.section();
+
+    for length in [0, 3, section.len() - 1] {
+        assert!(receiver.store.install(&snapshot, &mut &section[..length]).is_err(), "cut at {length}");
+    }
+    receiver.store.install(&snapshot, &mut &section[..]).unwrap();
+    receiver.cell.replace(DetachedState::Ledger(Box::new(snapshot))).unwrap();
+    sender.log[covered..].iter().for_each(|command| drop(receiver.apply(command.clone())));
+    assert_eq!(receiver.answers(), ["bob 2", "dan 3"]);
+    assert_eq!(receiver.store.query(&ResponseQuery::Usage).unwrap(), sender.store.query(&ResponseQuery::Usage).unwrap());
+}
+
+#[test]
+fn dropped_campaign_is_removed_in_the_background() {
+    let mut replica = Replica::with_survey(None);
+    replica.answer("ann", "1");
+    replica.apply(Command::DropCampaign { id: survey(), number: 1 });
+    assert_eq!((replica.digest(), replica.answers().len()), (0, 1));
+    replica.store.tidy().unwrap();
+    assert_eq!(replica.answers().len(), 0);
+}
