@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { after, afterEach, before, test } from "node:test";
 import { Refused } from "../../web/console/api.js";
 import { bodyOf, usersOf, valuesOf } from "../../web/console/campaign-values.js";
-import { isAnswersDue, othersOf, readAnswers, stagesOf, versionOf, whyNot } from "../../web/console/campaigns.js";
+import { othersOf, stagesOf, whyNot } from "../../web/console/campaigns.js";
 import { readJson } from "../../web/console/json-text.js";
 import { PART, listUsers, listedWords } from "../../web/console/listing.js";
 import { chosen, pasted } from "../../web/console/pasted-users.js";
@@ -18,9 +18,8 @@ import { until } from "./lib/wait.mjs";
 const SIZES = { wide: { width: 1440, height: 900 }, narrow: { width: 360, height: 780 } };
 /** What somebody wrote who hoped that it would be markup. */
 const WORDS = '<img src=x onerror="alert(1)"> & "quick"';
-const ASSETS = new URL("../../web/console/", import.meta.url);
 
-let browser, node, page, unseen, madeUp;
+let browser, node, page, unseen;
 const members = new Map();
 
 before(async () => {
@@ -28,7 +27,6 @@ before(async () => {
   const context = await browser.newContext({ viewport: SIZES.wide, colorScheme: "light" });
   page = await context.newPage();
   unseen = complaints(page);
-  if ((await node.api.call("GET", "/v1/campaigns")).status === 404) await makeUp();
   await page.goto(`${node.url}/console`);
   await page.getByLabel(/API key/).fill(ADMIN_KEY);
   await page.keyboard.press("Enter");
@@ -47,91 +45,8 @@ afterEach(() =>
   ),
 );
 
-/** A node that has no campaigns yet gets made-up ones, and the console as it lies in the tree. */
-async function makeUp() {
-  madeUp = new MadeUp();
-  await page.route(/\/v1\/campaigns/, (route) => madeUp.answer(route));
-  await page.route(/\/console(\/[\w.-]+)?$/, async (route) => {
-    const name = new URL(route.request().url()).pathname.split("/")[2] ?? "index.html";
-    const known = await route.fetch({ url: `${node.url}/console` });
-    const type = { html: "text/html", js: "text/javascript", css: "text/css", svg: "image/svg+xml" }[name.split(".").at(-1)];
-    await route.fulfill({ headers: { ...known.headers(), "content-type": type }, body: await readFile(new URL(name, ASSETS)) });
-  });
-}
-
-class MadeUp {
-  all = new Map();
-
-  async answer(route) {
-    const request = route.request();
-    const [, , , name, call] = new URL(request.url()).pathname.split("/");
-    const id = name && decodeURIComponent(name);
-    const one = this.all.get(id);
-    const refuse = (status, code, detail, field) =>
-      route.fulfill({ status, contentType: "application/problem+json", body: JSON.stringify({ code, detail, field }) });
-    const body = request.postDataJSON();
-    if (!id) return route.fulfill({ json: { campaigns: [...this.all.values()].reverse().map(({ engagement: _, ...rest }) => this.shown(rest)) } });
-    if (request.method() === "PUT") {
-      if (body.engagement.spacing && !body.engagement.group)
-        return refuse(400, "bad_request", "`engagement.spacing` must come with a `group`", "engagement.spacing");
-      const { starts_at = null, ends_at = null, stop_after = null, audience } = body;
-      const engagement = { settle_on: "completed", group: null, spacing: null, window: "forever", targets: "one", ...body.engagement };
-      const kept = one?.ended_by === "publisher" ? null : one;
-      const state = starts_at > Date.now() ? "scheduled" : "running";
-      this.all.delete(kept ? null : id);
-      const fresh = { id, created_at: Date.now(), people: new Map(), ended_by: null, revision: 0, ...kept };
-      this.all.set(id, { ...fresh, state, revision: fresh.revision + 1, engagement, audience, starts_at, ends_at, stop_after });
-      return route.fulfill({ status: kept ? 200 : 201, json: this.shown(this.all.get(id)) });
-    }
-    if (!one) return refuse(404, "not_found", `there is no campaign \`${id}\``);
-    if (call === "users") {
-      const results = body.users.map((user, index) => {
-        if (/[\u0000-\u001f]/.test(user) || user === "..")
-          return { user: null, status: "error", code: "bad_request", detail: `\`users[${index}]\` can't be \`..\`` };
-        if (one.people.has(user)) return { user, status: "duplicate" };
-        one.people.set(user, { user, state: "waiting", step: 0, data: null, at: 0 });
-        return { user, status: "listed" };
-      });
-      return route.fulfill({ json: { results } });
-    }
-    if (call === "answers") {
-      const rows = [...one.people.values()].filter(({ data }) => data);
-      if (request.headers().accept !== "text/csv")
-        return route.fulfill({ contentType: "application/x-ndjson", body: rows.map((row) => `${JSON.stringify(row)}\n`).join("") });
-      const lines = ["user,step,state,data,at", ...rows.map((row) => `${row.user},${row.step},${row.state},…,${row.at}`), ""];
-      return route.fulfill({ contentType: "text/csv; charset=utf-8", body: lines.join("\r\n") });
-    }
-    if (request.method() === "PATCH") one.state = body.paused ? "paused" : "running";
-    if (request.method() === "DELETE") {
-      Object.assign(one, { state: "ended", ended_by: "publisher" });
-      for (const person of one.people.values()) if (["waiting", "in_progress", "offered"].includes(person.state)) person.state = "withdrawn";
-    }
-    return route.fulfill({ json: this.shown(one) });
-  }
-
-  shown({ people, ...one }) {
-    const all = [...people.values()];
-    const number = (fits) => all.filter(fits).length;
-    const ended = Object.fromEntries(
-      ["completed", "dismissed", "expired", "withdrawn", "dropped"].map((name) => [name, number(({ state }) => state === name)]),
-    );
-    const reached = number(({ state, at }) => state !== "waiting" && at > 0);
-    const steps = Array.from({ length: this.all.get(one.id).engagement.steps }, (_, index) => number(({ step }) => step > index));
-    const totals = { listed: all.length, waiting: number(({ state }) => state === "waiting"), offered: reached, shown: reached, ...ended, steps };
-    return { ...one, totals: { ...totals, open: number(({ state }) => state === "in_progress") } };
-  }
-
-  /** Somebody is there, and does a step. */
-  act(user, id, step, data) {
-    const one = this.all.get(id);
-    const state = step === one.engagement.steps ? "completed" : "in_progress";
-    one.people.set(user, { user, state, step, data, at: Date.now() });
-  }
-}
-
 /** Somebody is there, is offered a campaign, and does its steps up to this one. */
 async function act(user, id, step, data) {
-  if (madeUp) return madeUp.act(user, id, step, data);
   if (!members.has(user)) members.set(user, await Member.join(node, user, { device: "phone", acks: false }));
   await until(`${user} is offered ${id}`, () => members.get(user).offered.includes(id));
   const { body: delivery } = await node.api.call("GET", `/v1/users/${user}/engagements/${id}`);
@@ -216,7 +131,7 @@ test("how far people came is followed, as a funnel and as a table, and what they
 
 test("all answers are saved as CSV, and the outcomes of the past are a step away", async () => {
   const [download] = await Promise.all([page.waitForEvent("download"), press("Save as CSV")]);
-  assert.equal(download.suggestedFilename(), "answers-nps.csv");
+  assert.equal(download.suggestedFilename(), "responses-nps.csv");
   const lines = (await readFile(await download.path(), "utf8")).trimEnd().split("\r\n");
   assert.equal(lines.length, 3);
   await page.getByText("Saved.").waitFor();
@@ -255,7 +170,7 @@ test("what somebody else has changed meanwhile is not undone", async () => {
   await page.unroute("**/v1/campaigns/nps");
 });
 
-/** Reads a campaign from within the page, where it may be made up. */
+/** Reads a campaign from within the page. */
 const readOne = (key) => fetch("v1/campaigns/nps", { headers: { authorization: `Bearer ${key}` } }).then((answer) => answer.json());
 
 test("it is paused, goes on, and is taken back once somebody who knows how many have it open confirms that", async () => {
@@ -439,7 +354,7 @@ test("a start or an end with a mistyped year is refused, and never left out", ()
   }
 });
 
-test("the funnel counts people, and the newest answers are picked from all that come, within a bound", async () => {
+test("the funnel counts people", () => {
   const totals = { offered: 40, shown: 30, steps: [20, 10], completed: 10, waiting: 0, open: 12, dismissed: 3, expired: 0, withdrawn: 0, dropped: 0 };
   assert.deepEqual(
     stagesOf(totals).map(({ name, people, part }) => `${name} ${people} ${part}`),
@@ -453,18 +368,5 @@ test("the funnel counts people, and the newest answers are picked from all that 
     othersOf(totals).map(({ name }) => name),
     ["open", "dismissed"],
   );
-  const api = (number) => ({
-    async *lines() {
-      for (let at = 0; at < number; at += 1) yield { user: `u${at}`, at, data: at % 2 === 0 ? { at } : null };
-    },
-  });
-  const how = { asked: [], told: () => {} };
-  const few = await readAnswers(api(5_000), "nps", how);
-  assert.deepEqual([few.rows.length, few.rows[0].at, few.rows.at(-1).at, few.isCut], [50, 4998, 4900, false]);
-  assert.ok((await readAnswers(api(Infinity), "nps", { ...how, most: 5_000 })).isCut);
-  const one = { revision: 1, totals };
-  const state = { one, answers: { rows: [], at: 0, took: 10, of: versionOf(one), said: "", isCut: false } };
-  const isDueOf = (change) => isAnswersDue({ ...state, one: { ...one, ...change } }, 1e6);
-  assert.deepEqual([isDueOf({}), isDueOf({ totals: { ...totals, completed: 11 } }), isDueOf({ revision: 2 })], [false, true, true]);
   assert.match(whyNot(new Refused(404)), /older version/);
 });

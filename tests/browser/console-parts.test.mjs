@@ -243,14 +243,12 @@ test("addresses name views, and what they don't name is the overview", () => {
   assert.deepEqual(place("#nonsense"), { view: "overview", argument: null });
 });
 
-test("whose id was merged into another one is found under that, and can't be forgotten here", () => {
+test("whose id was merged into another one is found under that", () => {
   const user = { user: "anon-17", shard: 1, owner: "n1", window: null, devices: [], buffered: { deliveries: 0, bytes: 0 } };
   const search = { id: "anon-17", user, deliveries: [], cursor: null, timelines: new Map(), open: new Set(), said: "" };
   const actions = { sorts: { get: () => undefined } };
   const shown = (more) => users({ search: { ...search, user: { ...user, ...more } }, now: NOW }, actions);
-  const buttons = (view) => allOf(view, "button").map(wordsOf);
   const merged = shown({ merged_into: "ann" });
-  assert.ok(buttons(shown({})).includes("Erase…") && !buttons(merged).includes("Erase…"));
   assert.ok(allOf(merged, "p").map(wordsOf).includes("This user was merged into ann."));
   assert.ok(allOf(merged, "a").some(({ props }) => props.href === "#users/ann"));
 });

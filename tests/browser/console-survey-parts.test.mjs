@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import Ajv2020 from "ajv/dist/2020.js";
-import { found } from "../../web/console/answer-texts.js";
 import { Api, Refused, Unreachable, notDone } from "../../web/console/api.js";
 import { App, isUnsent } from "../../web/console/app.js";
-import { addUsers, change, freeId, make, takeBack } from "../../web/console/campaign-questions.js";
+import { addUsers, change, freeId, make } from "../../web/console/campaign-questions.js";
+import { endCampaign } from "../../web/console/campaign-removal.js";
 import { bodyOf, previewed, valuesOf, written } from "../../web/console/campaign-values.js";
-import { briefStagesOf, isAnswersDue, nothing, readAnswers, saveAnswers, stagesOf, versionOf } from "../../web/console/campaigns.js";
+import { briefStagesOf, nothing } from "../../web/console/campaigns.js";
 import { dialog } from "../../web/console/dialogs.js";
 import { changed, leadsOn, moved, relabelled, retyped, translated, untranslated, without } from "../../web/console/draft-change.js";
 import { draftOf, idsOf, named, newButton, newChoice, newQuestion, newRule, newStop, payloadOf } from "../../web/console/draft.js";
@@ -21,8 +21,9 @@ import { meantLink } from "../../web/console/link-field.js";
 import { PART } from "../../web/console/listing.js";
 import { save } from "../../web/console/past.js";
 import { chosen, pasted } from "../../web/console/pasted-users.js";
-import { csat, mean, nps } from "../../web/console/scores.js";
-import { TEXTS_MAX, Tally, askedOf, placeAfter } from "../../web/console/tally.js";
+import { questionsOf } from "../../web/console/payload-questions.js";
+import { Results } from "../../web/console/results.js";
+import { downloadCsv } from "../../web/console/results-export.js";
 import { campaigns } from "../../web/console/view-campaigns.js";
 import { WiderTable } from "../../web/console/wider-table.js";
 
@@ -197,7 +198,7 @@ test("when a campaign asks again is a field of its form, and shown on its page",
   assert.deepEqual(sent({ window: "", snooze: " ", unseen_after: "2h" }), { ...rest, window: "forever", unseen_after: "2h" });
   const totals = { open: 0, offered: 0, shown: 0, steps: [0], completed: 0 };
   const one = { ...campaign, state: "running", created_at: 1, starts_at: null, ends_at: null, totals };
-  const shown = JSON.stringify(campaigns({ campaigns: { ...nothing("pulse"), one }, ui: { tables: new Set(), texts: new Map() } }, {}));
+  const shown = JSON.stringify(campaigns({ campaigns: { ...nothing("pulse"), one, results: new Results() }, ui: { tables: new Set(), texts: new Map() } }, {}));
   for (const words of ["every 30d", "shown again after 1d", "reported after 1h"]) assert.ok(shown.includes(words), words);
 });
 
@@ -283,11 +284,11 @@ test("who asks again is told that those are asked, too, who closed it", () => {
   assert.match(wordsIn(form(values, () => {}, null)), /Show again to users who completed or dismissed it/);
 });
 
-test("who asks again is told that new answers take the place of the old ones, and to save these first", () => {
+test("who asks again is told that earlier responses are kept", () => {
   const shown = ({ form, values }) => wordsIn(form(values, () => {}, null));
   const campaign = { ...campaignOf("nps"), created_at: 1 };
-  assert.match(shown(change(campaign)), /replace a user's earlier answers.*\. Save the answers as CSV first/);
-  assert.doesNotMatch(shown(make(campaign)), /New answers replace/);
+  assert.match(shown(change(campaign)), /Earlier responses are kept/);
+  assert.doesNotMatch(shown(make(campaign)), /Earlier responses are kept/);
 });
 
 test("which column of a list has the ids, and that its first line is a header, stays as somebody has chosen it while more is typed", () => {
@@ -354,11 +355,11 @@ test("who edits or takes back what is over once it was shown is told that it sta
   const totals = { open: 2, waiting: 1 };
   const banner = { ...campaignOf("news"), totals, engagement: { payload: { kind: "banner", title: "x" }, steps: 1, settle_on: "shown", priority: 0 } };
   assert.match(change(banner).text[0], /^Users who are viewing this campaign see the old content until they close it or leave the page\./);
-  assert.equal(takeBack(banner).text[0], "Users who are viewing this campaign keep it until they close it or leave the page. 3 users who are still waiting for it won't get it.");
-  assert.match(takeBack({ ...campaignOf("nps"), totals }).text[0], /^2 users have this campaign open\. It will be removed from their screens\. 1 user/);
+  assert.equal(endCampaign(banner).text[0], "Users who are viewing this campaign keep it until they close it or leave the page. 3 users who are still waiting for it won't get it.");
+  assert.match(endCampaign({ ...campaignOf("nps"), totals }).text[0], /^2 users have this campaign open\. It will be removed from their screens\. 1 user/);
 });
 
-test("who adds a button to what is over once it was shown is told that its clicks aren't counted, in the form and on its page", () => {
+test("who adds a button to what is over once it was shown is told that its clicks aren't counted, in the form and on its page", async () => {
   const totals = { open: 0, offered: 3, shown: 3, steps: [3], completed: 3 };
   const payload = { kind: "banner", title: "News", buttons: [{ text: "More" }] };
   const one = { ...campaignOf("news"), state: "running", created_at: 1, starts_at: null, ends_at: null, totals };
@@ -366,8 +367,10 @@ test("who adds a button to what is over once it was shown is told that its click
   const formOf = ({ form, values }) => wordsIn(form(values, () => {}, null));
   assert.match(formOf(change(settled("shown"))), /Clicks aren't counted here/);
   for (const question of [make(settled("shown")), change(settled("completed"))]) assert.doesNotMatch(formOf(question), /Clicks aren't counted/, question.title);
-  const answers = { rows: [], people: 0, counts: new Tally(askedOf(payload)).result(), of: "all" };
-  const pageOf = (campaign) => wordsIn(campaigns({ campaigns: { ...nothing("news"), one: campaign, answers }, ui: { tables: new Set() } }, {}));
+  const summary = { groups: [{ responses: 0, questions: { button: { count: 0, invalid: 0, counts: {}, score: null } } }], attributes: [], progress: {} };
+  const results = new Results({ get: async () => summary, async *lines() {} }, () => {});
+  await results.refresh(settled("completed"));
+  const pageOf = (campaign) => wordsIn(campaigns({ campaigns: { ...nothing("news"), one: campaign, results }, ui: { tables: new Set() } }, {}));
   assert.match(pageOf(settled("shown")), /Button clicks aren't counted/);
   assert.doesNotMatch(pageOf(settled("shown")), /No answers yet|Button clicks(?! aren't)/);
   assert.match(pageOf(settled("completed")), /Button clicks.*No answers yet/);
@@ -378,18 +381,14 @@ test("where people may have been asked again, what counts each time is not calle
   const once = { ...campaignOf("nps"), revision: 1, state: "running", created_at: 1, starts_at: null, ends_at: null, totals };
   const monthly = { ...once, engagement: { ...once.engagement, window: "30d" } };
   const edited = { ...once, revision: 2 };
-  const said = (one) => takeBack(one).done({ totals });
-  const pageOf = (one) => wordsIn(campaigns({ campaigns: { ...nothing("nps"), one }, ui: { tables: new Set(["funnel"]), texts: new Map() } }, {}));
+  const said = (one) => endCampaign(one).done({ totals });
+  const pageOf = (one) => wordsIn(campaigns({ campaigns: { ...nothing("nps"), one, results: new Results() }, ui: { tables: new Set(["funnel"]), texts: new Map() } }, {}));
   assert.equal(said(once), "Ended nps. 6 of 11 users reached completed it.");
   assert.match(pageOf(once), /StageUsers/);
   for (const one of [monthly, edited]) {
     assert.equal(said(one), "Ended nps. It was offered 11 times and was completed 6 times.");
     assert.match(pageOf(one), /Users who get the campaign again are counted each time\..*StageDeliveries/);
   }
-});
-
-test("who takes a campaign back is told how long its answers can still be read", () => {
-  assert.match(takeBack(campaignOf("nps")).text[1], /7 days by default.* Save them as CSV.* remain in the outcome feed/);
 });
 
 test("a question that is no rating any more is not called by the score that it had", () => {
@@ -446,7 +445,7 @@ function press({ asked, actions }, name) {
 test("Enter in a line of a campaign's form sends nothing: the button that it would press can't be pressed", () => {
   const first = (question) => dialog({ question, values: question.values }, {}).children.find((child) => child?.type === "button");
   for (const question of [make(null), change(campaignOf("nps"))]) assert.equal(first(question).props.disabled, true, question.title);
-  assert.equal(first(takeBack({ ...campaignOf("nps"), totals: { open: 0, waiting: 0 } })), undefined);
+  assert.equal(first(endCampaign({ ...campaignOf("nps"), totals: { open: 0, waiting: 0 } })), undefined);
 });
 
 /** Leads back from what is open: to the examples, or to what there was. */
@@ -1031,86 +1030,6 @@ test("what is new has a step for each question, what is edited goes as it came u
   assert.deepEqual(payloadOf({ ...draft, questions: [{ ...newQuestion("one"), next: [rule] }] }).questions[0].next, [{ is: [], to: "" }]);
 });
 
-test("scores are reckoned as everybody does", () => {
-  const counts = new Map([
-    [10, 3],
-    [9, 2],
-    [8, 1],
-    [7, 1],
-    [6, 1],
-    [0, 2],
-  ]);
-  assert.equal(nps(counts), 20, "five promoters, three detractors, ten people");
-  assert.equal(
-    csat(
-      new Map([
-        [5, 2],
-        [4, 1],
-        [3, 1],
-      ]),
-    ),
-    0.75,
-  );
-  assert.equal(
-    mean(
-      new Map([
-        [7, 1],
-        [4, 2],
-      ]),
-    ),
-    5,
-  );
-  assert.deepEqual([nps(new Map()), csat(new Map()), mean(new Map())], [null, null, null]);
-});
-
-const line = (user, data, state = "completed", at = 1) => ({ user, at, state, step: 1, data });
-
-test("answers are counted by the ids of the payload, with who left where, also behind a branch", () => {
-  const asked = askedOf(SURVEY);
-  assert.deepEqual(
-    [placeAfter(asked, 0, 2), placeAfter(asked, 0, 1), placeAfter(asked, 0, null), placeAfter(asked, 1, "x"), placeAfter(asked, 2, ["pro"])],
-    [2, 1, 4, 4, 3],
-  );
-  const tally = new Tally(asked);
-  tally.take(line("a", { ease: 3, plans: ["pro", "other"], "plans.other": "All of <b>them</b>", $lang: "de" }, "dismissed"));
-  tally.take(line("b", { ease: 0 }, "in_progress"));
-  tally.take(line("c", { ease: 1, why: "Slow" }));
-  tally.take(line("d", null, "dismissed"));
-  tally.take(line("e", { ease: null }));
-  tally.take(line("f", ["no", "object"], "expired"));
-  tally.take(line("g", { ease: 2 }, "dismissed"));
-  const { begun, questions } = tally.result();
-  const counts = ({ answered, skipped, left, open }) => [answered, skipped, left, open].join(" ");
-  assert.equal(begun, 5);
-  assert.deepEqual(questions.map(counts), ["4 1 2 0", "1 0 0 1", "1 0 1 0", "0 0 0 0"]);
-  assert.deepEqual([...questions[2].values.keys()], ["pro", "other"]);
-  assert.deepEqual([questions[1].texts[0].text, questions[2].texts[0].text], ["Slow", "All of <b>them</b>"]);
-  const totals = { offered: 10, shown: 8, steps: [5, 5, 4, 2], completed: 2 };
-  assert.deepEqual(
-    stagesOf(totals, { counts: tally.result(), steps: totals.steps }).map(({ name, people, left }) => `${name} ${people} ${left}`),
-    ["reached 10 0", "shown 8 0", "started 5 0", "question 1 5 2", "question 2 1 0", "question 3 1 1", "question 4 0 0", "completed 2 0"],
-  );
-  const buttons = new Tally(askedOf(all.find(({ name }) => name === "announcement").payload));
-  buttons.take(line("a", { button: 2 }, "dismissed"));
-  assert.deepEqual([buttons.result().questions[0].choices[1].words, buttons.result().questions[0].values.get(2)], ["Later", 1]);
-  for (const payload of [null, { title: "own" }, { kind: "survey", questions: ["old"] }, { kind: "banner", title: "x" }])
-    assert.deepEqual(askedOf(payload), []);
-});
-
-test("the funnel has no questions where people were asked again, nor before all answers are counted", () => {
-  const tally = new Tally(askedOf(SURVEY));
-  for (const user of ["a", "b"]) tally.take(line(user, { ease: 3, plans: ["pro"] }));
-  const counts = tally.result();
-  const names = (number, answers) =>
-    stagesOf({ offered: 9, shown: 9, steps: [number, 2, 2, 2], completed: 2 }, { counts, ...answers }).map(({ name, people }) => `${name} ${people}`);
-  const short = (number) => ["reached 9", "shown 9", `started ${number}`, "completed 2"];
-  assert.deepEqual(names(4, { steps: [4, 2, 2, 2] }), short(4), "each has answered twice");
-  assert.deepEqual(names(3, { steps: [3, 2, 2, 2] }), short(3), "one of two has answered twice");
-  assert.deepEqual(names(2, {}), short(2));
-  assert.deepEqual(names(2, { steps: [2, 2, 2, 2], isCut: true }), short(2));
-  assert.equal(names(3, { steps: [2, 2, 2, 2] }).length, 8, "somebody has begun since they were counted");
-});
-
 test("a list says how far people came with no other numbers than the campaign's page", () => {
   const totals = { offered: 10, shown: 8, steps: [5, 4], completed: 3 };
   const words = (stages) => stages.map(({ name, people }) => `${name} ${people}`);
@@ -1133,7 +1052,7 @@ test("what is saved for a spreadsheet has the time as one and choices in words, 
   const api = new Api("http://node/", "key");
   const sizes = [];
   const how = { signal: null, progress: (size) => sizes.push(size) };
-  const answers = await (await saveAnswers(api, campaignOf("nps"), how)).text();
+  const answers = await (await downloadCsv(api, campaignOf("nps"), { from: "", to: "" }, how)).text();
   const wider = ["time (UTC),plans in words", '2026-12-21 15:39:36,"Pro, Line 1\r\n""2"""', "2026-12-21 15:39:37,", ","];
   assert.equal(answers, [...lines.slice(0, -1).map((line, index) => `${line},${wider[index]}`), ""].join("\r\n"));
   assert.equal(sizes.at(-1), text.length);
@@ -1151,7 +1070,7 @@ test("where numbers have a decimal comma, a saved table has the semicolons that 
 
 test("where numbers have a decimal comma, answers that are numbers have it in a saved table, and nothing else", () => {
   const question = (id, more) => ({ id, type: "text", title: id, ...more });
-  const asked = askedOf({ kind: "survey", questions: [question("hours", { input: "number" }), question("version"), question("step", { input: "number" }), question("share")] });
+  const asked = questionsOf({ kind: "survey", questions: [question("hours", { input: "number" }), question("version"), question("step", { input: "number" }), question("share")] });
   const data = '"{""hours"":""3.5"",""version"":""3.5"",""step"":""0.25"",""share"":-1.5}"';
   const table = `user,step,state,at,hours,version,data.step,share,$lang,data\r\n3.5,1,completed,,3.5,3.5,0.25,-1.5,en,${data}\r\n`;
   const saved = (language) => new WiderTable(asked, language).take(table).split("\r\n")[1];
@@ -1180,65 +1099,4 @@ test("what may be done all the same is never called not done, and no longer spok
     [503, 409].map((status) => notDone(new Refused(status, { detail: status === 503 ? detail : "it has ended" }))),
     ["The request may or may not have succeeded: the user's shard has no leader or no majority within 5s. Try again.", "The request failed: it has ended."],
   );
-});
-
-test("fifty thousand answers leave counts, the newest texts, and a page that goes on", async () => {
-  const PEOPLE = 50_000;
-  const api = {
-    async *lines() {
-      for (let at = 0; at < PEOPLE; at += 1) yield line(`u${at}`, { nps: at % 11, why: `text ${at}` }, "completed", at);
-    },
-  };
-  let turns = 0,
-    isOver = false;
-  const turn = () => {
-    turns += 1;
-    if (!isOver) setTimeout(turn, 0);
-  };
-  turn();
-  const told = [];
-  const read = await readAnswers(api, "nps", { asked: askedOf(all[0].payload), signal: null, told: (part) => told.push(part.people) });
-  isOver = true;
-  const [score, why] = read.counts.questions;
-  assert.deepEqual([read.people, read.isCut, read.rows.length, read.rows[0].user], [PEOPLE, false, 50, `u${PEOPLE - 1}`]);
-  assert.deepEqual(
-    [score.answered, score.values.size, why.textCount, why.texts.length, why.texts[0].text],
-    [PEOPLE, 11, PEOPLE, TEXTS_MAX, `text ${PEOPLE - 1}`],
-  );
-  assert.ok(turns > 1, "nothing else had a turn meanwhile");
-  assert.deepEqual([found(why.texts, " TEXT 49999").length, found(why.texts, "").length], [1, TEXTS_MAX]);
-});
-
-test("a first count of answers that breaks off is no result, and is begun anew soon", async (t) => {
-  let at = 0;
-  // So that each part of them is told.
-  t.mock.method(performance, "now", () => (at += 10_000));
-  const one = { ...campaignOf("nps"), created_at: 1 };
-  let isCut = true;
-  const api = {
-    get: async () => one,
-    async *lines() {
-      for (let number = 0; number < 1_000; number += 1) yield line(`u${number}`, { ease: 1 }, "completed", number);
-      if (isCut) throw new Unreachable("the node does not answer");
-    },
-  };
-  const seen = [];
-  const app = new App(api, { render: () => seen.push(app.campaigns.answers), leave: () => {} });
-  const read = async () => {
-    await app.go("#campaigns/nps");
-    while (app.campaigns.answers.isBusy) await new Promise(setImmediate);
-    return app.campaigns.answers;
-  };
-  const broken = await read();
-  assert.ok(seen.some((answers) => answers?.people > 0 && answers.isBusy && !answers.of), "what is counted so far is shown, as such");
-  assert.deepEqual([broken.people, broken.counts, broken.of], [0, null, undefined]);
-  assert.match(broken.said, /Could not load answers/);
-  assert.deepEqual(
-    [1_000, 2_000].map((later) => isAnswersDue(app.campaigns, broken.at + later)),
-    [false, true],
-  );
-  isCut = false;
-  app.now = broken.at + 2_000;
-  const whole = await read();
-  assert.deepEqual([whole.people, whole.said, whole.of], [1_000, "", versionOf(one)]);
 });

@@ -138,10 +138,10 @@ test("what people answer is counted as it comes, and what they wrote is text", a
 
 test("all answers are saved as CSV", async () => {
   const [download] = await Promise.all([page.waitForEvent("download"), press("Save as CSV")]);
-  assert.equal(download.suggestedFilename(), "answers-nps.csv");
+  assert.equal(download.suggestedFilename(), "responses-nps.csv");
   const lines = (await readFile(await download.path(), "utf8")).trimEnd().split("\r\n");
   assert.equal(lines.length, 6);
-  assert.match(lines[0], /,data,time \(UTC\),where_hear in words$/);
+  assert.match(lines[0], /,data,attributes,time \(UTC\),where_hear in words$/);
   assert.equal(lines.filter((line) => /,\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,From a friend$/.test(line)).length, 3);
 });
 

@@ -2,48 +2,52 @@
 
 import { texts } from "./answer-texts.js";
 import { h } from "./dom.js";
-import { exact, people, percent } from "./format.js";
-import { csat, mean, nps, npsGroups } from "./scores.js";
+import { exact, percent } from "./format.js";
+import { scoreOf } from "./summary.js";
 
-/** Of what is counted. `ui`: how texts are looked through, see `answer-texts.js`. */
-export function answerCharts({ questions }, ui) {
-  return questions.map((one, index) => question(one, questions.length > 1 ? `${index + 1} ` : "", ui));
+const NPS_GROUPS = [
+  { name: "promoters", words: "9 and 10", tone: "good", ratings: [9, 10] },
+  { name: "passives", words: "7 and 8", tone: "plain", ratings: [7, 8] },
+  { name: "detractors", words: "0 to 6", tone: "bad", ratings: [0, 1, 2, 3, 4, 5, 6] },
+];
+
+const answersText = (count) => `${exact(count)} ${count === 1 ? "answer" : "answers"}`;
+
+/** `questions`: see `questionResults`, each with its `texts` and `textsNote`. `ui`: see `answer-texts.js`. */
+export function answerCharts(questions, isNumbered, ui) {
+  return questions.map((one) => question(one, isNumbered ? `${one.number} ` : "", ui));
 }
 
 function question(one, place, ui) {
-  const { id, type, title, answered, skipped, values } = one;
-  const { score, left } = { score: null, ...one };
-  const body = { rating, one: choices, some: choices, text: () => null, info: clicks }[type] ?? choices;
-  const told = [people(answered), skipped > 0 && `${exact(skipped)} skipped`, left > 0 && `${exact(left)} exited here`].filter(Boolean).join(", ");
+  const { id, type, title, skipped, left, result } = one;
+  const { count: answered, invalid } = result;
+  const values = new Map(Object.entries(result.counts));
+  const body = { rating, text: () => null }[type] ?? choices;
+  const isInfo = type === "info";
+  const told = [isInfo ? "Info page" : answersText(answered), !isInfo && skipped > 0 && `${exact(skipped)} skipped`, invalid > 0 && `${exact(invalid)} invalid`, left > 0 && `${exact(left)} exited here`].filter(Boolean).join(", ");
   return h(
     "figure",
     { class: "card answered", key: `answers ${id}`, "aria-label": title },
     h("figcaption", {}, h("h3", { dir: "auto" }, place && h("span", { class: "dim" }, place), title), h("p", { class: "hint" }, told)),
-    answered === 0 ? h("p", { class: "hint", key: "none" }, "No answers yet.") : body(one, values, score),
-    one.textCount > 0 && texts(one, ui),
+    answered === 0 ? !isInfo && h("p", { class: "hint", key: "none" }, invalid > 0 ? "No valid answers." : "No answers yet.") : body({ ...one, answered }, values),
+    (one.texts.length > 0 || one.textsNote !== "") && texts(one, ui),
   );
 }
 
-/** Each score with what it says of itself. */
-const SCORED = {
-  nps: (values) => ["NPS", signed(Math.round(nps(values))), "−100 to 100"],
-  csat: (values) => ["CSAT", percent(csat(values)), "rated 4 or 5"],
-  ces: (values) => ["CES", mean(values).toFixed(1), "mean out of 7"],
-};
-const signed = (number) => (number < 0 ? `−${-number}` : String(number));
-
-function rating({ scale: [from, to], ends, answered }, values, score) {
-  const [name, value, words] = SCORED[score]?.(values) ?? ["Mean", mean(values).toFixed(1), `out of ${to}`];
-  // Another revision may have had another scale.
-  const steps = new Set([...Array.from({ length: to - from + 1 }, (_, index) => from + index), ...values.keys()]);
-  const groups = score === "nps" ? npsGroups(values) : [];
+function rating(one, values) {
+  const { scale: [from, to], ends, answered, score, result } = one;
+  const { name, hint: words, format } = scoreOf(one);
+  const value = format(result.score);
+  const countOf = (step) => values.get(String(step)) ?? 0;
+  const steps = Array.from({ length: to - from + 1 }, (_, index) => from + index);
+  const groups = score === "nps" ? NPS_GROUPS.map((group) => ({ ...group, part: group.ratings.reduce((sum, step) => sum + countOf(step), 0) / answered })) : [];
   const toneOf = (step) => (score === "nps" ? (step >= 9 ? "good" : step >= 7 ? "plain" : "bad") : "");
   const most = Math.max(...values.values());
   const column = (step) => {
-    const count = values.get(step) ?? 0;
+    const count = countOf(step);
     return h(
       "li",
-      { key: step, title: `${people(count)}, ${percent(count / answered)}` },
+      { key: step, title: `${answersText(count)}, ${percent(count / answered)}` },
       h("span", { class: "unseen" }, `${step}: `),
       h("span", { class: "hint" }, exact(count)),
       h("span", { class: `column ${toneOf(step)}`, vars: { "--part": String(count / most) }, "aria-hidden": "true" }),
@@ -68,21 +72,19 @@ function rating({ scale: [from, to], ends, answered }, values, score) {
           h("li", { key: group, title: which }, h("span", { class: `swatch ${tone}`, "aria-hidden": "true" }), `${group} `, h("b", {}, percent(part))),
         ),
       ),
-    h("ol", { class: "columns-chart", key: "columns" }, [...steps].sort((one, other) => one - other).map(column)),
+    h("ol", { class: "columns-chart", key: "columns" }, steps.map(column)),
     (ends[0] || ends[1]) &&
       h("p", { class: "ends hint", key: "ends", "aria-hidden": "true" }, h("span", { dir: "auto" }, ends[0]), h("span", { dir: "auto" }, ends[1])),
   ];
 }
 
-function choices({ choices: known, answered }, values) {
-  const gone = [...values.keys()].filter((value) => !known.some(({ id }) => id === value));
-  const all = [...known, ...gone.map((id) => ({ id, words: String(id), isGone: true }))];
-  const bar = ({ id, words, isGone }) => {
-    const count = values.get(id) ?? 0;
+function choices({ choices: all, answered }, values) {
+  const bar = ({ id, words }) => {
+    const count = values.get(String(id)) ?? 0;
     return h(
       "li",
       { key: String(id) },
-      h("span", { class: "label", dir: "auto" }, words || String(id), isGone && h("span", { class: "hint" }, " (removed choice)")),
+      h("span", { class: "label", dir: "auto" }, words || String(id)),
       " ",
       h("b", {}, exact(count)),
       " ",
@@ -91,8 +93,4 @@ function choices({ choices: known, answered }, values) {
     );
   };
   return h("ol", { class: "bars", key: "bars" }, all.map(bar));
-}
-
-function clicks({ answered }) {
-  return h("p", { key: "clicks" }, `${people(answered)} clicked the button.`);
 }

@@ -2,19 +2,18 @@
 
 import { h } from "./dom.js";
 import { date, exact, plural } from "./format.js";
-import { TEXTS_MAX } from "./tally.js";
 
 /** Texts of a page. */
 const PAGE = 5;
 
 /** Those that hold some words, in any case. Pure. */
-export function found(texts, words) {
+function found(texts, words) {
   const wanted = words.trim().toLowerCase();
   return wanted === "" ? texts : texts.filter(({ text }) => text.toLowerCase().includes(wanted));
 }
 
 /** `ui`: `{get(id): {words, page}, set(id, change)}`, how those of each question are looked through. */
-export function texts({ id, type, title, texts: kept, textCount }, ui) {
+export function texts({ id, type, title, texts: kept, textsNote }, ui) {
   const { words = "", page = 0 } = ui.get(id) ?? {};
   const all = found(kept, words);
   const last = Math.max(0, Math.ceil(all.length / PAGE) - 1);
@@ -25,7 +24,6 @@ export function texts({ id, type, title, texts: kept, textCount }, ui) {
       { type: "button", class: "small", key: label, disabled: here + by < 0 || here + by > last, onclick: () => ui.set(id, { page: here + by }) },
       label,
     );
-  const isCut = textCount > TEXTS_MAX;
   return h(
     "div",
     { class: "texts", key: "texts" },
@@ -39,18 +37,18 @@ export function texts({ id, type, title, texts: kept, textCount }, ui) {
         value: words,
         oninput: (event) => ui.set(id, { words: event.target.value, page: 0 }),
       }),
-    isCut && h("p", { class: "hint", key: "cut" }, `Showing the latest ${exact(TEXTS_MAX)} of ${exact(textCount)}. Save as CSV to get all of them.`),
+    textsNote !== "" && h("p", { class: "hint", key: "cut" }, textsNote),
     h(
       "ul",
       { key: "list" },
       all
         .slice(here * PAGE, (here + 1) * PAGE)
-        .map(({ user, at, text }, index) =>
+        .map(({ user, at, text }) =>
           h(
             "li",
-            { key: `${user ?? index} ${at}` },
+            { key: `${user} ${at}` },
             h("p", { dir: "auto" }, text),
-            h("p", { class: "hint" }, user === null ? "erased user" : h("a", { href: `#users/${encodeURIComponent(user)}` }, user), ` ${date(at)}`),
+            h("p", { class: "hint" }, h("a", { href: `#users/${encodeURIComponent(user)}` }, user), ` ${date(at)}`),
           ),
         ),
     ),

@@ -45,15 +45,25 @@ export class Api {
   }
 
   /** The body of a good answer, as JSON, or null where it has none. `body`: what is sent, if anything; `patience`: how long the node may take, in ms. */
-  async call(method, path, { body, patience = PATIENCE_MS } = {}) {
-    const headers = { accept: "application/json", ...(body === undefined ? {} : { "content-type": "application/json" }) };
-    const answer = await this.#fetch(path, { method, headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(patience) });
+  async call(method, path, options) {
+    const answer = await this.send(method, path, options);
     if (answer.status === 204) return null;
     if (!/^application\/json/.test(answer.headers.get("content-type") ?? ""))
       throw new Refused(answer.status, { code: OTHER_FORM, detail: "the node does not support this response format" });
     return answer.json().catch(() => {
       throw new Unreachable("the response was incomplete");
     });
+  }
+
+  /**
+   * Like `call`, but returns the unread response. A `signal` replaces the timeout.
+   * @param {string} method
+   * @param {string} path
+   * @param {{body?: unknown, patience?: number, signal?: AbortSignal}} [options]
+   */
+  send(method, path, { body, patience = PATIENCE_MS, signal = AbortSignal.timeout(patience) } = {}) {
+    const headers = { accept: "application/json", ...(body === undefined ? {} : { "content-type": "application/json" }) };
+    return this.#fetch(path, { method, headers, body: body && JSON.stringify(body), signal });
   }
 
   get(path, options) {

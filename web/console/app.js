@@ -2,6 +2,7 @@
 
 import { Refused, notDone } from "./api.js";
 import * as campaignQuestions from "./campaign-questions.js";
+import { deleteCampaign, endCampaign } from "./campaign-removal.js";
 import * as campaigning from "./campaigns.js";
 import * as dialogs from "./dialogs.js";
 import { handOver } from "./dom.js";
@@ -10,10 +11,12 @@ import * as questions from "./hook-questions.js";
 import * as hooking from "./hooks.js";
 import * as pasts from "./past.js";
 import { Poller } from "./poller.js";
+import { Results } from "./results.js";
+import { csvName, downloadCsv } from "./results-export.js";
 import * as searching from "./search.js";
 import * as tailing from "./tail.js";
-import { askedOf } from "./tally.js";
 import { EMPTY, track } from "./track.js";
+import { eraseUser, exportUser } from "./user-privacy.js";
 import { verdict } from "./verdict.js";
 
 /** A user that is looked at, the campaigns and the webhooks are read again each so many looks. */
@@ -59,6 +62,8 @@ export class App {
   view = "overview";
   ui = { cursor: null, tables: new Set(), sorts: new Map(), matrix: "trip50", texts: new Map(), shards: { leader: "", onlyOdd: false } };
   search = searching.nothing();
+  /** The status of the latest export of a user. */
+  userExport = null;
   tail = tailing.empty();
   past = pasts.asked(null);
   hooks = hooking.nothing();
@@ -73,8 +78,6 @@ export class App {
   #looks = 0;
   #gathered = [];
   #gathering = null;
-  /** Ends the reading of answers. */
-  #answersAbort = new AbortController();
   #forms;
   /** What is being done for the question that is open. */
   #work = null;
@@ -163,8 +166,9 @@ export class App {
   async #openCampaign(id) {
     if (id !== this.campaigns.id) {
       this.#leaveCampaign();
-      const { all, filter } = this.campaigns;
-      this.campaigns = { ...campaigning.nothing(id), all, filter };
+      const { all, filter, store } = this.campaigns;
+      const results = id === null ? null : new Results(this.#api, this.#render);
+      this.campaigns = { ...campaigning.nothing(id), all, filter, store, results };
       this.ui.texts.clear();
     }
     await this.#readCampaigns();
@@ -172,7 +176,7 @@ export class App {
 
   #leaveCampaign() {
     this.campaigns.saving?.abort.abort();
-    this.#answersAbort.abort();
+    this.campaigns.results?.stop();
   }
 
   async #readCampaigns() {
@@ -182,29 +186,7 @@ export class App {
     if (this.campaigns.id !== id) return;
     this.#change("campaigns", { ...found, refused: campaigning.stillRefused(this.campaigns.refused, found.one) });
     // They may be long: nothing waits for them.
-    if (campaigning.isAnswersDue(this.campaigns, this.now)) this.#readAnswers();
-  }
-
-  async #readAnswers() {
-    const { id, one, answers } = this.campaigns;
-    this.#answersAbort = new AbortController();
-    const { signal } = this.#answersAbort;
-    const before = answers?.of ? answers : { rows: [], people: 0, counts: null, said: answers?.said ?? "" };
-    this.#change("campaigns", { answers: { ...before, isBusy: true } });
-    // What was counted before stands until all is counted anew.
-    const told = (read) => !before.of && !signal.aborted && this.#change("campaigns", { answers: { ...before, ...read, isBusy: true } });
-    const asked = askedOf(one.engagement.payload);
-    const of = campaigning.versionOf(one);
-    const began = Date.now();
-    const read = await campaigning.readAnswers(this.#api, id, { asked, signal, told }).then(
-      (all) => ({ ...all, of, steps: one.totals.steps }),
-      // A part of them would pass for all.
-      (error) => ({ ...before, said: campaigning.answersNot(error) }),
-    );
-    if (signal.aborted) return;
-    const at = Date.now();
-    // Nobody waits long for the first count.
-    this.#change("campaigns", { answers: { ...read, isBusy: false, at, took: read.of ? at - began : 0 } });
+    if (found.one) this.campaigns.results.refresh(found.one);
   }
 
   async #pauseCampaign(paused) {
@@ -239,7 +221,17 @@ export class App {
     this.search = { ...found, open, pages, typed };
   }
 
+  async #exportUser(user) {
+    const pending = { user, message: "Exporting…", isBusy: true };
+    this.userExport = pending;
+    this.#render();
+    const status = await exportUser(this.#api, user);
+    if (this.userExport === pending) this.userExport = status;
+    this.#render();
+  }
+
   async #find(id) {
+    this.userExport = null;
     this.search = { ...searching.nothing(), id, said: `Searching for ${id}…` };
     this.#render();
     await this.#readUser();
@@ -281,8 +273,9 @@ export class App {
   }
 
   #saveAnswers() {
-    const { id, one } = this.campaigns;
-    return this.#save("campaigns", campaigning.fileName(id), (how) => campaigning.saveAnswers(this.#api, one, how), campaigning.answersNot);
+    const { id, one, results } = this.campaigns;
+    const { days } = results;
+    return this.#save("campaigns", csvName(id, days), (how) => downloadCsv(this.#api, one, days, how), campaigning.answersNot);
   }
 
   /** Hands over what `read` gives as a file. `part`: where it stands how far that is; `whyNot`: what went wrong, in words. */
@@ -434,7 +427,8 @@ export class App {
       askDrain: (node) => this.#ask(dialogs.drain(node)),
       askRemove: (node) => this.#ask(dialogs.remove(node, this.cluster)),
       askWithdraw: (delivery) => this.#ask(dialogs.withdraw(this.search.id, delivery)),
-      askForget: (user) => this.#ask(dialogs.forget(user)),
+      askForget: (user) => this.#ask(eraseUser(user)),
+      exportUser: (id) => this.#exportUser(id),
       askHook: (hook) => this.#ask(questions.put(hook, this.hooks.webhooks ?? [])),
       askReplay: (hook) => this.#ask(questions.replay(hook, this.cluster.shards.length)),
       askRotate: (hook) => this.#ask(questions.rotate(hook)),
@@ -443,7 +437,8 @@ export class App {
       askCampaign: (from) => this.#ask(from === null ? this.#beginning() : campaignQuestions.make(from, this.campaigns.all ?? [])),
       askEdit: (campaign) => this.#ask(campaignQuestions.change(campaign)),
       askUsers: (campaign) => this.#ask(campaignQuestions.addUsers(campaign)),
-      askTakeBack: (campaign) => this.#ask(campaignQuestions.takeBack(campaign)),
+      askEnd: (campaign) => this.#ask(endCampaign(campaign)),
+      askDeleteCampaign: (campaign) => this.#ask(deleteCampaign(campaign)),
       pauseCampaign: (paused) => this.#pauseCampaign(paused),
       filterCampaigns: (filter) => this.#change("campaigns", { filter }),
       saveAnswers: () => this.#saveAnswers(),

@@ -131,7 +131,7 @@ function again(typed, fill) {
     "div",
     { class: "whole", key: "again" },
     h("label", {}, h("input", { type: "checkbox", checked: typed.again, onchange: flip, "aria-describedby": "again-hint" }), " Show again to users who completed or dismissed it"),
-    h("p", { class: "hint", id: "again-hint" }, "New answers replace a user's earlier answers, here and in the CSV file. Save the answers as CSV first."),
+    h("p", { class: "hint", id: "again-hint" }, "Earlier responses are kept. A user who answers again is counted once per response."),
   );
 }
 

@@ -1,14 +1,14 @@
-// What is asked before a campaign is made, changed, given more people or taken back. Shown as `dialogs.js` shows all questions.
+// What is asked before a campaign is made, changed or given more people. Shown as `dialogs.js` shows all questions.
 
 import { Refused, mayBeDone } from "./api.js";
 import { campaignFields, examples, users as userFields } from "./campaign-fields.js";
 import { WrongField, bodyOf, isAsSent, isWritten, usersOf, valuesOf, written } from "./campaign-values.js";
-import { PATIENCE_MS, addressOf, mayRepeat, pathOf } from "./campaigns.js";
+import { PATIENCE_MS, addressOf, pathOf } from "./campaigns.js";
 import { h } from "./dom.js";
 import { idsOf, named, withIds } from "./draft.js";
 import { draftFrom } from "./examples.js";
 import { closestControl, controlOf } from "./field.js";
-import { exact, people, times } from "./format.js";
+import { people } from "./format.js";
 import { isLike, laidOver } from "./laid-over.js";
 import { tabOf } from "./languages.js";
 import { listUsers, listedWords } from "./listing.js";
@@ -251,30 +251,5 @@ export function addUsers({ id }) {
     },
     faultOf,
     done: listedWords,
-  };
-}
-
-/** Ends one for everybody. */
-export function takeBack(campaign) {
-  const { id, totals } = campaign;
-  const isKept = isOverOnceShown(campaign);
-  const { open } = totals;
-  const going = open > 0 ? `${people(open)} ${open === 1 ? "has" : "have"} this campaign open. It will be removed from their screens.` : "No users have this campaign open.";
-  const screens = isKept ? "Users who are viewing this campaign keep it until they close it or leave the page." : going;
-  // Whose device has it, and has not shown it.
-  const waiting = totals.waiting + (isKept ? open : 0);
-  const coming = waiting > 0 ? ` ${people(waiting)} who ${waiting === 1 ? "is" : "are"} still waiting for it won't get it.` : "";
-  const reached = ({ totals: { completed, offered } }) =>
-    mayRepeat(campaign)
-      ? `It was offered ${times(offered)} and was completed ${times(completed)}.`
-      : `${exact(completed)} of ${people(offered)} reached completed it.`;
-  const answers = "The answers stay on this page for outcomes.keep (7 days by default). Save them as CSV if you need them longer. They can remain in the outcome feed after that, for example while an older campaign exists.";
-  return {
-    title: `End ${id}?`,
-    verb: "End campaign",
-    isDanger: true,
-    text: [`${screens}${coming}`, `${answers} To stop the campaign temporarily, pause it instead.`],
-    act: (api) => api.call("DELETE", pathOf(id), { patience: PATIENCE_MS }),
-    done: (ended) => `Ended ${id}. ${reached(ended)}`,
   };
 }

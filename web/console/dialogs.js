@@ -51,21 +51,6 @@ export function withdraw(user, delivery) {
   };
 }
 
-/** Forgets a user. */
-export function forget(user) {
-  return {
-    title: `Erase ${user.user}?`,
-    verb: "Erase user",
-    typed: user.user,
-    isDanger: true,
-    text: [
-      "This deletes the user's window, pending deliveries and delivery history, and closes their connections. Engagements that they have already seen may be shown again.",
-    ],
-    act: (api) => api.call("DELETE", `v1/users/${path(user.user)}`),
-    done: () => `Erased ${user.user}.`,
-  };
-}
-
 /**
  * What stands in the dialog. `state`: `{question, typed, values, isBusy, progress, said, fault, secret, isDone}`; `actions`: `{type, fill, beginAnew, putAside, copy, confirm, close}`. A question may have a `form` of
  * its own, which begins with its `values`, and shows a `fault` at the field that it belongs to; one that `resumes` begins with what was typed when one of the same name was closed, by Escape or, where

@@ -19,10 +19,13 @@ export function patch(parent, ...described) {
 function children(parent, described) {
   const byKey = new Map();
   const unkeyed = [];
-  for (const node of parent.childNodes) {
+  const keys = new Set(described.map((one) => one.props?.key));
+  for (const node of [...parent.childNodes]) {
     const key = NODES.get(node)?.props.key;
     if (key === undefined) unkeyed.push(node);
-    else byKey.set(key, node);
+    else if (keys.has(key)) byKey.set(key, node);
+    // Removed first: otherwise its later siblings would be moved in front of it, and a moved element loses the focus.
+    else node.remove();
   }
   let place = parent.firstChild;
   for (const one of described) {

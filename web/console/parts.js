@@ -47,6 +47,8 @@ const TONES = {
   active: "good",
   failing: "bad",
   ended: "dim",
+  deleted: "bad",
+  blocked: "bad",
   scheduled: "plain",
   running: "good",
   paused: "busy",

@@ -12,7 +12,7 @@ const path = (user) => `v1/users/${encodeURIComponent(user)}`;
 
 /** Nothing was looked for. */
 export function nothing() {
-  return { id: null, typed: null, user: null, near: null, deliveries: [], cursor: null, pages: 1, timelines: new Map(), open: new Set(), said: "", isBad: false };
+  return { id: null, typed: null, user: null, isMissing: false, near: null, deliveries: [], cursor: null, pages: 1, timelines: new Map(), open: new Set(), said: "", isBad: false };
 }
 
 /** Reads all that is shown of a user anew. What is known stays where the node can't be reached. */
@@ -21,12 +21,12 @@ export async function read(api, search) {
     const [user, page] = await Promise.all([api.get(path(search.id)), pages(api, search)]);
     const ids = new Set([...search.open].map((key) => page.deliveries.find((one) => keyOf(one) === key)?.id).filter(Boolean));
     const timelines = new Map(await Promise.all([...ids].map(async (id) => [id, (await engagement(api, search.id, id))?.timeline ?? []])));
-    return { ...search, user, near: null, ...page, timelines, said: "", isBad: false };
+    return { ...search, user, isMissing: false, near: null, ...page, timelines, said: "", isBad: false };
   } catch (error) {
     if (error instanceof Refused && error.status === 404) {
       // Looked for once: it takes the node some work.
       const near = search.near ?? (await api.get(`v1/users?contains=${encodeURIComponent(search.id)}`).catch(() => null));
-      return { ...nothing(), id: search.id, near, said: `User ${search.id} was not found. The ledger has no record of this user, and none of their devices are connected.` };
+      return { ...nothing(), id: search.id, isMissing: true, near, said: `User ${search.id} was not found. The ledger has no record of this user, and none of their devices are connected.` };
     }
     if (error instanceof Refused && error.status === 401) throw error;
     return { ...search, said: `Could not load the user: ${error.message}.`, isBad: true };

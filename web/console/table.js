@@ -18,7 +18,7 @@ export function sorted(rows, column, descending) {
  * A table. `id`: its place among the sorts; `caption`: what it is, for who can't see it; `columns`: `{key, label, title?, number?, sort?, cell}`; `rowKey`, `rowClass?`, `detail?`: of a row
  * (`detail` gives what stands in a line of its own below it, or nothing); `sorts`: `{get(id), set(id, sort)}`; `empty`: what is said when there are no rows; `first?`: how it is sorted at first.
  */
-export function table({ id, caption, columns, rows, rowKey, rowClass, detail, sorts, empty, first }) {
+export function table({ id, caption, columns, rows, rowKey, rowClass = null, detail = null, sorts, empty = "", first }) {
   const sort = sorts.get(id) ?? first ?? { key: columns[0].key, descending: false };
   const column = columns.find(({ key, sort: by }) => by && key === sort.key);
   const shown = column ? sorted(rows, column, sort.descending) : rows;

@@ -1,14 +1,14 @@
 // What goes to many: every campaign with how far people came, or one of them with all that is known of it and what people answered.
 
-import { answerCharts } from "./answer-charts.js";
+import { RETENTION } from "./campaign-removal.js";
 import { FOREVER } from "./campaign-values.js";
-import { ANSWERS_SHOWN, addressOf, audienceWords, isUncounted, mayRepeat, othersOf, stopWords } from "./campaigns.js";
+import { addressOf, audienceWords, mayRepeat, othersOf, stopWords } from "./campaigns.js";
 import { h } from "./dom.js";
-import { bytes, count, date, exact, list, moment, people } from "./format.js";
+import { count, exact, list, moment } from "./format.js";
 import { funnel, smallFunnel } from "./funnel.js";
-import { answers as answerWords } from "./outcome-table.js";
 import { badge, fact, heading } from "./parts.js";
-import { addressOf as addressOfPast } from "./past.js";
+import { storeWarning } from "./response-store.js";
+import { funnelAnswers, resultsSection } from "./view-results.js";
 
 export function campaigns(app, actions) {
   return app.campaigns.id === null ? all(app, actions) : opened(app, actions);
@@ -18,9 +18,12 @@ const told = (words) => words && h("p", { class: "card said", role: "status", ke
 /** Keeps the focus over another label with a `key` of its own. */
 const button = (label, act, more = {}) => h("button", { type: "button", class: "small", key: label, onclick: act, ...more }, label);
 
-function all({ campaigns: { all: known, said, filter }, now }, actions) {
+/** The API reports a deleted campaign as `ended`, and a blocked campaign as `running`. */
+const statesOf = (one) => [one.deleted_at ? "deleted" : one.state, ...(one.blocked_by ? ["blocked"] : [])];
+
+function all({ campaigns: { all: known, said, filter, store }, now }, actions) {
   const wanted = filter.trim().toLowerCase();
-  const rows = (known ?? []).filter((one) => [one.id, one.state, audienceWords(one)].some((text) => text.toLowerCase().includes(wanted)));
+  const rows = (known ?? []).filter((one) => [one.id, ...statesOf(one), audienceWords(one)].some((text) => text.toLowerCase().includes(wanted)));
   return h(
     "section",
     { key: "campaigns" },
@@ -38,6 +41,7 @@ function all({ campaigns: { all: known, said, filter }, now }, actions) {
           oninput: (event) => actions.filterCampaigns(event.target.value),
         }),
     ),
+    storeWarning(store),
     told(said),
     known === null && !said && h("p", { class: "card empty", key: " wait" }, "Loading…"),
     known?.length === 0 &&
@@ -52,7 +56,7 @@ function all({ campaigns: { all: known, said, filter }, now }, actions) {
 }
 
 function card(one, now) {
-  const { id, state, totals } = one;
+  const { id, totals } = one;
   const others = othersOf(totals).map(({ name, people }) => `${count(people)} ${name}`);
   return h(
     "li",
@@ -61,7 +65,7 @@ function card(one, now) {
       "div",
       { class: "heading" },
       h("h3", {}, h("a", { href: addressOf(id) }, id)),
-      badge(state),
+      statesOf(one).map(badge),
       h("span", { class: "hint" }, `for ${audienceWords(one)}`),
       h("span", { class: "hint" }, whenWords(one, now)),
     ),
@@ -78,6 +82,12 @@ function whenWords({ state, created_at: created, starts_at: starts, ends_at: end
 }
 
 const ENDED_BY = { publisher: "This campaign was ended manually.", ends_at: "This campaign reached its end time.", stop_after: "This campaign reached its user limit." };
+const BLOCKED_BY = { storage: "This campaign is not being offered to more users, because the response store is full. Open deliveries can finish." };
+
+function endNotice({ deleted_at: deletedAt, ended_by: endedBy }) {
+  if (deletedAt) return `This campaign was deleted on ${moment(deletedAt)}. Its results are removed after ${RETENTION}. Save them as CSV if you need them longer.`;
+  return `${ENDED_BY[endedBy] ?? endedBy} Its results are kept until you delete it.`;
+}
 
 function opened({ campaigns: state, ui }, actions) {
   const { id, one, said, refused } = state;
@@ -85,6 +95,7 @@ function opened({ campaigns: state, ui }, actions) {
   if (one === null) return h("section", { key: "none" }, heading(id, back), told(said) || h("p", { class: "card empty", key: " wait" }, "Loading…"));
   const isOver = one.state === "ended";
   return [
+    storeWarning(state.store),
     h(
       "section",
       { class: "card", key: `campaign ${id}` },
@@ -92,7 +103,7 @@ function opened({ campaigns: state, ui }, actions) {
         "div",
         { class: "heading" },
         h("h2", {}, id),
-        badge(one.state),
+        statesOf(one).map(badge),
         back,
         h(
           "span",
@@ -101,12 +112,14 @@ function opened({ campaigns: state, ui }, actions) {
           one.ended_by !== "publisher" && button("Edit…", () => actions.askEdit(one)),
           one.audience === "listed" && !isOver && button("Add users…", () => actions.askUsers(one)),
           button("Duplicate…", () => actions.askCampaign(one)),
-          one.ended_by !== "publisher" && button("End…", () => actions.askTakeBack(one), { class: "small danger" }),
+          one.ended_by !== "publisher" && button("End…", () => actions.askEnd(one)),
+          !one.deleted_at && button("Delete…", () => actions.askDeleteCampaign(one), { class: "small danger" }),
         ),
       ),
       said && h("p", { class: "bad", role: "status", key: "said" }, said),
       h("p", { class: "bad", role: "alert", key: "refused" }, refused?.said ?? ""),
-      one.ended_by && h("p", { key: "ended" }, ENDED_BY[one.ended_by] ?? one.ended_by),
+      one.ended_by && h("p", { key: "ended" }, endNotice(one)),
+      one.blocked_by && h("p", { class: "bad", key: "blocked" }, BLOCKED_BY[one.blocked_by] ?? `Blocked by ${one.blocked_by}.`),
       facts(one),
       h(
         "details",
@@ -115,9 +128,9 @@ function opened({ campaigns: state, ui }, actions) {
         h("pre", { tabindex: 0, role: "region", "aria-label": "Payload" }, JSON.stringify(one.engagement.payload, null, 2)),
       ),
     ),
-    funnel(one.totals, state.answers, { isTable: ui.tables.has("funnel"), toggleTable: () => actions.toggleTable("funnel"), isRepeated: mayRepeat(one) }),
-    answers(state, actions),
-  ];
+    funnel(one.totals, funnelAnswers(one, state.results), { isTable: ui.tables.has("funnel"), toggleTable: () => actions.toggleTable("funnel"), isRepeated: mayRepeat(one) }),
+    resultsSection(state, ui, actions),
+  ].filter(Boolean);
 }
 
 function facts(one) {
@@ -140,58 +153,5 @@ function facts(one) {
     engagement.group && fact("Group", engagement.group),
     engagement.spacing && fact("Spacing", engagement.spacing),
     fact("Revision", exact(one.revision)),
-  );
-}
-
-const UNCOUNTED = "Button clicks aren't counted, because each delivery of this campaign settles as soon as it is shown.";
-
-function answers({ id, one, answers: read, saving, saved }, actions) {
-  const { rows = [], people: all, counts, isCut } = read ?? {};
-  const isLost = isUncounted(one.engagement);
-  const isAsked = !isLost && counts?.questions.length > 0;
-  const isCounted = Boolean(read?.of);
-  return h(
-    "section",
-    { key: "answers" },
-    heading(
-      "Answers",
-      saving ? button("Cancel download", actions.stopSavingAnswers, { key: "save" }) : button("Save as CSV", actions.saveAnswers, { key: "save" }),
-      // A comma would part two engagements.
-      !id.includes(",") && h("a", { href: addressOfPast({ id }), key: "past" }, "Past outcomes"),
-      h("span", { class: "hint", role: "status", key: "saving" }, saving ? `${bytes(saving.size)} so far…` : saved),
-    ),
-    read?.said && h("p", { class: "card said bad", role: "status", key: "trouble" }, read.said),
-    !isCounted && (read?.isBusy ?? true) && h("p", { class: "hint", role: "status", key: "counting" }, "Counting…"),
-    isAsked && h("div", { class: "results", key: "charts" }, answerCharts(counts, actions.texts)),
-    isCut && h("p", { class: "hint", key: "cut" }, `These results cover only ${people(all)}. Save as CSV to get all answers.`),
-    rows.length > 0 &&
-      (isAsked
-        ? h("details", { key: "newest" }, h("summary", {}, "Latest answers by user"), h("div", { class: "card" }, answerTable(rows)))
-        : h("div", { class: "card", key: "newest" }, answerTable(rows))),
-    rows.length === 0 && !isAsked && !read?.said && isCounted && h("p", { class: "card empty", key: "empty" }, isLost ? UNCOUNTED : "No answers yet."),
-  );
-}
-
-function answerTable(rows) {
-  const caption = `Latest answers (up to ${ANSWERS_SHOWN})`;
-  const line = (one) =>
-    h(
-      "tr",
-      { key: one.user ?? `forgotten ${one.at}` },
-      h("td", {}, h("time", {}, date(one.at))),
-      h(
-        "th",
-        { scope: "row" },
-        one.user === null ? h("span", { class: "dim" }, "erased user") : h("a", { href: `#users/${encodeURIComponent(one.user)}` }, one.user),
-      ),
-      h("td", { class: "answers" }, answerWords(one.data)),
-      h("td", { class: "number" }, one.step),
-      h("td", {}, badge(one.state)),
-    );
-  const head = ["Time", "User", "Answers", "Step", "State"].map((label) => h("th", { scope: "col", class: label === "Step" ? "number" : undefined }, label));
-  return h(
-    "div",
-    { class: "scroll tail", tabindex: 0, role: "region", "aria-label": caption, key: "table" },
-    h("table", {}, h("caption", { class: "unseen" }, caption), h("thead", {}, h("tr", {}, head)), h("tbody", {}, rows.map(line))),
   );
 }

@@ -3,11 +3,11 @@
 import { h } from "./dom.js";
 import { bytes, count, date, plural, span, time } from "./format.js";
 import { badge, fact, heading, until } from "./parts.js";
-import { addressOf } from "./past.js";
 import { table } from "./table.js";
+import { exportStatus, pastUser, userActions } from "./user-privacy.js";
 
 export function users(app, actions) {
-  const { search, now } = app;
+  const { search, now, userExport } = app;
   return [
     h(
       "div",
@@ -33,7 +33,8 @@ export function users(app, actions) {
       ),
       h("div", { class: "saying", "aria-live": "polite" }, search.said && h("p", { class: `card said ${search.isBad ? "bad" : ""}` }, search.said), near(search)),
     ),
-    ...(search.user ? found(search, now, actions) : []),
+    ...(search.user ? found(search, userExport, now, actions) : []),
+    search.isMissing && pastUser(search.id, userExport, actions),
   ];
 }
 
@@ -49,24 +50,14 @@ function near({ id, near }) {
   );
 }
 
-function found(search, now, actions) {
+function found(search, userExport, now, actions) {
   const { user, deliveries, cursor } = search;
   const { window, merged_into: person } = user;
   return [
     h(
       "section",
       { class: "card", key: "user" },
-      heading(
-        user.user,
-        h(
-          "span",
-          { class: "buttons" },
-          // A comma would part two users.
-          !user.user.includes(",") && h("a", { href: addressOf({ user: user.user }) }, "Past outcomes"),
-          // That would forget nobody: all that is known stands under the other id.
-          !person && h("button", { type: "button", class: "small danger", onclick: () => actions.askForget(user) }, "Erase…"),
-        ),
-      ),
+      heading(user.user, userActions(user, userExport, actions)),
       person && h("p", { key: "person" }, "This user was merged into ", h("a", { href: `#users/${encodeURIComponent(person)}` }, person), "."),
       h(
         "dl",
@@ -77,6 +68,7 @@ function found(search, now, actions) {
         fact("Waiting", waiting(deliveries, cursor)),
         fact("Replay buffer", `${plural(user.buffered.deliveries, "delivery", "deliveries")}, ${bytes(user.buffered.bytes)}`),
       ),
+      exportStatus(user.user, userExport),
     ),
     h("section", { key: "devices" }, heading("Devices"), h("div", { class: "card" }, devices(user.devices, now, actions))),
     h("section", { key: "deliveries" }, heading("Deliveries"), h("div", { class: "card" }, open(search, deliveries.filter(isOpen), now, actions))),

@@ -1,5 +1,7 @@
 // A table of the node, with what a spreadsheet wants besides: the time as one, and the words of what was chosen. The columns of the node stay in their order, and these stand behind them. Pure.
 
+import { escapeAfterCommas, escapeText } from "./csv-escape.js";
+
 /** What parts the cells of a row: where numbers have a decimal comma, Excel wants semicolons, and shows a table with commas as a single column. */
 const separatorOf = (language) => (new Intl.NumberFormat(language).format(0.5).includes(",") ? ";" : ",");
 
@@ -11,7 +13,9 @@ function timeOf(at) {
 
 /** What was chosen of a question, in its words, or in their own. */
 function wordsOf({ id, choices }, data) {
-  const word = (chosen) => (chosen === "other" && data[`${id}.other`]) || choices.find((one) => one.id === chosen)?.words || String(chosen);
+  // Any JSON may arrive as an answer, and `String` throws for some objects.
+  const plain = (value) => (typeof value === "string" ? value : JSON.stringify(value));
+  const word = (chosen) => plain((chosen === "other" && data[`${id}.other`]) || choices.find((one) => one.id === chosen)?.words || chosen);
   const answer = Object.hasOwn(data, id) ? data[id] : null;
   return [answer ?? []].flat().map(word).join(", ");
 }
@@ -22,10 +26,9 @@ function cellsOf(record) {
   return [...cells].map(([, quoted, plain]) => plain ?? quoted.replaceAll('""', '"'));
 }
 
-/** Words as the node writes them: a spreadsheet would take some for a formula. */
-const textOf = (words) => (/^[=+\-@\t\r]/.test(words) ? `'${words}` : words);
-
 const quoted = (cell) => (/[",;\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell);
+
+const JSON_COLUMNS = ["data", "attributes"];
 
 /** A number with a decimal point. */
 const POINTED = /^-?\d*\.\d+(?:e[+-]?\d+)?$/i;
@@ -47,7 +50,7 @@ export class WiderTable {
   /** The beginning of a record whose end has not come. */
   #rest = "";
 
-  /** `asked`: the questions that are answered in it, as `askedOf` gives them; `language`: of whoever opens it, by default that of the browser. */
+  /** `asked`: the questions that are answered in it, as `questionsOf` gives them; `language`: of whoever opens it, by default that of the browser. */
   constructor(asked = [], language = undefined) {
     this.#separator = separatorOf(language);
     this.#asked = asked;
@@ -81,7 +84,8 @@ export class WiderTable {
   #wider(record) {
     const cells = cellsOf(record);
     const all = this.#names === null ? this.#head(cells) : this.#row(cells);
-    return all.map(quoted).join(this.#separator);
+    const safe = this.#separator === ";" ? all.map((cell, index) => escapeAfterCommas(cell, JSON_COLUMNS.includes(this.#names[index]))) : all;
+    return safe.map(quoted).join(this.#separator);
   }
 
   #head(names) {
@@ -92,7 +96,7 @@ export class WiderTable {
   #row(cells) {
     const cell = (name) => cells[this.#names.indexOf(name)] ?? "";
     const data = this.#asked.length > 0 ? read(cell("data")) : {};
-    const more = [timeOf(cell("at")), ...this.#chosen.map((one) => textOf(wordsOf(one, data)))];
+    const more = [timeOf(cell("at")), ...this.#chosen.map((one) => escapeText(wordsOf(one, data)))];
     return [...(this.#separator === ";" ? this.#withCommas(cells, data) : cells), ...more];
   }
 

@@ -9,9 +9,15 @@ const DEVICE = "phone";
 export class People {
   #node;
   #members = new Map();
+  #tags = new Map();
 
   constructor(node) {
     this.#node = node;
+  }
+
+  /** Sets the tags of a user's token. Call it before the user's first answer. */
+  setTags(user, tags) {
+    this.#tags.set(user, tags);
   }
 
   /** Somebody does so many steps of a campaign, and says this. They come first, where they were not there. */
@@ -24,15 +30,21 @@ export class People {
     return this.#say(user, id, { type: "dismiss" });
   }
 
+  disconnect(user) {
+    this.#members.get(user).close();
+    this.#members.delete(user);
+  }
+
   close() {
     for (const member of this.#members.values()) member.close();
   }
 
   async #say(user, id, message) {
-    if (!this.#members.has(user)) this.#members.set(user, await Member.join(this.#node, user, { device: DEVICE, acks: false }));
+    const tags = this.#tags.get(user);
+    if (!this.#members.has(user)) this.#members.set(user, await Member.join(this.#node, user, { device: DEVICE, acks: false, tags }));
     await until(`${user} is offered ${id}`, () => this.#members.get(user).offered.includes(id));
     const { body: delivery } = await this.#node.api.call("GET", `/v1/users/${user}/engagements/${id}`);
-    const body = JSON.stringify({ token: token(user), device: DEVICE, messages: [{ ...message, id, window: delivery.window }] });
+    const body = JSON.stringify({ token: token(user, { tags }), device: DEVICE, messages: [{ ...message, id, window: delivery.window }] });
     const answer = await fetch(`${this.#node.url}/v1/messages`, { method: "POST", body });
     if (!answer.ok) throw new Error(`${user} was answered ${answer.status}: ${await answer.text()}`);
   }

@@ -22,6 +22,7 @@ const REASONS = [
   "I'd like a dark mode.",
   "The new reports save me an hour a week.",
 ];
+const PLANS = ["free", "pro", "free", "team", "pro"];
 const PEOPLE = 48;
 
 const [browser, node] = await Promise.all([openBrowser(), startNode()]);
@@ -44,7 +45,11 @@ try {
   for (let index = 0; index < PEOPLE; index += 1) await answer(`visitor-${index + 1}`, index);
   await page.getByText(/n = 4\d/).waitFor();
   await until("all are counted", async () => /completed 3[0-9]/.test(await page.getByRole("figure", { name: "Funnel" }).textContent()));
-  await page.setViewportSize({ width: 1280, height: 1010 });
+  await page.getByText("43 responses", { exact: true }).waitFor();
+  await page.getByLabel("Attribute", { exact: true }).selectOption("plan");
+  await page.getByRole("row", { name: /^team/ }).waitFor();
+  await page.getByLabel("Attribute", { exact: true }).blur();
+  await page.setViewportSize({ width: 1280, height: await page.evaluate(() => document.documentElement.scrollHeight) });
   await take(page, "console-answers");
 } finally {
   people.close();
@@ -54,6 +59,7 @@ try {
 
 /** One in nine closes it at once, one in seven after the first question. */
 async function answer(user, index) {
+  people.setTags(user, { plan: PLANS[index % PLANS.length] });
   await people.answer(user, "nps", 0);
   if (index % 9 === 8) return people.dismiss(user, "nps");
   const nps = RATINGS[index % RATINGS.length];

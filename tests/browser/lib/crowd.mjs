@@ -11,9 +11,9 @@ export class Member {
   isOver = false;
 
   /** Connects; acks every offer to its end, unless `acks` is false. */
-  static async join(node, user, { device = "crowd", acks = true } = {}) {
+  static async join(node, user, { device = "crowd", acks = true, tags } = {}) {
     const member = new Member();
-    const hello = { type: "hello", token: token(user), device };
+    const hello = { type: "hello", token: token(user, { tags }), device };
     const answer = await fetch(`${node.url}/v1/stream`, { method: "POST", body: JSON.stringify(hello), signal: member.#abort.signal });
     if (answer.status !== 200) throw new Error(`the stream was answered ${answer.status}: ${await answer.text()}`);
     const settle = (offer) =>

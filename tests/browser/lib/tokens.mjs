@@ -11,8 +11,8 @@ export const READ_KEY = "key-of-the-reader-0123456789abcdef012";
 export const ADMIN_KEY = "key-of-the-admin-0123456789abcdef0123";
 
 /** A token for a user, good for an hour, or for so many seconds (negative: it has ended), and for one device only if it is named. */
-export function token(user, { seconds = 3600, device } = {}) {
-  return signed({ sub: user, exp: Math.floor(Date.now() / 1000) + seconds, ...(device === undefined ? {} : { device }) });
+export function token(user, { seconds = 3600, device, tags } = {}) {
+  return signed({ sub: user, exp: Math.floor(Date.now() / 1000) + seconds, tags, ...(device === undefined ? {} : { device }) });
 }
 
 /** Any claims, signed. */
