@@ -109,11 +109,17 @@ impl Campaigns {
         let (bytes, max_bytes, is_full) = (storage.bytes(), storage.max_bytes, storage.level() == Level::Full);
         gauge!(names::RESPONSES_BYTES).set(bytes as f64);
         if std::mem::replace(level, storage.level()) != *level {
-            const HINT: &str = "hint: export and delete old campaigns, or raise responses.max_bytes";
             match level {
                 Level::Normal => info!(bytes, max_bytes, "response store has enough space again"),
-                Level::NearlyFull => warn!(bytes, max_bytes, "response store is nearly full; {HINT}"),
-                Level::Full => warn!(bytes, max_bytes, "response store is full; campaigns that collect responses are blocked; {HINT}"),
+                Level::NearlyFull => warn!(
+                    bytes,
+                    max_bytes, "response store is nearly full; hint: export and delete old campaigns, or raise responses.max_bytes"
+                ),
+                Level::Full => warn!(
+                    bytes,
+                    max_bytes,
+                    "response store is full; campaigns that collect responses are blocked; hint: export and delete old campaigns, or raise responses.max_bytes"
+                ),
             }
         }
         let outdated = self.shards().zip(&storage.shards).filter(|(_, usage)| usage.as_ref().is_some_and(|usage| usage.is_full != is_full));

@@ -168,7 +168,10 @@ impl Ledger {
                 Reply::Done
             }
             Command::ResponseStore { is_full } => {
-                self.campaigns.set_store_full(is_full);
+                match is_full {
+                    true => self.campaigns.collection.is_full = true,
+                    false => self.campaigns.unblock(),
+                }
                 Reply::Done
             }
             Command::Notice { user, id, device, outcome } => {

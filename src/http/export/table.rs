@@ -32,7 +32,7 @@ impl Cell {
         Cell(number.into().to_string())
     }
 
-    /// Encodes text. Control characters become `\uXXXX`, and an apostrophe precedes anything that could be a formula.
+    /// Encodes text. Control characters become escapes such as `\u001b`, and an apostrophe precedes anything that could be a formula.
     pub(crate) fn text(text: &str) -> Cell {
         let escaped = escape_controls(text);
         let mut out = String::with_capacity(escaped.len());

@@ -12,7 +12,7 @@ use subtle::{ConditionallySelectable, ConstantTimeEq};
 use tokio::sync::watch;
 use tracing::info;
 
-use crate::config::{ApiKey, Role};
+use crate::config::{ApiKey, Role, Secret};
 use crate::protocol::code::Code;
 use crate::telemetry::names::REFUSED_CREDENTIALS_TOTAL;
 
@@ -63,7 +63,7 @@ impl ApiKeys {
 
     /// Captures the key of an authorized request, so that it can be checked again after a reload.
     pub(crate) fn grant(&self, headers: &HeaderMap, roles: &'static [Role]) -> Grant {
-        Grant { keys: self.clone(), secret: bearer(headers).unwrap_or_default().to_vec(), roles }
+        Grant { keys: self.clone(), secret: Secret::new(String::from_utf8_lossy(bearer(headers).unwrap_or_default())), roles }
     }
 
     /// Compares against every key in constant time, so that timing does not reveal which key matched.
@@ -86,7 +86,7 @@ impl ApiKeys {
 /// The authorization of a request in progress. It depends on the key's secret and role, but not on its name.
 pub(crate) struct Grant {
     keys: ApiKeys,
-    secret: Vec<u8>,
+    secret: Secret,
     roles: &'static [Role],
 }
 
@@ -105,7 +105,7 @@ impl Grant {
     }
 
     fn check(&self) -> Result<(), Problem> {
-        let Some(caller) = self.keys.find(&self.secret) else {
+        let Some(caller) = self.keys.find(self.secret.expose().as_bytes()) else {
             counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
             return Err(Problem::new(Code::Unauthorized, "the API key was removed or replaced during the request"));
         };
@@ -165,7 +165,6 @@ impl FromRequest for Caller {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Secret;
     use actix_web::http::header::HeaderValue;
 
     fn key(name: &str, role: Role, secret: &str) -> ApiKey {

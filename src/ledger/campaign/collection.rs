@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::registry::{Campaigns, StoredCampaign};
 use crate::ledger::model::ids::EngagementId;
-use crate::ledger::responses::import::Collector;
+use crate::ledger::responses::record::Collector;
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::extensible::impl_extensible;
 
@@ -27,15 +27,14 @@ impl Collection {
 }
 
 impl Campaigns {
-    /// Returns the number of the campaign that a delivery's answers belong to, and whether it asks for responses. A
-    /// direct publish under a campaign's ID counts for that campaign.
-    pub fn collector_of(&self, content: &Content) -> Option<(u64, bool)> {
+    /// Returns the campaign that a delivery's answers belong to. A direct publish under a campaign's ID counts for that
+    /// campaign.
+    pub fn collector_of(&self, content: &Content) -> Option<Collector> {
         if self.by_id.is_empty() {
             return None;
         }
-        let kept = self.by_id.get(&content.id())?;
-        let number = kept.snapshot.campaign.number;
-        content.campaign().is_none_or(|own| own == number).then_some((number, kept.asks_for_responses))
+        let collector = self.by_id.get(&content.id())?.collector();
+        content.campaign().is_none_or(|own| own == collector.number).then_some(collector)
     }
 
     /// Records that a campaign has stored a response.
@@ -43,9 +42,9 @@ impl Campaigns {
         self.collection.answered.insert(campaign);
     }
 
-    /// Blocks or unblocks the campaigns that collect responses.
-    pub fn set_store_full(&mut self, is_full: bool) {
-        if std::mem::replace(&mut self.collection.is_full, is_full) && !is_full {
+    /// Lets the campaigns that collect responses reach more users again.
+    pub fn unblock(&mut self) {
+        if std::mem::take(&mut self.collection.is_full) {
             self.start_sweep();
         }
     }
@@ -71,15 +70,18 @@ impl Campaigns {
 
     /// Describes all campaigns for an import.
     pub fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
-        let collector = |kept: &StoredCampaign| {
-            let campaign = &kept.snapshot.campaign;
-            Collector {
-                number: campaign.number,
-                created_at: campaign.created_at,
-                asks_for_responses: kept.asks_for_responses,
-                only_revision: u64::from(campaign.content_revision == 1),
-            }
-        };
-        self.by_id.iter().map(|(id, kept)| (id.clone(), collector(kept))).collect()
+        self.by_id.iter().map(|(id, kept)| (id.clone(), kept.collector())).collect()
+    }
+}
+
+impl StoredCampaign {
+    fn collector(&self) -> Collector {
+        let campaign = &self.snapshot.campaign;
+        Collector {
+            number: campaign.number,
+            created_at: campaign.created_at,
+            asks_for_responses: self.asks_for_responses,
+            only_revision: u64::from(campaign.content_revision == 1),
+        }
     }
 }

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::record::is_worth_storing;
+use super::record::Collector;
 use super::{Cause, Response, ResponseKey, ResponseRecord};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::State;
-use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 
@@ -15,16 +14,6 @@ use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 pub struct Import {
     pub(super) outcomes: OutcomeLog,
     pub(super) campaigns: BTreeMap<EngagementId, Collector>,
-}
-
-/// The facts about a campaign that an import needs.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Collector {
-    pub number: u64,
-    pub created_at: LedgerTime,
-    pub asks_for_responses: bool,
-    /// The revision that every user saw, or 0 if the engagement was edited.
-    pub only_revision: u64,
 }
 
 impl Import {
@@ -49,6 +38,6 @@ impl Import {
         let (revision, is_superseded) = (campaign.only_revision, reason == Some(Reason::Merged));
         let record = ResponseRecord { state, step, data, attributes: None, revision, started_at: at, at, changed_at: at, is_superseded };
         let key = ResponseKey { campaign: campaign.number, user, window: window? };
-        is_worth_storing(&record, campaign.asks_for_responses).then_some((Response { key, record }, cause))
+        campaign.stores(&record).then_some((Response { key, record }, cause))
     }
 }

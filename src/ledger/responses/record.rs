@@ -8,16 +8,29 @@ use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::state::User;
 
-/// Returns whether a delivery has anything to store. Progress without data is stored only if the campaign asks for
-/// responses, so that banners and tours do not fill the store.
-pub(super) fn is_worth_storing(record: &ResponseRecord, asks_for_responses: bool) -> bool {
-    let has_progress = record.step > 0 || matches!(record.state, State::Completed | State::Dismissed);
-    record.data.is_some() || has_progress && asks_for_responses
+/// The facts about a campaign that decide what is stored for it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Collector {
+    pub number: u64,
+    pub created_at: LedgerTime,
+    pub asks_for_responses: bool,
+    /// The revision that every user saw, or 0 if the engagement was edited.
+    pub only_revision: u64,
+}
+
+impl Collector {
+    /// Returns whether a record is stored. Progress without data is stored only if the campaign asks for responses, so
+    /// that banners and tours do not fill the store.
+    pub(super) fn stores(&self, record: &ResponseRecord) -> bool {
+        let has_progress = record.step > 0 || matches!(record.state, State::Completed | State::Dismissed);
+        record.data.is_some() || has_progress && self.asks_for_responses
+    }
 }
 
 impl User {
@@ -39,7 +52,7 @@ impl User {
         if !context.settings.version.stores_responses() {
             return;
         }
-        let Some((campaign, asks_for_responses)) = context.campaigns.collector_of(&delivery.content) else { return };
+        let Some(collector) = context.campaigns.collector_of(&delivery.content) else { return };
         let mut record = ResponseRecord {
             state,
             step: u32::from(delivery.step),
@@ -51,10 +64,10 @@ impl User {
             changed_at: context.at,
             is_superseded,
         };
-        if is_worth_storing(&record, asks_for_responses) {
+        if collector.stores(&record) {
             record.attributes = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Tags::to_json);
-            context.campaigns.note_response(campaign);
-            let key = ResponseKey { campaign, user: context.user.clone(), window: delivery.window };
+            context.campaigns.note_response(collector.number);
+            let key = ResponseKey { campaign: collector.number, user: context.user.clone(), window: delivery.window };
             context.responses.push(ResponseChange::Put(Response { key, record }, cause));
         }
     }
@@ -70,7 +83,7 @@ impl Context<'_> {
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
     pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
         let has_response = self.settings.version.stores_responses() && (delivery.step > 0 || delivery.data().is_some());
-        if let Some((campaign, _)) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
+        if let Some(Collector { number: campaign, .. }) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
             self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
         }
     }

@@ -165,7 +165,7 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
 type SectionResult = Result<Result<(), ReadError>, RestoreError>;
 
 fn verify_responses(_: ShardId, ledger: Ledger, mut section: &mut dyn Read) -> SectionResult {
-    Ok(format::read_section(&mut section, |_| Ok(())).and_then(|has_section| format::expect_section(has_section, &ledger)))
+    Ok(format::read_responses_of(&ledger, &mut section, |_| Ok(())))
 }
 
 fn fits(header: &BackupHeader, configured: u16) -> Result<(), RestoreError> {

@@ -1,3 +1,5 @@
+//! A response store stays in step with its ledger through crashes and copies.
+
 use std::io::Read as _;
 use std::path::Path;
 use std::sync::Arc;

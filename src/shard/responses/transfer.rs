@@ -68,7 +68,7 @@ impl ResponseStore {
             }
             incoming.map_or(Ok(()), |(key, value)| self.replace(&mut totals, key, old.as_deref(), Some(value)))
         };
-        let has_section = format::read_section(input, |mut chunk| {
+        format::read_responses_of(ledger, input, |mut chunk| {
             while !chunk.is_empty() {
                 let (key, value): (&[u8], &[u8]);
                 ((key, value), chunk) = postcard::take_from_bytes(chunk).map_err(|_| damaged("a response cannot be decoded"))?;
@@ -78,7 +78,6 @@ impl ResponseStore {
             }
             Ok(())
         })?;
-        format::expect_section(has_section, ledger)?;
         advance_to(None)?;
         totals.is_dirty |= totals.sequence != sequence;
         totals.sequence = sequence;

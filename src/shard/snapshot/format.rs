@@ -172,7 +172,7 @@ fn read_snapshot(
 
 /// Reads the rest of the input after a snapshot, and passes the chunks of its response section to `take`. Returns
 /// whether there was a section.
-pub fn read_section(input: &mut impl Read, take: impl FnMut(&[u8]) -> Result<(), ReadError>) -> Result<bool, ReadError> {
+fn read_section(input: &mut impl Read, take: impl FnMut(&[u8]) -> Result<(), ReadError>) -> Result<bool, ReadError> {
     let mut magic = Vec::new();
     input.by_ref().take(SECTION_MAGIC.len() as u64).read_to_end(&mut magic)?;
     if magic != SECTION_MAGIC {
@@ -185,9 +185,14 @@ pub fn read_section(input: &mut impl Read, take: impl FnMut(&[u8]) -> Result<(),
     Ok(true)
 }
 
-/// Fails if a ledger that has stored responses came without its section.
-pub fn expect_section(has_section: bool, ledger: &Ledger) -> Result<(), ReadError> {
-    if has_section || ledger.response_sequence() == 0 { Ok(()) } else { Err(ReadError::Encoding("the responses are missing".to_owned())) }
+/// Like `read_section`, but fails if `ledger` has stored responses and there is no section.
+pub fn read_responses_of(
+    ledger: &Ledger,
+    input: &mut impl Read,
+    take: impl FnMut(&[u8]) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let is_complete = read_section(input, take)? || ledger.response_sequence() == 0;
+    if is_complete { Ok(()) } else { Err(ReadError::Encoding("the responses are missing".to_owned())) }
 }
 
 /// Fails if the input has more data.

@@ -1,3 +1,5 @@
+//! Scores, invalid answers, periods and groups.
+
 use serde_json::json;
 
 use super::*;
