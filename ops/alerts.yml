@@ -177,6 +177,16 @@ groups:
           summary: "Webhook deliveries have been failing for over an hour"
           description: "GET /v1/webhooks shows the error. Delivery is retried for as long as the outcomes are retained."
 
+      # A stopped webhook sends no requests, so it counts no failures. Looking back a minute keeps the alert firing while
+      # shard 0, whose owner reports the state, moves.
+      - alert: EngageWebhookStopped
+        expr: max by (job, webhook, state) (max_over_time(engage_webhook_state{state=~"ended|throttled"}[1m])) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} is not sending: its receiver has {{ $labels.state }} it"
+          description: "The receiver responded with 410 (ended) or a Retry-After of an hour or more (throttled). Fix the receiver and repeat the PUT to resume, or delete the webhook."
+
       - alert: EngageClockOff
         expr: abs(engage_clock_offset_seconds) > 1
         for: 1m
@@ -184,6 +194,30 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
           description: "Check that NTP or chrony is running."
+
+      - alert: EngageLedgerTimeAhead
+        expr: max by (job) (engage_ledger_time_ahead_ms) / 1000 > 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Ledger time is {{ $value | humanizeDuration }} ahead of the cluster's clock"
+          description: "The clocks were set back, so campaigns start and end early. See Clock skew in docs/operating/troubleshooting.md."
+
+      - alert: EngageJwksEmpty
+        expr: engage_jwks_keys == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no keys to verify tokens, so no client can connect to it"
+          description: "Check auth.jwks_url. The node's log has the cause."
+
+      - alert: EngageJwksStale
+        expr: engage_jwks_stale == 1 and engage_jwks_keys > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot refresh the identity provider's keys"
+          description: "Tokens with a new key are rejected, and revoked keys are still accepted. The node's log has the cause."
 
       - alert: EngageDiskNearlyFull
         expr: engage_disk_free_bytes / engage_disk_size_bytes < 0.15

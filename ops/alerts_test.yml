@@ -104,6 +104,23 @@ tests:
         eval_time: 420m
         exp_samples: [{value: 0, labels: '{alertname="EngageWebhookFails", job="engage", severity="warning"}'}]
 
+  # Shard 0 moves from a to b after 10 minutes, and both webhooks resume after 20.
+  - name: an ended or throttled webhook raises an alert that survives a failover
+    interval: 15s
+    input_series:
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="crm",state="ended"}', values: "1x39 0x60"}
+      - {series: 'engage_webhook_state{job="engage",instance="b:7400",webhook="crm",state="ended"}', values: "0x41 1x38 0x20"}
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="mail",state="throttled"}', values: "1x39 0x60"}
+      - {series: 'engage_webhook_state{job="engage",instance="b:7400",webhook="mail",state="throttled"}', values: "0x41 1x38 0x20"}
+      - {series: 'engage_webhook_state{job="engage",instance="a:7400",webhook="chat",state="failing"}', values: "1x100"}
+    promql_expr_test:
+      - expr: count by (alertname, webhook) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageWebhookStopped", webhook="crm"}'}
+          - {value: 1, labels: '{alertname="EngageWebhookStopped", webhook="mail"}'}
+      - {expr: ALERTS, eval_time: 23m, exp_samples: []}
+
   # The store is at 79%, 80%, 100% and 50% for 20 minutes each. Shard 0 moves from a to b after 30 minutes, and one
   # scrape sees no owner.
   - name: the response store raises a warning at 80% and a critical alert when full
@@ -122,6 +139,24 @@ tests:
         eval_time: 41m
         exp_samples: [{value: 1, labels: '{alertname="EngageResponseStoreFull", alertstate="firing", severity="critical"}'}]
       - {expr: ALERTS, eval_time: 62m, exp_samples: []}
+
+  - name: empty or stale keys and ledger time that stays ahead raise alerts
+    interval: 1m
+    input_series:
+      - {series: 'engage_jwks_keys{job="engage",instance="empty:7400"}', values: "0x30"}
+      - {series: 'engage_jwks_stale{job="engage",instance="empty:7400"}', values: "1x30"}
+      - {series: 'engage_jwks_keys{job="engage",instance="stale:7400"}', values: "2x30"}
+      - {series: 'engage_jwks_stale{job="engage",instance="stale:7400"}', values: "0x5 1x25"}
+      - {series: 'engage_jwks_keys{job="engage",instance="recovers:7400"}', values: "2x30"}
+      - {series: 'engage_jwks_stale{job="engage",instance="recovers:7400"}', values: "0x5 1x5 0x20"}
+      - {series: 'engage_ledger_time_ahead_ms{job="engage",instance="a:7400",shard="0"}', values: "28800000-6000x30"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageJwksEmpty", instance="empty:7400"}'}
+          - {value: 1, labels: '{alertname="EngageJwksStale", instance="stale:7400"}'}
+          - {value: 1, labels: '{alertname="EngageLedgerTimeAhead"}'}
 
   - name: evicted outcomes raise an alert for an hour
     interval: 1m

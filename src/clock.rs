@@ -187,10 +187,40 @@ pub fn is_agreed() -> bool {
 /// A wall clock that gains more than this on monotonic time between two stamps has jumped.
 const JUMP_MS: u64 = 500;
 
+/// While ledger time is ahead of cluster time, it loses one part in this many of the elapsed time.
+const CATCH_UP_RATIO: u32 = 10;
+/// Ledger time that is ahead of cluster time by this much is reported.
+pub const AHEAD_REPORTED_MS: u64 = 1_000;
+
+/// Returns how far ledger time advances within `real` time while it is ahead.
+fn slowed(real: Duration) -> Duration {
+    real - real / CATCH_UP_RATIO
+}
+
+/// Returns how far a ledger's time is ahead of cluster time, given its last timestamp and the monotonic time `known_ms`
+/// at which this node learned it.
+#[must_use]
+pub fn ledger_ahead_ms((last, known_ms): (LedgerTime, u64)) -> u64 {
+    let passed = Duration::from_millis(monotonic_ms().saturating_sub(known_ms));
+    last.plus(slowed(passed).into()).0.saturating_sub(cluster_ms())
+}
+
+/// Describes ledger time that is ahead by `ahead_ms`, if that is enough to report.
+#[must_use]
+pub fn ledger_ahead_warning(ahead_ms: u64) -> Option<String> {
+    let (ahead_s, catch_up_s) = (ahead_ms / 1_000, ahead_ms / 1_000 * u64::from(CATCH_UP_RATIO));
+    (ahead_ms >= AHEAD_REPORTED_MS).then(|| {
+        format!(
+            "ledger time is {ahead_s} s ahead of the cluster's clock, so campaigns start and end early; hint: check NTP; if the clock is correct now, it catches up in {catch_up_s} s"
+        )
+    })
+}
+
 /// Generates ledger timestamps.
 ///
-/// Timestamps follow cluster time. If cluster time falls behind, they advance from the last timestamp at the rate of
-/// the monotonic clock, so ledger time never stops or runs backwards.
+/// Timestamps follow cluster time. If cluster time falls behind, they advance from the last timestamp at 90% of the
+/// monotonic clock's rate until it has caught up. Ledger time therefore never stops or runs backwards, and no lease or
+/// other duration is cut short.
 #[derive(Debug)]
 pub struct Stamper {
     last: LedgerTime,
@@ -229,12 +259,28 @@ impl Stamper {
         self.stamp_with(cluster_ms(), monotonic())
     }
 
+    /// Returns how far the last timestamp was ahead of cluster time.
+    #[must_use]
+    pub fn ahead_ms(&self) -> u64 {
+        self.last.0.saturating_sub(self.read.0)
+    }
+
+    /// Returns the timestamp that will be current when cluster time reaches `time`. It differs from `time` only if
+    /// `time` is in the future and ledger time will still be ahead then.
+    #[must_use]
+    pub fn ledger_time_at(&self, time: LedgerTime) -> LedgerTime {
+        match time.0.saturating_sub(self.read.0) {
+            0 => time,
+            wait_ms => time.max(self.last.plus(slowed(Duration::from_millis(wait_ms)).into())),
+        }
+    }
+
     fn stamp_with(&mut self, wall_ms: u64, now: Instant) -> LedgerTime {
         let passed_by_wall_ms = wall_ms.saturating_sub(self.read.0);
         let passed_ms = u64::try_from(now.saturating_duration_since(self.read.1).as_millis()).unwrap_or(u64::MAX);
         self.has_jumped |= passed_by_wall_ms > passed_ms.saturating_add(JUMP_MS);
         self.read = (wall_ms, now);
-        let passed = now.saturating_duration_since(self.last_at);
+        let passed = slowed(now.saturating_duration_since(self.last_at));
         let whole_ms = u64::try_from(passed.as_millis()).unwrap_or(u64::MAX);
         let went_on = self.last.0.saturating_add(whole_ms);
         if wall_ms >= went_on {
@@ -243,7 +289,7 @@ impl Stamper {
         } else {
             // Carry the sub-millisecond remainder over to the next stamp.
             self.last = LedgerTime(went_on);
-            self.last_at += Duration::from_millis(whole_ms);
+            self.last_at += Duration::from_millis(whole_ms) * CATCH_UP_RATIO / (CATCH_UP_RATIO - 1);
         }
         self.last
     }
@@ -270,7 +316,30 @@ mod tests {
         let known_ms = monotonic_ms();
         std::thread::sleep(Duration::from_millis(20));
         stamper.go_on_from((LedgerTime(10_000), known_ms));
-        assert!(stamper.stamp_with(2, monotonic()) >= LedgerTime(10_019));
+        assert!(stamper.stamp_with(2, monotonic()) >= LedgerTime(10_017));
+    }
+
+    #[test]
+    fn cluster_time_catches_up_with_ledger_time() {
+        let start = monotonic();
+        let mut stamper = Stamper { last: LedgerTime(11_000), last_at: start, read: (10_000, start), has_jumped: false };
+        let mut last = LedgerTime(11_000);
+        for passed_ms in 0..=11_000 {
+            let at = stamper.stamp_with(10_000 + passed_ms, start + Duration::from_millis(passed_ms));
+            assert!((last.0..=last.0 + 1).contains(&at.0), "{at:?} follows {last:?}");
+            assert!(stamper.ahead_ms().abs_diff(1_000_u64.saturating_sub(passed_ms / 10)) <= 1, "after {passed_ms} ms");
+            last = at;
+        }
+        assert_eq!((last, stamper.ahead_ms()), (LedgerTime(21_000), 0));
+    }
+
+    #[test]
+    fn future_time_is_converted_while_ledger_time_is_ahead() {
+        let start = monotonic();
+        let stamper = Stamper { last: LedgerTime(11_000), last_at: start, read: (10_000, start), has_jumped: false };
+        for (time, expected) in [(0, 0), (10_000, 10_000), (10_500, 11_450), (15_000, 15_500), (20_000, 20_000), (30_000, 30_000)] {
+            assert_eq!(stamper.ledger_time_at(LedgerTime(time)), LedgerTime(expected), "{time}");
+        }
     }
 
     #[test]

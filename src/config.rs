@@ -4,12 +4,14 @@
 //! and `config/engage.toml` documents them. Loading opens no sockets and generates no secrets; see [`secrets`] for
 //! generated secrets.
 
+mod address;
 mod check;
 mod env;
 mod error;
 mod keys;
 mod load;
 mod network;
+mod proxy;
 mod ranges;
 mod relations;
 mod secret;
@@ -25,6 +27,7 @@ use std::path::Path;
 pub use crate::telemetry::LogFormat;
 pub use error::{ConfigError, Problem};
 pub use network::{Network, NetworkError};
+pub use proxy::ProxyUrl;
 pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{

@@ -157,6 +157,8 @@ pub struct ShardStatus {
     pub queued_count: u64,
     /// Users with unfinished merges.
     pub merging: usize,
+    /// How far the ledger's time is ahead of cluster time.
+    pub ledger_ahead_ms: u64,
     /// The Raft group has failed permanently, and the process must exit.
     pub is_fatal: bool,
 }
@@ -182,6 +184,7 @@ impl Default for ShardStatus {
             last_outcome: 0,
             queued_count: 0,
             merging: 0,
+            ledger_ahead_ms: 0,
             is_fatal: false,
         }
     }

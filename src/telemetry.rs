@@ -65,7 +65,7 @@ pub mod names {
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";
     /// Number of requests and messages rejected by a rate or capacity limit, by limit. {limit}
     pub const LIMITED_TOTAL: &str = "engage_limited_total";
-    /// Number of trace spans dropped because the queue was full or the export failed.
+    /// Number of trace spans lost to a full queue, a failed export or rejection by the collector.
     pub const SPANS_LOST_TOTAL: &str = "engage_spans_lost_total";
     /// Number of outcomes of the commands that this process committed, by outcome. Only one node in a cluster counts
     /// each outcome. {outcome}
@@ -74,6 +74,9 @@ pub mod names {
     pub const WEBHOOK_OUTCOMES_TOTAL: &str = "engage_webhook_outcomes_total";
     /// Number of failed webhook requests.
     pub const WEBHOOK_FAILURES_TOTAL: &str = "engage_webhook_failures_total";
+    /// 1 for the current state of each webhook and 0 for its other states. Only the owner of shard 0 reports a 1.
+    /// {webhook, state}
+    pub const WEBHOOK_STATE: &str = "engage_webhook_state";
     /// Percentage of the outcome storage limit used by outcomes that a reader still needs, on its fullest shard. At 80 or more,
     /// the reader is close to losing outcomes. {reader}
     pub const OUTCOME_READER_HELD_PERCENT: &str = "engage_outcome_reader_held_percent";
@@ -155,6 +158,12 @@ pub mod names {
     pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";
     /// Offset of this node's wall clock from cluster time, in seconds. Positive if this node is ahead.
     pub const CLOCK_OFFSET_SECONDS: &str = "engage_clock_offset_seconds";
+    /// Time by which the ledger of each shard that this node owns is ahead of cluster time, in milliseconds. {shard}
+    pub const LEDGER_TIME_AHEAD_MS: &str = "engage_ledger_time_ahead_ms";
+    /// Number of usable keys from auth.jwks_url. No client can connect while it is 0.
+    pub const JWKS_KEYS: &str = "engage_jwks_keys";
+    /// 1 if the last fetch of auth.jwks_url failed or returned no usable key, otherwise 0.
+    pub const JWKS_STALE: &str = "engage_jwks_stale";
     /// Always 1. The labels give the version and commit of the running build. {version, commit}
     pub const BUILD_INFO: &str = "engage_build_info";
     /// 1 if GET /readyz reports that the node is ready, otherwise 0.

@@ -43,6 +43,9 @@ impl Status {
         let has_leaders = cluster.shards.iter().all(|shard| shard.leader.is_some());
         let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
         output::note(format_args!("{}", verdict(&cluster, troubles)));
+        for advice in &cluster.advice {
+            output::note(format_args!("advice: {advice}"));
+        }
         Ok(())
     }
 }

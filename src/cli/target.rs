@@ -39,9 +39,9 @@ impl Local {
         let auth = self.load()?.auth;
         let claims = claims.from_to(auth.issuer.into_iter().next(), auth.audience.into_iter().next());
         let secret = self.jwt_secret(instead)?;
-        let token = claims.sign(&secret)?;
-        node::check::token(&token, &secret)?;
-        Ok(token)
+        // The check expects the tags under their default name.
+        node::check::token(&claims.sign(&secret)?, &secret)?;
+        Ok(claims.sign_with_tags_claim(&secret, &auth.tags_claim)?)
     }
 
     /// Returns the token signing secret. `instead` is the alternative to suggest if none is found.

@@ -162,6 +162,9 @@ pub struct Cluster {
     pub cluster_id: String,
     pub nodes: Vec<ClusterNode>,
     pub shards: Vec<Shard>,
+    /// Warnings from the responding node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub advice: Vec<String>,
 }
 
 /// A node's status, as seen by the responding node.

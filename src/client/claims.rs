@@ -67,6 +67,18 @@ impl Claims {
     pub fn sign(&self, secret: &str) -> Result<String, jsonwebtoken::errors::Error> {
         encode(&Header::new(Algorithm::HS256), self, &EncodingKey::from_secret(secret.as_bytes()))
     }
+
+    /// Like [`Claims::sign`], for a server whose `auth.tags_claim` is `tags_claim`.
+    ///
+    /// # Errors
+    /// See [`Claims::sign`].
+    pub fn sign_with_tags_claim(&self, secret: &str, tags_claim: &str) -> Result<String, jsonwebtoken::errors::Error> {
+        let mut claims = serde_json::to_value(Claims { tags: BTreeMap::new(), ..self.clone() })?;
+        if !self.tags.is_empty() {
+            claims[tags_claim] = serde_json::to_value(&self.tags)?;
+        }
+        encode(&Header::new(Algorithm::HS256), &claims, &EncodingKey::from_secret(secret.as_bytes()))
+    }
 }
 
 /// A token or API key. Its `Debug` output is redacted.

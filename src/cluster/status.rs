@@ -10,6 +10,7 @@ use super::directory::heartbeat::Owned;
 use super::membership::Membership;
 use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
+use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::ports::peers::NodeId;
@@ -122,6 +123,11 @@ impl Members for ClusterStatus {
 
     fn cut_off(&self) -> Vec<String> {
         self.directory.cut_off_reasons()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let ahead_ms = self.local.status().iter().map(|status| status.ledger_ahead_ms).max();
+        ahead_ms.and_then(clock::ledger_ahead_warning).into_iter().collect()
     }
 
     async fn drain(&self, name: &str) -> Result<(), MembershipError> {

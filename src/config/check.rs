@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
 
+use super::address::{advertise_problem, is_web_address};
 use super::error::{ConfigError, Problem};
 use super::keys::variable_of;
 use super::ranges::RANGES;
@@ -21,6 +22,9 @@ const SECRET_MAX_BYTES: usize = 4_096;
 
 /// Words that mark placeholder secrets in the documentation. Such values are public.
 const EXAMPLE_WORDS: [&str; 5] = ["example", "change-me", "changeme", "make one", "openssl rand"];
+
+/// Claims that have another meaning, and therefore cannot hold the tags.
+const RESERVED_CLAIMS: [&str; 8] = ["sub", "exp", "nbf", "iat", "iss", "aud", "jti", "device"];
 
 const SHUTDOWN_GRACE_MAX: Span = Span::from_secs(600);
 
@@ -63,8 +67,18 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
             problems.push(Problem::of("http.allowed_origins", format!("contains {origin:?}, which is not an origin; hint: use the scheme and host as a browser sends them, like https://app.example.com or capacitor://localhost, without a path or wildcard; use file:// for pages whose origin is null")));
         }
     }
-    if let Some(advertise) = &config.cluster.advertise {
-        advertised(advertise, problems);
+    if let Some(advertise) = &config.cluster.advertise
+        && let Some(problem) = advertise_problem(advertise)
+    {
+        problems.push(Problem::of("cluster.advertise", format!("= {advertise:?} {problem}")));
+    }
+    let claim = config.auth.tags_claim.as_str();
+    if claim.is_empty() || claim.trim() != claim || RESERVED_CLAIMS.contains(&claim) {
+        let message = format!("= {claim:?} cannot hold tags; hint: name a custom claim, like tags or https://example.com/tags");
+        problems.push(Problem::of("auth.tags_claim", message));
+    }
+    if let Some(Err(reason)) = config.webhooks.proxy.as_ref().map(super::ProxyUrl::parse) {
+        problems.push(Problem::of("webhooks.proxy", reason));
     }
     if let Some(url) = config.traces.otlp_url.as_ref().filter(|url| !is_web_address(url)) {
         problems.push(Problem::of(
@@ -80,28 +94,8 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-fn is_web_address(url: &str) -> bool {
-    let host = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
-    host.is_some_and(|host| !host.is_empty() && !host.starts_with('/') && !host.contains(char::is_whitespace))
-}
-
 fn is_name(name: &str) -> bool {
     (1..=64).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_alphanumeric() || b".-_".contains(&b))
-}
-
-/// Other nodes connect to this address, so it must name a specific host.
-fn advertised(advertise: &str, problems: &mut Vec<Problem>) {
-    if !is_host_and_port(advertise) {
-        problems.push(Problem::of("cluster.advertise", format!("= {advertise:?} is not host:port")));
-    } else if advertise.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified()) {
-        let message = format!("= {advertise:?} is a wildcard address; hint: use the host at which other nodes reach this node");
-        problems.push(Problem::of("cluster.advertise", message));
-    }
-}
-
-fn is_host_and_port(text: &str) -> bool {
-    let Some((host, port)) = text.rsplit_once(':') else { return false };
-    !host.is_empty() && !host.contains(char::is_whitespace) && port.parse::<u16>().is_ok_and(|port| port != 0)
 }
 
 fn files(config: &Config, problems: &mut Vec<Problem>) {

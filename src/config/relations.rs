@@ -1,7 +1,7 @@
 //! Checks relations between configuration values and produces warnings. `check` and `ranges` validate single values.
 
 use super::error::Problem;
-use super::{Auth, Config, Outcomes, Responses, Secret, Span, Storage};
+use super::{Auth, Config, Outcomes, Responses, Secret, Span, Storage, address};
 use crate::ledger::model::engagement::DATA_MAX_BYTES;
 use crate::protocol::origin::Origin;
 
@@ -86,8 +86,30 @@ fn offers_bytes(config: &Config) -> u64 {
 
 /// Returns a warning if tokens issued for other applications would be accepted.
 pub(super) fn token_advice(auth: &Auth) -> Option<String> {
-    let takes_all = auth.has_provider() && auth.issuer.is_empty() && auth.audience.is_empty();
-    takes_all.then(|| "tokens are accepted from any issuer and for any audience, so tokens that the identity provider signs for other apps also work; hint: set auth.issuer and auth.audience".to_owned())
+    if !auth.has_provider() || !auth.audience.is_empty() {
+        return None;
+    }
+    let (scope, keys) = if auth.issuer.is_empty() {
+        ("from any issuer and for any audience", "auth.issuer and auth.audience")
+    } else {
+        ("for any audience", "auth.audience")
+    };
+    Some(format!("tokens are accepted {scope}, so tokens that the identity provider signs for other apps also work; hint: set {keys}"))
+}
+
+/// Returns a warning if the advertised address leads to this node only through a proxy or a port mapping.
+fn advertise_advice(config: &Config) -> Option<String> {
+    let (advertise, listen) = (config.cluster.advertise.as_deref()?, config.cluster.listen);
+    let port: u16 = advertise.rsplit_once(':')?.1.parse().ok()?;
+    if listen.ip().is_loopback() && !address::is_loopback(advertise) {
+        Some(format!(
+            "cluster.advertise = {advertise:?} is not a loopback address, but cluster.listen = {listen} accepts only local connections; hint: listen on an address that other nodes can reach"
+        ))
+    } else if port == config.http.listen.port() && port != listen.port() {
+        Some(format!("cluster.advertise = {advertise:?} has the port of http.listen; hint: use the port of cluster.listen = {listen}"))
+    } else {
+        None
+    }
 }
 
 /// Returns warnings about settings that are valid but probably unintended.
@@ -123,6 +145,7 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             ));
         }
     }
+    advice.extend(advertise_advice(config));
     advice.extend(token_advice(&config.auth));
     if config.auth.jwks_url.as_ref().is_some_and(|url| url.starts_with("http://")) {
         advice.push(

@@ -10,6 +10,7 @@ use super::network::Network;
 use super::secret::{ApiKey, Secret};
 use super::units::{Size, Span};
 use crate::ledger::model::limits::Overflow;
+use crate::protocol::token::TAGS_CLAIM;
 use crate::telemetry::LogFormat;
 
 /// `[node]`
@@ -122,6 +123,7 @@ pub struct Auth {
     #[serde(deserialize_with = "one_or_several")]
     pub audience: Vec<String>,
     pub leeway: Span,
+    pub tags_claim: String,
     pub api_keys: Vec<ApiKey>,
     pub api_keys_file: Option<PathBuf>,
     /// The 1-based line numbers of the trailing `api_keys` entries that came from `api_keys_file`.
@@ -140,6 +142,7 @@ impl Default for Auth {
             issuer: Vec::new(),
             audience: Vec::new(),
             leeway: Span::from_secs(30),
+            tags_claim: TAGS_CLAIM.to_owned(),
             api_keys: Vec::new(),
             api_keys_file: None,
             key_lines: Vec::new(),
@@ -237,6 +240,8 @@ impl Default for Privacy {
 #[serde(default, deny_unknown_fields)]
 pub struct Webhooks {
     pub allowed_networks: Vec<Network>,
+    /// A secret, because the URL may contain credentials.
+    pub proxy: Option<Secret>,
 }
 
 /// `[traces]`

@@ -300,6 +300,22 @@ fn risky_settings_produce_advice() {
 }
 
 #[test]
+fn provider_without_audience_produces_advice() {
+    let advice = |auth: &str| load(&format!("[auth]\njwks_url = \"https://idp.example/keys\"\n{auth}"), &NONE).unwrap().advice().concat();
+    assert!(advice("").ends_with("hint: set auth.issuer and auth.audience"));
+    assert!(advice("issuer = \"https://idp.example\"").ends_with("hint: set auth.audience"));
+    assert_eq!(advice("audience = \"app\""), "");
+}
+
+#[test]
+fn advertise_that_misses_the_listener_produces_advice() {
+    let advice = |advertise: &str| load("", &[("ENGAGE_CLUSTER__ADVERTISE", advertise)]).unwrap().advice().concat();
+    assert!(advice("n1.example.com:7401").contains("accepts only local connections"));
+    assert!(advice("localhost:7400").contains("has the port of http.listen"));
+    assert_eq!(advice("127.0.0.1:17401"), "");
+}
+
+#[test]
 fn secret_whitespace_is_kept_with_advice() {
     let (plain, ended) = ("0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef\n");
     let of = |secret: &str| load("", &[("ENGAGE_AUTH__JWT_SECRET", secret), ("ENGAGE_CLUSTER__SECRET", secret)]).unwrap();

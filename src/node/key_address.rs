@@ -6,8 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use reqwest::Client;
+use metrics::gauge;
 use reqwest::header::{ACCEPT, CACHE_CONTROL};
+use reqwest::redirect::{Action, Attempt, Policy};
+use reqwest::{Client, Url};
 use serde_json::{Map, Value};
 use tokio::fs::DirBuilder;
 use tracing::{info, warn};
@@ -16,6 +18,7 @@ use crate::config::shown_address;
 use crate::edge::Edge;
 use crate::edge::token_keys::ASK_EVERY;
 use crate::protocol::token::{Rules, Verifier};
+use crate::telemetry::names;
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_MAX_BYTES: usize = 1 << 20;
@@ -55,27 +58,26 @@ impl KeyAddress {
 
     /// Keeps the edge's keys up to date. Runs until cancelled.
     pub(super) async fn follow(self, edge: Arc<Edge>) {
-        let (mut known, mut has_failed) = (String::new(), false);
+        let (mut known, mut last_error) = (String::new(), None::<String>);
         let url = shown_address(&self.url);
+        record_state(&edge, false);
         loop {
-            let age = match self.ask().await {
-                Ok((document, age)) => {
-                    if document != known {
-                        self.take(&edge, &document).await;
-                        known = document;
-                    } else if has_failed {
+            let age = match self.refresh(&edge, &mut known).await {
+                Ok(age) => {
+                    if last_error.take().is_some() {
                         info!(url, "JWKS endpoint is reachable again");
                     }
-                    has_failed = false;
                     age
                 }
                 Err(error) => {
-                    if !std::mem::replace(&mut has_failed, true) {
+                    if last_error.as_ref() != Some(&error) {
                         warn!(url, error, "cannot fetch JWKS; cached keys stay in use, and without any no client can connect");
                     }
+                    last_error = Some(error);
                     ASK_EVERY
                 }
             };
+            record_state(&edge, last_error.is_some());
             edge.keys.answered();
             tokio::select! {
                 () = tokio::time::sleep(age) => {}
@@ -84,18 +86,20 @@ impl KeyAddress {
         }
     }
 
-    async fn take(&self, edge: &Edge, document: &str) {
-        let url = shown_address(&self.url);
-        match Verifier::from_jwks(document) {
-            Ok(keys) => {
-                info!(url, "loaded token keys from JWKS endpoint");
-                edge.keys.replace(keys.by(self.rules.clone()));
-                if let Err(error) = self.keep(document).await {
-                    warn!(path = %self.file().display(), %error, "cannot cache JWKS for the next start");
-                }
+    /// Fetches the keys, installs them if they differ from the `known` document, and returns their cache lifetime.
+    async fn refresh(&self, edge: &Edge, known: &mut String) -> Result<Duration, String> {
+        let (document, age) = self.ask().await?;
+        let keys = Verifier::from_jwks(&document).map_err(|error| format!("invalid JWKS response: {error}"))?;
+        if document != *known {
+            let url = shown_address(&self.url);
+            info!(url, "loaded token keys from JWKS endpoint");
+            edge.keys.replace(keys.by(self.rules.clone()));
+            if let Err(error) = self.keep(&document).await {
+                warn!(path = %self.file().display(), %error, "cannot cache JWKS for the next start");
             }
-            Err(error) => warn!(url, %error, "invalid JWKS response; the previous keys stay in use"),
+            *known = document;
         }
+        Ok(age)
     }
 
     async fn keep(&self, document: &str) -> std::io::Result<()> {
@@ -123,7 +127,8 @@ impl KeyAddress {
         };
         // This fails harmlessly if the same provider is already installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let builder = || Client::builder().timeout(ANSWER_TIMEOUT).user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
+        let user_agent = concat!("engage/", env!("CARGO_PKG_VERSION"));
+        let builder = || Client::builder().timeout(ANSWER_TIMEOUT).user_agent(user_agent).redirect(Policy::custom(redirect));
         let client = match builder().build() {
             // Building fails on a machine without CA certificates, which plain HTTP does not need. Try with them first,
             // because an HTTP URL may redirect to HTTPS.
@@ -148,6 +153,24 @@ impl KeyAddress {
     }
 }
 
+fn record_state(edge: &Edge, is_stale: bool) {
+    gauge!(names::JWKS_KEYS).set(edge.keys.now().key_count() as f64);
+    gauge!(names::JWKS_STALE).set(f64::from(u8::from(is_stale)));
+}
+
+/// Follows redirects as usual, unless they drop TLS. Anyone on the network path could then substitute the keys.
+fn redirect(attempt: Attempt<'_>) -> Action {
+    if drops_tls(attempt.previous(), attempt.url()) {
+        attempt.error("a redirect from https to http is not followed; hint: set auth.jwks_url to the final https URL")
+    } else {
+        Policy::default().redirect(attempt)
+    }
+}
+
+fn drops_tls(previous: &[Url], next: &Url) -> bool {
+    next.scheme() != "https" && previous.iter().any(|url| url.scheme() == "https")
+}
+
 /// Returns the clamped `max-age` of a `Cache-Control` header. `no-store` and `no-cache` give the minimum.
 fn age_of(cache_control: Option<&str>) -> Duration {
     let said = cache_control.unwrap_or_default().to_ascii_lowercase();
@@ -166,8 +189,7 @@ mod tests {
     #[tokio::test]
     async fn key_cache_creates_the_data_dir() {
         let folder = tempfile::tempdir().unwrap();
-        let rules = Rules { issuers: Vec::new(), audiences: Vec::new(), leeway_ms: 0 };
-        let address = KeyAddress { url: String::new(), rules, data_dir: folder.path().join("data") };
+        let address = KeyAddress { url: String::new(), rules: Rules::default(), data_dir: folder.path().join("data") };
         address.keep("keys").await.unwrap();
         assert_eq!(std::fs::read_to_string(address.file()).unwrap(), "keys");
         assert_eq!(std::fs::metadata(&address.data_dir).unwrap().permissions().mode() & 0o777, 0o700);
@@ -188,6 +210,15 @@ mod tests {
         // They stored the response as it was, without the URL.
         std::fs::write(old.file(), DOCUMENT).unwrap();
         assert_eq!(kept(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
+    }
+
+    #[test]
+    fn redirect_may_not_drop_tls() {
+        let url = |scheme: &str| Url::parse(&format!("{scheme}://idp.example/keys")).unwrap();
+        assert!(drops_tls(&[url("https")], &url("http")) && drops_tls(&[url("http"), url("https")], &url("http")));
+        for (from, to) in [("http", "http"), ("http", "https"), ("https", "https")] {
+            assert!(!drops_tls(&[url(from)], &url(to)), "{from} to {to}");
+        }
     }
 
     #[test]

@@ -60,7 +60,8 @@ pub(super) fn key_address(config: &Config) -> Option<KeyAddress> {
 }
 
 fn rules(auth: &Auth) -> Rules {
-    Rules { issuers: auth.issuer.clone(), audiences: auth.audience.clone(), leeway_ms: auth.leeway.ms() }
+    let tags_claim = Some(auth.tags_claim.clone());
+    Rules { issuers: auth.issuer.clone(), audiences: auth.audience.clone(), leeway_ms: auth.leeway.ms(), tags_claim }
 }
 
 /// Builds a verifier from the configuration and the current contents of its key files.
@@ -218,7 +219,8 @@ pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
 pub(super) fn post(config: &Config) -> Arc<dyn Post> {
     let is_local = config.http.listen.ip().is_loopback();
     let addresses = Addresses { allowed: config.webhooks.allowed_networks.clone(), is_local, lookup: Arc::new(SystemLookup) };
-    Arc::new(HttpPost::new(addresses))
+    let proxy = config.webhooks.proxy.as_ref().map(|url| crate::config::ProxyUrl::parse(url).expect("the configuration was validated"));
+    Arc::new(HttpPost::with_proxy(addresses, proxy))
 }
 
 pub(super) fn hooks(secrets: &[Secret], clustered: &Clustered, post: Arc<dyn Post>) -> Arc<Hooks> {

@@ -120,6 +120,11 @@ pub trait Members: Send + Sync {
     /// Like [`Members::not_ready`], but tolerates unknown owners as long as most shards have a known owner.
     fn cut_off(&self) -> Vec<String>;
 
+    /// Returns human-readable warnings about this node's replicas that do not affect its readiness.
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Starts moving leaderships and connections off a node. Its replicas stay until it is removed or restarted.
     ///
     /// Returns once the change is committed. The drain then continues independently of the caller. Idempotent.

@@ -3,16 +3,18 @@
 //! Each key allows exactly one algorithm, so a token cannot choose another algorithm or `none`. The current time is
 //! passed in.
 
-use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, KeyAlgorithm};
+mod claims;
+
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, KeyAlgorithm, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, EncodingKey, Header, Validation};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::borrow::Cow;
 use std::collections::HashMap;
-use std::ops::{Range, RangeInclusive};
+use std::ops::RangeInclusive;
 
-use crate::ledger::campaign::tags::{Tags, TagsError};
-use crate::ledger::model::ids::{DeviceId, UserId};
+use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::ids::{DeviceId, IdError, UserId};
 
 /// The claims of a verified token.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,19 +33,42 @@ pub struct Claims {
 /// Why a token is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    /// The token is malformed, or its signature, algorithm or key is wrong.
-    #[error("the token is not valid")]
+    /// The text is not a JWT, or its header is unreadable, as with `alg: none`.
+    #[error("the token is not valid: it is not a signed JWT; hint: send its three dot-separated parts without quotes or a prefix")]
+    Malformed,
+    /// The header lists extensions that must be understood. None is supported.
+    #[error("the token is not valid: its crit header is not supported")]
+    Critical,
+    /// The token has no `kid`, or the key set has no usable key with that ID.
+    #[error("the token is not valid: its kid header names no known signing key; hint: check auth.jwks_url or auth.jwks_file")]
+    UnknownKey,
+    /// The token's algorithm is not that of its key.
+    #[error(
+        "the token is not valid: its alg {0:?} does not match the key; hint: use HS256 with a secret, and RS256, ES256 or EdDSA with a public key"
+    )]
+    Algorithm(Algorithm),
+    /// The signature is wrong.
+    #[error("the token is not valid: its signature is wrong; hint: sign it with the secret or key that is configured in [auth]")]
     Invalid,
     /// The identity provider's keys have not been fetched yet.
     #[error("the identity provider's keys have not been fetched yet; hint: try again in a few seconds")]
     NoKeyYet,
-    /// `exp` or `sub` is missing, or a claim is malformed.
-    #[error("the token's claims are not valid; hint: sub (a user ID) and exp are required")]
+    /// The payload as a whole is malformed.
+    #[error("the token's claims are not valid; hint: the payload must be a JSON object with one sub and one exp")]
     Claims,
+    /// A required claim is absent or `null`.
+    #[error("the token has no {claim} claim; hint: {hint}")]
+    Missing { claim: &'static str, hint: &'static str },
+    /// A claim has the wrong JSON type.
+    #[error("the token's {claim} is {found}; hint: it must be {expected}")]
+    WrongType { claim: &'static str, found: &'static str, expected: &'static str },
+    /// `sub` or `device` is a string, but not a valid ID.
+    #[error("the token's {claim} is not valid; hint: {error}")]
+    Id { claim: &'static str, error: IdError },
     /// A time is in ms. Read as seconds, it would be thousands of years ahead.
     #[error("the token's {claim} is in ms; hint: exp, nbf and iat must be in seconds since the epoch")]
     InMs { claim: &'static str },
-    /// The `tags` claim is malformed.
+    /// The claim that holds the tags is malformed.
     #[error("the token's tags {0}; hint: {{\"plan\":\"pro\",\"lang\":\"de\"}}")]
     Tags(&'static str),
     /// `iss` does not match `auth.issuer`.
@@ -53,7 +78,7 @@ pub enum TokenError {
     #[error("the token has the wrong audience; hint: its aud must include a value from auth.audience")]
     Audience,
     /// `nbf` is in the future.
-    #[error("the token is not valid yet")]
+    #[error("the token is not valid yet: its nbf is in the future; hint: check the issuer's clock, or raise auth.leeway")]
     NotYet,
     /// `exp` has passed.
     #[error("the token has expired; hint: get a new one")]
@@ -75,14 +100,16 @@ pub enum KeyError {
     #[error("RSA keys longer than 8192 bits cannot verify tokens; hint: use 2048 to 8192 bits")]
     LongRsa,
     /// The document is not a JWKS, or has no usable key.
-    #[error("the JWKS document has no usable key; hint: use RSA (2048 to 8192 bits), EC P-256 or Ed25519 keys, each with its own kid")]
+    #[error(
+        "the JWKS document has no usable key; hint: use RSA (2048 to 8192 bits), EC P-256 or Ed25519 signing keys, each with its own kid"
+    )]
     NoKey,
 }
 
 /// Minimum length of an HS256 secret: the output size of the hash.
 pub const SECRET_MIN_BYTES: usize = 32;
-/// Timestamps in this range are assumed to be ms by mistake (the years 2001 to 5138). Larger values mean "never".
-const MS_TAKEN_FOR_S: Range<f64> = 1e12..1e14;
+/// The default name of the claim that holds the tags.
+pub const TAGS_CLAIM: &str = "tags";
 /// Maximum number of keys read from a JWKS document.
 const JWKS_KEYS_MAX: usize = 64;
 const RSA_BITS: RangeInclusive<usize> = 2_048..=8_192;
@@ -105,6 +132,8 @@ pub struct Rules {
     pub audiences: Vec<String>,
     /// Allowed clock skew of the issuer.
     pub leeway_ms: u64,
+    /// The literal name of the claim that holds the tags. `None` selects [`TAGS_CLAIM`].
+    pub tags_claim: Option<String>,
 }
 
 enum Keys {
@@ -132,11 +161,7 @@ impl Key {
 
 impl std::fmt::Debug for Verifier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let count = match &self.keys {
-            Keys::All(keys) => keys.len(),
-            Keys::Named(keys) => keys.len(),
-        };
-        write!(f, "Verifier(<{count} keys>)")
+        write!(f, "Verifier(<{} keys>)", self.key_count())
     }
 }
 
@@ -181,6 +206,15 @@ impl Verifier {
         Verifier { rules, ..self }
     }
 
+    /// Returns the number of usable keys.
+    #[must_use]
+    pub fn key_count(&self) -> usize {
+        match &self.keys {
+            Keys::All(keys) => keys.len(),
+            Keys::Named(keys) => keys.len(),
+        }
+    }
+
     /// Whether the token's `kid` is known. Also `true` without a `kid`, because a refresh would not help.
     #[must_use]
     pub fn knows_key_of(&self, token: &str) -> bool {
@@ -204,13 +238,12 @@ impl Verifier {
         if keys.is_empty() { Err(KeyError::Unusable) } else { Ok(Verifier::all(keys)) }
     }
 
-    /// Uses the supported keys of a JWKS document, by `kid`. Symmetric keys are skipped, because the set is public.
+    /// Uses the signing keys of a JWKS document, by `kid`. Symmetric keys are skipped, because the set is public.
     ///
     /// # Errors
     /// [`KeyError::NoKey`].
     pub fn from_jwks(document: &str) -> Result<Verifier, KeyError> {
-        let set: JwkSet = serde_json::from_str(document).map_err(|_| KeyError::NoKey)?;
-        let keys: HashMap<String, Key> = set.keys.iter().take(JWKS_KEYS_MAX).filter_map(key_of_set).collect();
+        let keys: HashMap<String, Key> = signing_keys(document).filter_map(|jwk| key_of_set(&jwk)).take(JWKS_KEYS_MAX).collect();
         if keys.is_empty() {
             return Err(KeyError::NoKey);
         }
@@ -222,70 +255,54 @@ impl Verifier {
     /// # Errors
     /// [`TokenError`].
     pub fn verify(&self, token: &str, now_wall_ms: u64) -> Result<Claims, TokenError> {
-        let header = jsonwebtoken::decode_header(token).map_err(|_| TokenError::Invalid)?;
-        // Critical extensions must be understood, and none is supported.
+        let header = jsonwebtoken::decode_header(token).map_err(|_| TokenError::Malformed)?;
         if header.crit.is_some() {
-            return Err(TokenError::Invalid);
+            return Err(TokenError::Critical);
         }
         let keys = match &self.keys {
             Keys::All(keys) => keys.as_slice(),
             Keys::Named(keys) if keys.is_empty() => return Err(TokenError::NoKeyYet),
-            Keys::Named(keys) => header.kid.as_ref().and_then(|kid| keys.get(kid)).map_or(&[][..], std::slice::from_ref),
+            Keys::Named(keys) => std::slice::from_ref(header.kid.as_ref().and_then(|kid| keys.get(kid)).ok_or(TokenError::UnknownKey)?),
         };
-        let decoded = keys.iter().find_map(|key| jsonwebtoken::decode::<Value>(token, &key.key, &key.validation).ok());
-        let decoded = decoded.ok_or(TokenError::Invalid)?;
-        if let Some(claim) = ["exp", "nbf", "iat"].into_iter().find(|claim| is_in_ms(&decoded.claims[claim])) {
-            return Err(TokenError::InMs { claim });
+        let mut rejection = TokenError::Algorithm(header.alg);
+        for key in keys.iter().filter(|key| key.validation.algorithms.contains(&header.alg)) {
+            match jsonwebtoken::decode::<Value>(token, &key.key, &key.validation) {
+                Ok(decoded) => return claims::read(&decoded.claims, &self.rules, now_wall_ms),
+                // The library parses the payload only after it has verified the signature.
+                Err(error) if matches!(error.kind(), ErrorKind::Json(_)) => return Err(self.payload_error(token, now_wall_ms)),
+                Err(_) => rejection = TokenError::Invalid,
+            }
         }
-        self.rules.check(&decoded.claims)?;
-        let raw: RawClaims = serde_json::from_value(decoded.claims).map_err(|_| TokenError::Claims)?;
-        let (mut expires_at_ms, leeway_ms) = (wall_ms(raw.exp)?, self.rules.leeway_ms);
-        if expires_at_ms <= now_wall_ms {
-            // Keep the connection open for as long as the token would still be accepted.
-            expires_at_ms = expires_at_ms.saturating_add(leeway_ms);
-        }
-        if expires_at_ms <= now_wall_ms {
-            return Err(TokenError::Expired);
-        }
-        if raw.nbf.map(wall_ms).transpose()?.is_some_and(|not_before_ms| not_before_ms > now_wall_ms.saturating_add(leeway_ms)) {
-            return Err(TokenError::NotYet);
-        }
-        let user = UserId::parse(&raw.sub).map_err(|_| TokenError::Claims)?;
-        let device = raw.device.as_deref().map(DeviceId::parse).transpose().map_err(|_| TokenError::Claims)?;
-        // `iat` does not affect validity, so a malformed value counts as absent. The cast saturates and truncates. A
-        // future `iat` also counts as absent, because it would outlive every sign-out.
-        let now = now_wall_ms.saturating_add(leeway_ms) / 1_000;
-        let issued_at = raw.iat.as_ref().and_then(Value::as_f64).map_or(0, |issued_at| issued_at as u64);
-        let issued_at = if issued_at > now { 0 } else { issued_at };
-        let tags = raw.tags.as_ref().map_or(Ok(Tags::default()), tags_of)?;
-        Ok(Claims { user, device, expires_at_ms, issued_at, tags })
+        Err(rejection)
+    }
+
+    /// Finds the cause when the library rejects a payload, as it does if `sub` is a list or occurs twice.
+    fn payload_error(&self, token: &str, now_wall_ms: u64) -> TokenError {
+        let payload = jsonwebtoken::dangerous::insecure_decode_claims::<Value>(token).unwrap_or_default();
+        claims::read(&payload, &self.rules, now_wall_ms).err().unwrap_or(TokenError::Claims)
     }
 }
 
-impl Rules {
-    /// Checks the issuer and audience.
-    fn check(&self, claims: &Value) -> Result<(), TokenError> {
-        // Issuers are often written with and without a trailing slash.
-        let is_issuer = |issuer: &str| self.issuers.iter().any(|known| known.trim_end_matches('/') == issuer.trim_end_matches('/'));
-        if !self.issuers.is_empty() && !claims["iss"].as_str().is_some_and(is_issuer) {
-            return Err(TokenError::Issuer);
-        }
-        let is_ours = |audience: &Value| audience.as_str().is_some_and(|audience| self.audiences.iter().any(|known| known == audience));
-        let said = &claims["aud"];
-        if !self.audiences.is_empty() && !is_ours(said) && !said.as_array().is_some_and(|several| several.iter().any(is_ours)) {
-            return Err(TokenError::Audience);
-        }
-        Ok(())
+/// Returns the keys of a JWKS document that are meant for verifying signatures. A malformed key is skipped and does not
+/// invalidate the others (RFC 7517, section 5).
+fn signing_keys(document: &str) -> impl Iterator<Item = Jwk> {
+    #[derive(Deserialize)]
+    struct KeySet {
+        keys: Vec<Value>,
     }
+    let keys = serde_json::from_str(document).map_or_else(|_| Vec::new(), |set: KeySet| set.keys);
+    keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok()).filter(|jwk| {
+        let may_verify = jwk.common.key_operations.as_ref().is_none_or(|operations| operations.contains(&KeyOperations::Verify));
+        may_verify && jwk.common.public_key_use != Some(PublicKeyUse::Encryption)
+    })
 }
 
 /// Returns the `kid`s of the RSA keys that [`Verifier::from_jwks`] skips because they are too long.
 #[must_use]
 pub fn long_keys_of(document: &str) -> Vec<String> {
-    let keys = serde_json::from_str(document).map_or_else(|_| Vec::new(), |set: JwkSet| set.keys);
     let is_long = |key: &DecodingKey| modulus_bits(key).is_some_and(|bits| bits > *RSA_BITS.end());
     let is_rsa = |jwk: &Jwk| matches!(jwk.algorithm, AlgorithmParameters::RSA(_));
-    keys.into_iter()
+    signing_keys(document)
         .filter(|jwk| is_rsa(jwk) && DecodingKey::from_jwk(jwk).as_ref().is_ok_and(is_long))
         .map(|jwk| jwk.common.key_id.unwrap_or_default())
         .collect()
@@ -346,63 +363,12 @@ pub fn mint_hs256(secret: &[u8], user: &UserId, device: Option<&DeviceId>, expir
     Ok(jsonwebtoken::encode(&Header::new(Algorithm::HS256), &claims, &key).expect("plain claims can be signed with a secret"))
 }
 
-/// `exp` and `nbf` are seconds, which may have a fraction (RFC 7519).
-#[derive(Deserialize)]
-struct RawClaims {
-    sub: String,
-    exp: f64,
-    nbf: Option<f64>,
-    iat: Option<Value>,
-    device: Option<String>,
-    tags: Option<Value>,
-}
-
 #[derive(Serialize)]
 struct MintedClaims<'a> {
     sub: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     device: Option<&'a str>,
     exp: u64,
-}
-
-/// Parses the `tags` claim. A key has one or more values. Numbers and booleans are converted to strings.
-fn tags_of(tags: &Value) -> Result<Tags, TokenError> {
-    let Value::Object(tags) = tags else { return Err(TokenError::Tags("are not an object")) };
-    let mut words: Vec<(&str, Cow<'_, str>)> = Vec::new();
-    for (key, value) in tags {
-        let values = if let Value::Array(values) = value { values.as_slice() } else { std::slice::from_ref(value) };
-        for value in values {
-            words.push((key, word_of(value).ok_or(TokenError::Tags("have a value that is not a string"))?));
-        }
-    }
-    // Sort, so that the order in the token does not matter.
-    words.sort_unstable();
-    Tags::new(words.iter().map(|(key, value)| (*key, value.as_ref()))).map_err(|error| {
-        TokenError::Tags(match error {
-            TagsError::Length => "exceed 1 KiB in total",
-            TagsError::Control => "contain a control character",
-        })
-    })
-}
-
-fn word_of(value: &Value) -> Option<Cow<'_, str>> {
-    match value {
-        Value::String(text) => Some(Cow::Borrowed(text)),
-        Value::Number(_) | Value::Bool(_) => Some(Cow::Owned(value.to_string())),
-        Value::Null | Value::Array(_) | Value::Object(_) => None,
-    }
-}
-
-fn is_in_ms(time: &Value) -> bool {
-    time.as_f64().is_some_and(|time| MS_TAKEN_FOR_S.contains(&time))
-}
-
-fn wall_ms(seconds: f64) -> Result<u64, TokenError> {
-    if !seconds.is_finite() || seconds < 0.0 {
-        return Err(TokenError::Claims);
-    }
-    // The cast saturates, so a time too far ahead becomes `u64::MAX`.
-    Ok((seconds * 1000.0) as u64)
 }
 
 fn key_of_set(jwk: &Jwk) -> Option<(String, Key)> {

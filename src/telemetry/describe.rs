@@ -82,9 +82,16 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::LINK_ROUND_TRIP_SECONDS, "Round-trip time of a ping to the peer node, in seconds."),
     (names::LINK_REFUSED_TOTAL, "Number of peer links that this node rejected, by reason."),
     (names::CLOCK_OFFSET_SECONDS, "Offset of this node's wall clock from cluster time, in seconds. Positive if this node is ahead."),
+    (names::LEDGER_TIME_AHEAD_MS, "Time by which the ledger of each shard that this node owns is ahead of cluster time, in milliseconds."),
+    (names::JWKS_KEYS, "Number of usable keys from auth.jwks_url. No client can connect while it is 0."),
+    (names::JWKS_STALE, "1 if the last fetch of auth.jwks_url failed or returned no usable key, otherwise 0."),
     (names::WEBHOOK_OUTCOMES_TOTAL, "Number of outcomes accepted by webhook receivers."),
     (names::WEBHOOK_FAILURES_TOTAL, "Number of failed webhook requests."),
-    (names::SPANS_LOST_TOTAL, "Number of trace spans dropped because the queue was full or the export failed."),
+    (
+        names::WEBHOOK_STATE,
+        "1 for the current state of each webhook, otherwise 0: active, failing, throttled (Retry-After of an hour or more) or ended (410). The owner of shard 0 reports it.",
+    ),
+    (names::SPANS_LOST_TOTAL, "Number of trace spans lost to a full queue, a failed export or rejection by the collector."),
     (
         names::OUTCOME_READER_HELD_PERCENT,
         "Percentage of the outcome storage limit used by outcomes that a reader still needs, on its fullest shard. At 80 or more, the reader is close to losing outcomes.",

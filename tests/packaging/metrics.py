@@ -25,6 +25,8 @@ OURS = re.compile(r"\b(?:engage|process)_[a-z_]+\b(?!\s*\()")
 ADDED = {"job", "instance", "le"}
 # Nodes look at their readers every 10 s, and this check doesn't wait for it. And these here have no certificates.
 UNSEEN = {"engage_outcome_reader_held_percent": {"reader"}, "engage_certificate_expiry_timestamp_seconds": {"kind"}}
+# Only nodes with auth.jwks_url export these.
+UNSEEN |= {"engage_jwks_keys": set(), "engage_jwks_stale": set()}
 
 
 def queries() -> dict[str, str]:
@@ -80,6 +82,8 @@ def work(pair: list[nodes.Node], folder: pathlib.Path) -> None:
     )
     device.start()
     try:
+        # A webhook has a state gauge. Its filter matches nothing, so it sends no request.
+        pair[0].call("/v1/webhooks/idle", "PUT", {"url": f"http://127.0.0.1:{pair[0].port}/healthz", "campaigns": ["unused"]})
         nodes.wait_for("the device is not connected", lambda: "caught_up" in device.said())
         pair[0].call("/v1/users/ann/engagements", "POST", {"id": "hello", "payload": {}})
         nodes.wait_for("it was not completed", lambda: pair[0].call("/v1/users/ann/engagements/hello")["state"] == "completed")

@@ -107,6 +107,7 @@ impl Read for Replicas {
             last_outcome: 0,
             queued_count: 0,
             merging: 0,
+            ledger_ahead_ms: 0,
             is_fatal: false,
         }]
     }

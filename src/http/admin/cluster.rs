@@ -88,7 +88,7 @@ pub struct ClusterAnswer {
     pub cluster_id: String,
     pub nodes: Vec<NodeAnswer>,
     pub shards: Vec<ShardAnswer>,
-    /// Human-readable warnings about the configuration of the responding node.
+    /// Human-readable warnings about the configuration and the ledger time of the responding node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub advice: Vec<String>,
@@ -146,7 +146,8 @@ pub struct ChangeAnswer {
     responses((status = 200, description = "The cluster as seen by the responding node.", body = ClusterAnswer)),
 )]
 pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
-    HttpResponse::Ok().json(ClusterAnswer { advice: cluster.advice.clone(), ..answer(cluster.members.view()) })
+    let advice = cluster.advice.iter().cloned().chain(cluster.members.warnings()).collect();
+    HttpResponse::Ok().json(ClusterAnswer { advice, ..answer(cluster.members.view()) })
 }
 
 /// Drain a node

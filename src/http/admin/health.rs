@@ -126,11 +126,12 @@ const OF_EACH: [(&str, Value); 5] = [
 ];
 
 /// Gauges for the shards that this node owns, so that a sum over all nodes counts each user once.
-const OF_OWNED: [(&str, Value); 4] = [
+const OF_OWNED: [(&str, Value); 5] = [
     (names::USERS, |status| status.counts.users),
     (names::BUFFERED_DELIVERIES, |status| status.counts.buffered_deliveries),
     (names::BUFFERED_BYTES, |status| status.counts.buffered_bytes),
     (names::LEDGER_BYTES, |status| status.counts.ledger_bytes),
+    (names::LEDGER_TIME_AHEAD_MS, |status| status.ledger_ahead_ms),
 ];
 
 /// Returns whether this node leads the shard and holds its lease. A leader that has lost its quorum still considers

@@ -47,7 +47,7 @@ impl ClientEdge {
         let value = if values.next().is_none() { value.to_str().unwrap_or_default() } else { "" };
         let claims = match value.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) {
             Some((_, token)) => self.verify(token.trim()).await,
-            None => Err(TokenError::Invalid),
+            None => Err(TokenError::Malformed),
         };
         claims.map(Some).map_err(|error| refuse(admission::refusal(error)))
     }

@@ -107,7 +107,7 @@ fn tags_accept_scalars_and_arrays() {
     for tags in [
         json!("pro"),
         json!(["pro"]),
-        json!({"plan": null}),
+        json!({"plan": [["pro"]]}),
         json!({"plan": {"a": 1}}),
         json!({"plan": "x".repeat(1_021)}),
         json!({"a": "\u{1}"}),
@@ -136,15 +136,61 @@ fn timestamp_in_ms_is_rejected_by_claim_name() {
 }
 
 #[test]
+fn rejected_claim_is_named_with_its_cause() {
+    let rules = Rules { issuers: vec!["idp".into()], audiences: vec!["app".into()], ..Rules::default() };
+    let verifier = Verifier::from_secret(SECRET).unwrap().by(rules);
+    for (claim, value, cause) in [
+        ("sub", Value::Null, "has no sub claim"),
+        ("sub", json!(1), "sub is a number; hint: it must be a string"),
+        ("sub", json!(true), "sub is a boolean"),
+        ("sub", json!(["u1"]), "sub is a list"),
+        ("sub", json!({"id": 1}), "sub is an object"),
+        ("sub", json!(""), "sub is not valid; hint: an ID must be 1 to"),
+        ("sub", json!("a\nb"), "control characters"),
+        ("device", json!(7), "device is a number"),
+        ("device", json!(""), "device is not valid"),
+        ("exp", Value::Null, "has no exp claim"),
+        ("exp", json!("1900000000"), "exp is a string; hint: it must be a number"),
+        ("exp", json!({"seconds": 1}), "exp is an object"),
+        ("exp", json!(-1), "exp is negative"),
+        ("nbf", json!("2026-01-01"), "nbf is a string"),
+        ("iss", Value::Null, "has no iss claim"),
+        ("iss", json!(["idp"]), "iss is a list"),
+        ("iss", json!("other"), "wrong issuer"),
+        ("aud", Value::Null, "has no aud claim"),
+        ("aud", json!(7), "aud is a number"),
+        ("aud", json!(["other"]), "wrong audience"),
+    ] {
+        let mut claims = json!({"sub": "u1", "exp": NOW_S + 60, "iss": "idp", "aud": "app"});
+        claims[claim] = value;
+        let error = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), &claims), NOW_MS).unwrap_err();
+        assert!(error.to_string().contains(cause), "{claims}: {error}");
+    }
+    assert_eq!(verify(&json!("u1")), Err(TokenError::Claims));
+}
+
+#[test]
+fn null_tags_are_ignored() {
+    let tags = |tags: Value| verify(&json!({"sub": "u1", "exp": NOW_S + 60, "tags": tags})).unwrap().tags;
+    assert_eq!(tags(json!({"plan": null, "role": [null, "admin"], "team": [null]})), tags(json!({"role": "admin"})));
+    assert_eq!([tags(Value::Null), tags(json!({"plan": null}))], [Tags::default(), Tags::default()]);
+}
+
+#[test]
+fn tags_are_read_from_the_configured_claim_only() {
+    const CLAIM: &str = "https://app.example/tags";
+    let verifier = Verifier::from_secret(SECRET).unwrap().by(Rules { tags_claim: Some(CLAIM.into()), ..Rules::default() });
+    let claims = json!({"sub": "u1", "exp": NOW_S + 60, "tags": ["unrelated"], CLAIM: {"plan": "pro"}});
+    let verified = verifier.verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), &claims), NOW_MS).unwrap();
+    assert_eq!(verified.tags.values("plan").collect::<Vec<_>>(), ["pro"]);
+}
+
+#[test]
 fn token_requires_sub_and_exp() {
     assert!(verify(&good()).is_ok());
-    assert_eq!(verify(&json!({"sub": "u1"})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"exp": NOW_S + 60})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"sub": "", "exp": NOW_S + 60})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"sub": "a\nb", "exp": NOW_S + 60})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"sub": "u1", "exp": "never"})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"sub": "u1", "exp": -1})), Err(TokenError::Claims));
-    assert_eq!(verify(&json!({"sub": "u1", "exp": NOW_S + 60, "device": ""})), Err(TokenError::Claims));
+    assert!(matches!(verify(&json!({"sub": "u1"})), Err(TokenError::Missing { claim: "exp", .. })));
+    assert!(matches!(verify(&json!({"exp": NOW_S + 60})), Err(TokenError::Missing { claim: "sub", .. })));
+    assert!(verify(&json!({"sub": "u1", "exp": NOW_S + 60, "nbf": null, "device": null})).is_ok());
     assert_eq!(verify(&json!({"sub": "u1", "exp": 1e300})).unwrap().expires_at_ms, u64::MAX);
     assert_eq!(verify(&json!({"sub": "u1", "exp": NOW_S + 60, "nbf": NOW_S + 1})), Err(TokenError::NotYet));
     assert!(verify(&json!({"sub": "u1", "exp": NOW_S as f64 + 0.5, "nbf": NOW_S, "aud": "any"})).is_ok());
@@ -160,32 +206,35 @@ fn forged_token_is_rejected() {
     let (header, _) = head.split_once('.').unwrap();
     let swapped = format!("{header}.{}.{signature}", BASE64.encode(json!({"sub": "u2", "exp": NOW_S + 60}).to_string()));
     assert_eq!(verifier.verify(&swapped, NOW_MS), Err(TokenError::Invalid));
-    for text in ["", ".", "..", "a.b.c", "a.b.c.d", head, &format!("{head}."), &token[1..]] {
-        assert_eq!(verifier.verify(text, NOW_MS), Err(TokenError::Invalid), "{text}");
+    for text in ["", ".", "..", "a.b.c", "a.b.c.d", head, &token[1..], &format!("Bearer {token}")] {
+        assert_eq!(verifier.verify(text, NOW_MS), Err(TokenError::Malformed), "{text}");
     }
+    assert_eq!(verifier.verify(&format!("{head}."), NOW_MS), Err(TokenError::Invalid));
+    // The claims of a forged token are not examined.
+    assert_eq!(verifier.verify(&signed(Algorithm::HS256, &other, &json!({"sub": ["u1"]})), NOW_MS), Err(TokenError::Invalid));
 }
 
 #[test]
 fn token_cannot_choose_algorithm() {
     let secret = Verifier::from_secret(SECRET).unwrap();
     for algorithm in ["none", "None", "NONE", "HS257"] {
-        assert_eq!(secret.verify(&by_hand(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Invalid));
+        assert_eq!(secret.verify(&by_hand(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Malformed));
     }
     let key = EncodingKey::from_secret(SECRET);
-    assert_eq!(secret.verify(&signed(Algorithm::HS512, &key, &good()), NOW_MS), Err(TokenError::Invalid));
+    assert_eq!(secret.verify(&signed(Algorithm::HS512, &key, &good()), NOW_MS), Err(TokenError::Algorithm(Algorithm::HS512)));
     // Algorithm confusion: the public key used as an HMAC secret.
     for public in [RSA_PUBLIC, EC_PUBLIC, ED_PUBLIC] {
         let confused = signed(Algorithm::HS256, &EncodingKey::from_secret(public.as_bytes()), &good());
-        assert_eq!(Verifier::from_public_pem(public).unwrap().verify(&confused, NOW_MS), Err(TokenError::Invalid));
+        assert_eq!(Verifier::from_public_pem(public).unwrap().verify(&confused, NOW_MS), Err(TokenError::Algorithm(Algorithm::HS256)));
     }
     let rsa = EncodingKey::from_rsa_pem(RSA_PRIVATE.as_bytes()).unwrap();
     assert_eq!(
         Verifier::from_public_pem(RSA_PUBLIC).unwrap().verify(&signed(Algorithm::PS256, &rsa, &good()), NOW_MS),
-        Err(TokenError::Invalid)
+        Err(TokenError::Algorithm(Algorithm::PS256))
     );
     let mut header = Header::new(Algorithm::HS256);
     header.crit = Some(vec!["exp".into()]);
-    assert_eq!(secret.verify(&jsonwebtoken::encode(&header, &good(), &key).unwrap(), NOW_MS), Err(TokenError::Invalid));
+    assert_eq!(secret.verify(&jsonwebtoken::encode(&header, &good(), &key).unwrap(), NOW_MS), Err(TokenError::Critical));
 }
 
 #[test]
@@ -199,7 +248,7 @@ fn public_keys_verify_only_their_own_tokens() {
         let verifier = Verifier::from_public_pem(public).unwrap();
         assert_eq!(verifier.verify(&signed(*algorithm, private, &good()), NOW_MS).unwrap().user, user());
         let (algorithm, other, _) = &pairs[(at + 1) % pairs.len()];
-        assert_eq!(verifier.verify(&signed(*algorithm, other, &good()), NOW_MS), Err(TokenError::Invalid));
+        assert_eq!(verifier.verify(&signed(*algorithm, other, &good()), NOW_MS), Err(TokenError::Algorithm(*algorithm)));
     }
 }
 
@@ -233,19 +282,33 @@ fn jwks_key_is_selected_by_kid() {
     assert!(verifier.verify(&token(Algorithm::ES256, &ec, Some("e")), NOW_MS).is_ok());
     assert!(verifier.verify(&token(Algorithm::EdDSA, &ed, Some("d")), NOW_MS).is_ok());
     let secret = EncodingKey::from_secret(SECRET);
-    let refused = [
-        token(Algorithm::RS256, &rsa, None),
-        token(Algorithm::RS256, &rsa, Some("e")),
-        token(Algorithm::RS256, &rsa, Some("x")),
-        token(Algorithm::HS256, &secret, Some("s")),
-        token(Algorithm::EdDSA, &ed, Some("short")),
+    let rejected = [
+        (token(Algorithm::RS256, &rsa, None), TokenError::UnknownKey),
+        (token(Algorithm::RS256, &rsa, Some("e")), TokenError::Algorithm(Algorithm::RS256)),
+        (token(Algorithm::RS256, &rsa, Some("x")), TokenError::UnknownKey),
+        (token(Algorithm::HS256, &secret, Some("s")), TokenError::UnknownKey),
+        (token(Algorithm::EdDSA, &ed, Some("short")), TokenError::UnknownKey),
     ];
-    for token in refused {
-        assert_eq!(verifier.verify(&token, NOW_MS), Err(TokenError::Invalid));
+    for (token, error) in rejected {
+        assert_eq!(verifier.verify(&token, NOW_MS), Err(error));
     }
     for document in ["", "{}", r#"{"keys":[]}"#, &json!({"keys": [symmetric, short]}).to_string()] {
         assert_eq!(Verifier::from_jwks(document).err(), Some(KeyError::NoKey), "{document}");
     }
+}
+
+#[test]
+fn jwks_skips_encryption_keys_and_malformed_keys() {
+    let key = |kid: &str, member: &str, value: Value| {
+        let mut key = json!({"kty": "RSA", "kid": kid, "e": "AQAB", "n": BASE64.encode([0xff_u8; 256])});
+        key[member] = value;
+        key
+    };
+    let skipped = [key("a", "use", json!("enc")), key("b", "key_ops", json!(["encrypt"])), key("c", "x5c", json!(7)), Value::Null];
+    assert_eq!(Verifier::from_jwks(&json!({"keys": skipped}).to_string()).err(), Some(KeyError::NoKey));
+    let used = [key("d", "use", json!("sig")), key("e", "key_ops", json!(["verify"]))];
+    let keys: Vec<&Value> = skipped.iter().chain(&used).collect();
+    assert_eq!(Verifier::from_jwks(&json!({"keys": keys}).to_string()).unwrap().key_count(), 2);
 }
 
 #[test]

@@ -4,18 +4,19 @@
 //! term, it proposes nothing else until that term's `Takeover` is applied. It proposes `Advance` when a ledger timer is
 //! due. It is the only source of ownership notifications for the actors.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use openraft::impls::ProgressResponder;
 use rand::RngExt as _;
 use tokio::sync::{mpsc, oneshot, watch};
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
 use super::in_flight::{InFlight, Note, Waiter};
 use super::queue::{Queue, Queued};
 use crate::clock::{self, Stamper};
 use crate::ledger::model::effect::Effect;
+use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::limits::{HashKey, Settings};
 use crate::ledger::model::time::LedgerTime;
@@ -30,6 +31,7 @@ use crate::shard::replication::deferred_follower::{Deferral, HELD_ENTRIES_MAX};
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
+use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Batch, CommittedLeader, Data, Raft, Replies, TypeConfig, WriteResult};
 
 /// A newly elected leader may reject writes for a few ms.
@@ -47,6 +49,9 @@ const FIRST_COMMAND_INDEX: u64 = 2;
 const UPGRADE_DELAY: Duration = Duration::from_secs(600);
 /// Maximum sleep while waiting for a timer, because the wall clock may jump.
 const DUE_SLEEP_MAX: Duration = Duration::from_secs(10);
+
+/// Shared by all shards, because a wrong clock affects them together.
+static AHEAD_WARNINGS: LazyLock<LogThrottle> = LazyLock::new(LogThrottle::default);
 
 /// The dependencies of a [`Proposer`].
 pub struct ProposerParts {
@@ -85,6 +90,8 @@ pub struct Proposer {
     stage: Stage,
     stamper: Stamper,
     jumps: ClockJumps,
+    /// Ledger time is ahead of cluster time, and that has been reported.
+    is_ahead: bool,
     in_flight: InFlight,
     /// Total number of proposed entries.
     entry_count: u64,
@@ -157,6 +164,7 @@ impl Proposer {
             stage: Stage::Following,
             stamper,
             jumps: ClockJumps::default(),
+            is_ahead: false,
             in_flight,
             entry_count: 0,
             is_advance_in_flight: false,
@@ -349,7 +357,29 @@ impl Proposer {
     fn stamp(&mut self) -> LedgerTime {
         let at = self.stamper.stamp();
         self.jumps.seen += u64::from(self.stamper.take_jump());
+        let ahead_ms = self.stamper.ahead_ms();
+        self.is_ahead &= ahead_ms > 0;
+        if !self.is_ahead
+            && let Some(warning) = clock::ledger_ahead_warning(ahead_ms)
+        {
+            self.is_ahead = true;
+            if AHEAD_WARNINGS.is_due() {
+                warn!(shard = self.parts.shard.0, ahead_ms, "{warning}");
+            }
+        }
         at
+    }
+
+    /// Converts the `not_before` of a publish to ledger time, so that it is not offered early while that time is ahead.
+    /// The fingerprint stays the same, so a retry is still a duplicate.
+    fn in_ledger_time(&self, mut command: Command) -> Command {
+        if let Command::Publish { engagement, .. } = &mut command {
+            let not_before = engagement.not_before.map(|time| self.stamper.ledger_time_at(time));
+            if not_before != engagement.not_before {
+                *engagement = Arc::new(Engagement { not_before, ..Engagement::clone(engagement) });
+            }
+        }
+        command
     }
 
     /// Proposes one entry. Returns `false` if there is nothing to propose or the commit delay has not elapsed.
@@ -389,7 +419,7 @@ impl Proposer {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             };
-            commands.push(command);
+            commands.push(self.in_ledger_time(command));
             answers.push(Waiter::Caller(queued.done));
         }
         if commands.is_empty() {
@@ -413,8 +443,10 @@ impl Proposer {
             return None;
         }
         // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
-        // upgrade.
-        let is_optional = |command: &Command| matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. });
+        // upgrade. Neither does a `Defer`, which a client must not send under older rules.
+        let is_optional = |command: &Command| {
+            matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. } | Command::Defer { .. })
+        };
         // An erasure is complete only under the newest rules.
         let is_needed =
             |command: &Command| command.version() > version && !is_optional(command) || matches!(command, Command::Forget { .. });

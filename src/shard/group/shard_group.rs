@@ -182,6 +182,7 @@ impl Group {
             outcome_totals,
             last_outcome,
             merging,
+            ledger_ahead_ms: if self.core.machine.is_broken() { 0 } else { clock::ledger_ahead_ms(self.ledger.time()) },
             queued_count: self.queue.len() as u64,
             is_fatal,
             quorum_age_ms: owned.map(|owned| owned.quorum_age_ms),

@@ -1,5 +1,6 @@
-//! Lease renewal after a forward jump of the wall clock.
+//! Leases and schedules after a jump of the wall clock.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
@@ -7,7 +8,12 @@ use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use super::cluster::*;
 use super::support::*;
 use crate::clock::{self, Clocks};
+use crate::ledger::Command;
+use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EdgeId, ShardId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::view::DeliveryView;
 use crate::ports::ProposeError;
 use crate::telemetry::names;
 
@@ -51,6 +57,28 @@ async fn leader_without_quorum_does_not_spin_after_a_clock_jump() {
     let applied = cluster.propose(publish(&name, "nps")).await;
     // Another node may be the leader by now.
     eventually(&format!("{applied:?}"), async || !leader.held(SHARD, &name).is_empty()).await;
+    cluster.stop().await;
+    clock::simulate(None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn scheduled_publish_is_not_early_after_a_clock_correction() {
+    let mut clocks = Clocks { start: clock::monotonic(), wall_at_start_ms: 1_900_000_000_000, agreement: Box::leak(Box::default()) };
+    clock::simulate(Some(clocks));
+    let cluster = Cluster::full(3, None).await;
+    let owner = cluster.owner(SHARD).await;
+    let name = user_of(&owner.shards, SHARD);
+    let attached_at = cluster.propose(attach(&name, EdgeId(7))).await.at;
+    clocks.wall_at_start_ms -= 8 * HOUR_MS;
+    clock::simulate(Some(clocks));
+    let not_before = clock::cluster_ms() + 1_000;
+    let scheduled = Engagement { not_before: Some(LedgerTime(not_before)), ..engagement("tour") };
+    assert!(cluster.propose(Command::Publish { user: user(&name), engagement: Arc::new(scheduled) }).await.at >= attached_at);
+    assert!(owner.group(SHARD).status().ledger_ahead_ms > 7 * HOUR_MS.cast_unsigned());
+    let is_offered = |delivery: &DeliveryView| delivery.state == State::Offered;
+    eventually("the tour is offered", async || owner.held(SHARD, &name).iter().any(is_offered)).await;
+    // The conversion rounds to whole milliseconds.
+    assert!(clock::cluster_ms() + 2 >= not_before, "offered {} ms early", not_before - clock::cluster_ms());
     cluster.stop().await;
     clock::simulate(None);
 }

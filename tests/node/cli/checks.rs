@@ -41,6 +41,9 @@ fn what_is_wrong_is_named_by_its_key() {
         ("[cluster]\nlease = \"100ms\"\n", "cluster.lease"),
         ("[http]\ntls_cert = \"/no/such/file.pem\"\n", "http.tls"),
         ("[http]\nworkers = 513\n", "http.workers"),
+        ("[cluster]\nadvertise = \"http://127.0.0.1:7401\"\n", "cluster.advertise"),
+        ("[auth]\njwks_url = \"https://${DOMAIN}/jwks.json\"\n", "auth.jwks_url"),
+        ("[auth]\ntags_claim = \"sub\"\n", "auth.tags_claim"),
     ];
     for (text, key) in wrong {
         let ran = check(text, &[]);
@@ -81,7 +84,7 @@ fn keys_and_certificates_that_nobody_could_use_are_named() {
 fn what_would_keep_the_log_or_the_traces_from_starting_is_named() {
     let (traces, loud) = ("[traces]\notlp_url = \"http://[collector:4318\"\n", [("ENGAGE_LOG", "loud")]);
     let wrong = [
-        (traces, &[][..], vec!["traces.otlp_url can't be used"]),
+        (traces, &[][..], vec!["traces.otlp_url", "is not an HTTP URL"]),
         ("", &loud, vec!["ENGAGE_LOG = \"loud\" is not a level"]),
         ("[window]\nlength = \"1ms\"\n", &loud, vec!["window.length", "ENGAGE_LOG"]),
     ];

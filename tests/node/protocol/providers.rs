@@ -211,6 +211,39 @@ async fn a_node_starts_while_its_identity_provider_fails_and_takes_tokens_once_i
     welcomed(&node, &key.sign(&claims(&json!({})))).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn gauges_report_an_empty_or_stale_key_set() {
+    let key = Key::new("k");
+    let mut for_encryption = key.public();
+    for_encryption["use"] = json!("enc");
+    let provider = Provider::new(Mood::Keys(vec![for_encryption])).await;
+    let mut node = Node::start(provider.settings());
+    let gauges_are = async |node: &Node, expected: [f64; 2]| {
+        let api = Api::with_key(node, None);
+        let are_set =
+            || async { ([api.metric("engage_jwks_keys").await, api.metric("engage_jwks_stale").await] == expected).then_some(()) };
+        until("the gauges have the expected values", are_set).await;
+    };
+    gauges_are(&node, [0.0, 1.0]).await;
+    provider.turns(Mood::Keys(vec![key.public()]));
+    welcomed(&node, &key.sign(&claims(&json!({})))).await;
+    gauges_are(&node, [1.0, 0.0]).await;
+    provider.turns(Mood::Fails);
+    node.stop_and_start_again();
+    gauges_are(&node, [1.0, 1.0]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tags_come_from_the_configured_claim() {
+    const CLAIM: &str = "https://app.example/tags";
+    let secret = "one secret of a test, 32 bytes or more";
+    let node = Node::start(Settings::new().with("auth.jwt_secret", secret).with("auth.tags_claim", CLAIM));
+    let token = |more: Value| signed(&claims(&more), Algorithm::HS256, secret);
+    welcomed(&node, &token(json!({"tags": "unrelated", CLAIM: {"plan": null, "lang": "de"}}))).await;
+    let error = refused(&node, &token(json!({CLAIM: "pro"})), "unauthorized").await;
+    assert!(error["message"].as_str().unwrap().contains("tags are not an object"), "{error}");
+}
+
 /// As in a small container. Without TLS they are of no use.
 #[tokio::test(flavor = "multi_thread")]
 async fn keys_are_asked_for_without_tls_on_a_machine_that_has_no_certificates() {

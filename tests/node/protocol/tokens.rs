@@ -61,6 +61,12 @@ async fn a_token_that_was_not_signed_for_this_user_is_refused() {
 }
 
 #[tokio::test]
+async fn numeric_sub_is_rejected_with_its_cause() {
+    let mut device = says(&signed(&json!({"sub": 1, "exp": seconds_from_now(3600)}), Algorithm::HS256, SECRET)).await;
+    assert_eq!(device.expect_error("unauthorized").await["message"], "the token's sub is a number; hint: it must be a string");
+}
+
+#[tokio::test]
 async fn a_hello_without_a_token_is_refused() {
     let mut device = Device::open(common()).await;
     device.send(&json!({"type": "hello", "device": "d1"})).await;
