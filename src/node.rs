@@ -334,7 +334,7 @@ impl Node {
         let (mut failed, mut has_ended, mut removed) = (self.failed.clone(), self.server.has_ended(), self.removed.clone());
         let mut unheard = self.inner.unheard();
         let mut ended = RunEnd::Stopped;
-        service_manager::tell(NotifyState::Ready);
+        service_manager::report_serving();
         tokio::select! {
             signal = signals.next() => info!(signal, "stopping"),
             Ok(_) = removed.wait_for(|removed| *removed) => {

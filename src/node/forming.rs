@@ -37,6 +37,8 @@ const LOOKED_FOR: &[u8] = b"looked for";
 const AGREED_BY: Duration = Duration::from_secs(6);
 
 const APART: &str = "all bootstrap nodes are up but see different sets of nodes; hint: start all of them with the same --expect and the same addresses in the same order; a DNS name for several nodes must always resolve to all of them";
+/// The reason for waiting when the cluster is about to be created.
+pub(super) const ALL_UP: &str = "all bootstrap nodes are up";
 const OLDER: &str = "members of an existing cluster are trying to reach a bootstrap node; hint: to keep that cluster, give the address of one of its members; otherwise stop them";
 
 /// The result of the bootstrap.
@@ -175,7 +177,7 @@ impl Forming {
             let is_within = |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREED_BY);
             let are_apart = whole_since.is_some() && !is_within(whole_since);
             let why = if **me.says.load() == LOOKED_FOR { Some(OLDER.to_owned()) } else { self.why(&look, seen_count) };
-            let why = why.unwrap_or_else(|| if are_apart { APART } else { "all bootstrap nodes are up" }.to_owned());
+            let why = why.unwrap_or_else(|| if are_apart { APART } else { ALL_UP }.to_owned());
             (self.progress)(Progress::Waiting { why });
             let pause = if is_within(whole_at) && !are_apart { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
             tokio::time::sleep(if stable_left.is_zero() { pause } else { stable_left.min(POLL_INTERVAL) }).await;

@@ -3,9 +3,55 @@
 use std::io;
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use sd_notify::NotifyState;
 use tracing::warn;
+
+use super::forming::ALL_UP;
+use crate::ports::joining::{Progress, Watcher};
+
+/// The unit's status line. It is set only if startup was reported as complete before the node served.
+static STATUS: Mutex<Option<String>> = Mutex::new(None);
+
+/// Wraps `watcher` so that startup completes as soon as the node has to wait for other bootstrap nodes. Otherwise
+/// `systemctl start` would block an operator who starts the machines one after another.
+///
+/// Any other node reports readiness only when it has caught up, which rolling restarts rely on.
+pub(super) fn report_bootstrap(watcher: Watcher) -> Watcher {
+    Arc::new(move |progress: Progress| {
+        match &progress {
+            Progress::Waiting { why } if why != ALL_UP => report_waiting(format!("not serving yet: {}", why.replace('\n', " "))),
+            _ => replace_status("joining the cluster"),
+        }
+        watcher(progress);
+    })
+}
+
+/// Reports that the node is serving.
+pub(super) fn report_serving() {
+    replace_status("serving");
+    tell(NotifyState::Ready);
+}
+
+fn report_waiting(text: String) {
+    let mut status = STATUS.lock().unwrap_or_else(PoisonError::into_inner);
+    if status.as_ref() != Some(&text) {
+        tell(NotifyState::Status(&text));
+        if status.replace(text).is_none() {
+            tell(NotifyState::Ready);
+        }
+    }
+}
+
+/// Updates the status line, if there is one.
+fn replace_status(text: &str) {
+    let mut status = STATUS.lock().unwrap_or_else(PoisonError::into_inner);
+    if status.as_deref().is_some_and(|status| status != text) {
+        tell(NotifyState::Status(text));
+        *status = Some(text.to_owned());
+    }
+}
 
 /// Sends a notification. Does nothing if `NOTIFY_SOCKET` is unset.
 pub(super) fn tell(state: NotifyState<'_>) {

@@ -168,6 +168,7 @@ async fn meet(
     (config, keys): (&Config, &LinkKeys),
     (listener, runtime): (&TcpListener, &Handle),
 ) -> Result<SeedOutcome, NodeError> {
+    let progress = super::service_manager::report_bootstrap(progress);
     let mut seeds = Seeds::new(peers, config, keys.clone(), listener.local_addr().map_err(ServerError::Start)?);
     let data_dir = &config.node.data_dir;
     let (mut answering, mut joins) = (None, true);

@@ -12,6 +12,7 @@ import contextlib
 import json
 import pathlib
 import re
+import shlex
 import socket
 import sys
 import tempfile
@@ -37,6 +38,24 @@ def service_manager(path: pathlib.Path) -> Iterator[socket.socket]:
         path.chmod(0o777)
         listener.settimeout(60)
         yield listener
+
+
+def until_notified(manager: socket.socket, text: str) -> str:
+    """Returns all notifications up to the first that contains `text`."""
+    received = ""
+    while text not in received:
+        received += manager.recv(4096).decode()
+    return received
+
+
+def reload(machine: Machine, node: nodes.Program) -> None:
+    """Runs ExecReload as systemd does. The fresh system has no procps."""
+    settings = unit(machine)
+    assert node.process is not None
+    pid = str(node.process.pid)
+    command = [pid if word == "$MAINPID" else word for word in shlex.split(settings["ExecReload"])]
+    run(*machine.command(command, user=settings["User"]), env={"MAINPID": pid})
+    nodes.wait_for("the node did not receive SIGHUP", lambda: "received SIGHUP" in node.said())
 
 
 def judge_files(machine: Machine) -> None:
@@ -125,8 +144,7 @@ def judge_service(machine: Machine, folder: pathlib.Path) -> None:
             outcomes = json.loads(nodes.get(port, "/v1/outcomes?outcome=completed", key)[1])["outcomes"]
             assert [outcome["id"] for outcome in outcomes] == ["hello"], outcomes
 
-            assert settings["ExecReload"].startswith("/bin/kill -HUP") and node.process is not None
-            run("kill", "-HUP", str(node.process.pid))
+            reload(machine, node)
             assert nodes.get(port, "/healthz")[0] == 200, "it lives on after a reload"
             assert node.stop(float(settings["TimeoutStopSec"])) == 0, node.said()
             assert b"STOPPING=1" in manager.recv(4096)
@@ -136,6 +154,30 @@ def judge_service(machine: Machine, folder: pathlib.Path) -> None:
         finally:
             device.end()
             node.end()
+
+
+def judge_bootstrap(folder: pathlib.Path) -> None:
+    """Starts three bootstrap nodes one after another. As with `systemctl start`, each start waits for READY=1."""
+    ports = nodes.free_ports(6)
+    with contextlib.ExitStack() as stack:
+        started = []
+        for index in range(3):
+            node = nodes.Node(folder, f"bootstrap{index + 1}", ports[index], ports[3:], ports[3 + index])
+            path = folder / node.name / "notify"
+            node.env["NOTIFY_SOCKET"] = str(path)
+            stack.callback(node.end)
+            manager = stack.enter_context(service_manager(path))
+            node.start()
+            try:
+                notified = until_notified(manager, "READY=1")
+            except TimeoutError:
+                raise AssertionError(f"the start of {node.name} blocks:\n{node.said()}") from None
+            if index < 2:
+                assert "STATUS=not serving yet" in notified, notified
+            started.append((node, manager))
+        for node, manager in started[:2]:
+            until_notified(manager, "STATUS=serving")
+            nodes.wait_for(f"{node.name} is not ready", node.is_ready)
 
 
 def judge_removal(machine: Machine) -> None:
@@ -157,6 +199,7 @@ def main() -> int:
         judge_image(machine)
         judge_advice(machine)
         judge_service(machine, place)
+        judge_bootstrap(place)
         pods.judge(machine, place)
         judge_removal(machine)
         where = "installed into a fresh Debian" if machine.is_whole else "unpacked"
