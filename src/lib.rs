@@ -21,6 +21,7 @@ pub mod rng;
 pub mod backoff;
 #[doc(hidden)]
 pub mod blocking;
+mod outbound;
 #[doc(hidden)]
 pub mod ports;
 #[doc(hidden)]

@@ -19,7 +19,7 @@ pub(super) enum Kind {
 pub(super) struct Keys(BTreeMap<String, BTreeMap<String, Kind>>);
 
 /// Keys whose values are never shown.
-pub(super) const SECRET_KEYS: [&str; 3] = ["auth.jwt_secret", "auth.api_keys", "cluster.secret"];
+pub(super) const SECRET_KEYS: [&str; 4] = ["auth.jwt_secret", "auth.api_keys", "cluster.secret", "webhooks.proxy"];
 
 impl Keys {
     /// Lists the keys of [`Config`]. A key that is unset by default has the kind `Text`.

@@ -1,15 +1,20 @@
 //! Keeps webhooks from reaching the operator's private network.
 //!
 //! Addresses are checked at connection time, so a host name cannot resolve differently between check and use.
+//! A proxy resolves names itself, so with a proxy this check is only advisory: see [`Addresses::check_for_proxy`].
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
 use crate::config::Network;
+
+/// Time limit for a lookup before a proxied request. Behind a proxy, DNS queries for public names may get no response.
+const PROXIED_LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Non-public networks from the IANA special-purpose registries, plus Azure's metadata address.
 static SPECIAL: LazyLock<Vec<Network>> = LazyLock::new(|| {
@@ -59,10 +64,9 @@ impl Addresses {
         let url = Url::parse(text).map_err(|error| format!("is not a valid URL: {error}; hint: https://app.example/hooks/engage"))?;
         let Some(host) = url.host_str().map(|host| host.trim_matches(['[', ']'])) else { return Err("has no host".to_owned()) };
         let address: Option<IpAddr> = host.parse().ok();
-        let is_loopback = host == "localhost" || address.is_some_and(|address| address.to_canonical().is_loopback());
         match url.scheme() {
             "https" => {}
-            "http" if is_loopback && self.is_local => {}
+            "http" if is_loopback(&url) && self.is_local => {}
             "http" => {
                 return Err(
                     "must begin with https; http is allowed only for a loopback address when the node also listens on loopback".to_owned()
@@ -80,6 +84,16 @@ impl Addresses {
         Ok(url)
     }
 
+    /// Checks the addresses of a host name before a request goes to the proxy. The proxy may choose any of them, so all
+    /// must be allowed. A name that this node cannot resolve passes, because often only the proxy can resolve it.
+    pub(super) async fn check_for_proxy(&self, url: &Url, is_proxy_local: bool) -> Result<(), String> {
+        let Some(name) = url.domain() else { return Ok(()) };
+        let Ok(Ok(found)) = tokio::time::timeout(PROXIED_LOOKUP_TIMEOUT, self.lookup.addresses(name)).await else { return Ok(()) };
+        // For a remote proxy, a loopback address is the proxy's machine.
+        let guard = Addresses { is_local: self.is_local && is_proxy_local, ..self.clone() };
+        found.into_iter().try_for_each(|address| guard.judge(address)).map_err(|reason| format!("{name} {reason}"))
+    }
+
     fn judge(&self, address: IpAddr) -> Result<(), String> {
         let address = embedded(address);
         let is_allowed = self.allowed.iter().any(|network| network.contains(address)) || (self.is_local && address.is_loopback());
@@ -88,6 +102,12 @@ impl Addresses {
         }
         Err(format!("resolves to {address}, which is private, link-local or reserved; hint: add it to webhooks.allowed_networks"))
     }
+}
+
+/// Returns whether the host of `url` is `localhost` or a loopback address.
+pub(super) fn is_loopback(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.to_canonical().is_loopback())
 }
 
 /// Extracts the IPv4 address that a translator or tunnel would route an IPv6 address to, if any.
@@ -186,6 +206,17 @@ mod tests {
         }
         assert_eq!(resolved[..2], [Ok(vec!["8.8.8.8".to_owned()]), Ok(vec!["8.8.4.4".to_owned()])], "private addresses are filtered out");
         assert!(resolved[2].as_ref().unwrap_err().contains("resolves to 10.2.0.1, which is private"), "{resolved:?}");
+    }
+
+    #[tokio::test]
+    async fn proxied_name_must_have_only_allowed_addresses() {
+        let url = Url::parse("https://app.example/hook").unwrap();
+        for (found, is_proxy_local, is_allowed) in
+            [("8.8.8.8 10.1.0.1", false, true), ("8.8.8.8 10.2.0.1", true, false), ("127.0.0.1", true, true), ("127.0.0.1", false, false)]
+        {
+            let addresses = Addresses { lookup: Arc::new(Changing(Mutex::new(vec![found]))), ..addresses(true) };
+            assert_eq!(addresses.check_for_proxy(&url, is_proxy_local).await.is_ok(), is_allowed, "{found}");
+        }
     }
 
     #[test]

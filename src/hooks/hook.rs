@@ -64,6 +64,9 @@ pub struct Failure {
     /// The most recent error.
     pub error: String,
     pub next_try_at: u64,
+    /// Whether the last response had a `Retry-After` of an hour or more.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_throttled: bool,
 }
 
 /// Webhook settings supplied by the caller.

@@ -6,6 +6,7 @@
 //! Start with [`Hooks`], which manages webhooks from any node, then read the delivery loop in `send`.
 
 mod addresses;
+mod gauges;
 mod hook;
 mod post;
 mod secret;
@@ -385,6 +386,7 @@ impl Hooks {
     pub async fn tend(self: Arc<Self>) {
         let mut running: BTreeMap<NoteName, Running> = BTreeMap::new();
         let mut readers = ReadersWatch::default();
+        let mut state_gauges = gauges::StateGauges::default();
         loop {
             // A timeout is the normal case.
             let _ = tokio::time::timeout(LOOK_EVERY, self.changed.notified()).await;
@@ -392,11 +394,13 @@ impl Hooks {
             if owners.owner_of(HOME).is_none_or(|owner| owner.node != owners.me()) {
                 running.clear();
                 readers.forget();
+                state_gauges.update(&[]);
                 continue;
             }
             let Ok(home) = self.parts.read.feed_state(HOME).await else { continue };
             readers.look(self.parts.read.as_ref()).await;
             let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
+            state_gauges.update(&all);
             // Include ended webhooks: a later PUT resumes them with their existing secret.
             for (name, _, hook) in &all {
                 self.seal_anew(name, hook).await;

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
+use reqwest::header::CONTENT_TYPE;
 use reqwest::redirect::Policy;
-use reqwest::{Client, Url};
+use reqwest::{Client, Proxy, Url};
+use tracing::info;
 
-use super::addresses::Addresses;
-use crate::clock;
+use super::addresses::{Addresses, is_loopback};
+use crate::config::ProxyUrl;
+use crate::outbound::{retry_after, with_causes};
 
 /// Time limit for a whole request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -52,32 +54,84 @@ pub trait Post: Send + Sync {
 /// Implements [`Post`] over HTTP.
 pub struct HttpPost {
     addresses: Addresses,
+    proxy: Option<ProxyUrl>,
+    /// A proxy variable that is set in the environment but has no effect.
+    ignored_variable: Option<&'static str>,
+    direct: Clients,
+    proxied: Clients,
+}
+
+#[derive(Default)]
+struct Clients {
     secure: OnceLock<Client>,
-    /// For URLs without TLS.
+    /// For requests without TLS, which also work on a machine that has no CA certificates.
     plain: OnceLock<Client>,
 }
 
 impl HttpPost {
-    /// Creates a transport that connects only where `addresses` allows.
+    /// Creates a transport that connects directly, and only where `addresses` allows.
     #[must_use]
     pub fn new(addresses: Addresses) -> HttpPost {
-        HttpPost { addresses, secure: OnceLock::new(), plain: OnceLock::new() }
+        HttpPost::with_proxy(addresses, None)
+    }
+
+    /// Creates a transport that sends through `proxy`, if there is one. Logs a hint if the environment has a proxy
+    /// variable that the operator may expect to apply.
+    #[must_use]
+    pub fn with_proxy(addresses: Addresses, proxy: Option<ProxyUrl>) -> HttpPost {
+        let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        let ignored_variable = match &proxy {
+            Some(_) => ["NO_PROXY", "no_proxy"].into_iter().find(is_set),
+            None => ["HTTPS_PROXY", "https_proxy", "ALL_PROXY", "all_proxy", "HTTP_PROXY", "http_proxy"].into_iter().find(is_set),
+        };
+        if let Some(proxy) = &proxy {
+            info!(%proxy, "webhooks are sent through a proxy");
+        }
+        let post = HttpPost { addresses, proxy, ignored_variable, direct: Clients::default(), proxied: Clients::default() };
+        if let Some(hint) = post.variable_hint() {
+            info!(hint, "proxy environment variable is not used for webhooks");
+        }
+        post
+    }
+
+    fn variable_hint(&self) -> Option<String> {
+        let remedy = if self.proxy.is_some() { "route internal receivers in the proxy" } else { "set webhooks.proxy to use a proxy" };
+        self.ignored_variable.map(|variable| format!("webhooks ignore {variable}; {remedy}"))
+    }
+
+    /// Returns the proxy for `url`. A loopback URL refers to this machine, so it bypasses a proxy on another machine.
+    fn proxy_for(&self, url: &Url) -> Option<&ProxyUrl> {
+        self.proxy.as_ref().filter(|proxy| !is_loopback(url) || is_loopback(proxy.with_credentials()))
     }
 
     /// Builds the client on first use. A failure is not cached, because CA certificates may be installed later.
-    fn client(&self, url: &Url) -> Result<&Client, String> {
-        let is_plain = url.scheme() == "http";
-        let kept = if is_plain { &self.plain } else { &self.secure };
+    fn client(&self, url: &Url, proxy: Option<&ProxyUrl>) -> Result<&Client, reqwest::Error> {
+        let is_plain = url.scheme() == "http" && proxy.is_none_or(|proxy| proxy.with_credentials().scheme() == "http");
+        let clients = if proxy.is_some() { &self.proxied } else { &self.direct };
+        let kept = if is_plain { &clients.plain } else { &clients.secure };
         if let Some(client) = kept.get() {
             return Ok(client);
         }
         // The same provider may already be installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let builder = Client::builder().redirect(Policy::none()).no_proxy().timeout(ANSWER_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
-        let builder = builder.dns_resolver(Arc::new(self.addresses.clone())).user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
+        let builder = builder.user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
+        let builder = match proxy {
+            // This client resolves only the name of the proxy, which may have a private address.
+            Some(proxy) => builder.proxy(Proxy::all(proxy.with_credentials().clone())?),
+            None => builder.dns_resolver(Arc::new(self.addresses.clone())),
+        };
         let builder = if is_plain { builder.tls_certs_only([]) } else { builder };
-        let made = builder.build().map_err(|error| words_of(&error))?;
+        let made = builder.build()?;
         Ok(kept.get_or_init(|| made))
+    }
+
+    /// Describes a failed request for the operator, without the URL or the proxy's credentials.
+    fn describe(&self, error: reqwest::Error, proxy: Option<&ProxyUrl>) -> String {
+        let hint = self.variable_hint().filter(|_| error.is_connect() || error.is_timeout());
+        let hint = hint.map(|hint| format!("; hint: {hint}")).unwrap_or_default();
+        let route = proxy.map(|proxy| format!("through the proxy {proxy}: ")).unwrap_or_default();
+        format!("{route}{}{hint}", with_causes(&error.without_url()))
     }
 }
 
@@ -90,26 +144,63 @@ impl Post for HttpPost {
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String> {
         let Outgoing { url, id, seconds, signature, body } = outgoing;
         let url = self.addresses.check(&url).map_err(|must| format!("the URL {must}"))?;
-        let request = self.client(&url)?.post(url).header(CONTENT_TYPE, "application/json").header("webhook-id", id);
+        let proxy = self.proxy_for(&url);
+        if let Some(proxy) = proxy {
+            self.addresses.check_for_proxy(&url, is_loopback(proxy.with_credentials())).await?;
+        }
+        let client = self.client(&url, proxy).map_err(|error| self.describe(error, proxy))?;
+        let request = client.post(url).header(CONTENT_TYPE, "application/json").header("webhook-id", id);
         let request = request.header("webhook-timestamp", seconds).header("webhook-signature", signature).body(body);
-        let answer = request.send().await.map_err(|error| words_of(&error.without_url()))?;
-        let retry_after = answer.headers().get(RETRY_AFTER).and_then(|value| wait_of(value.to_str().ok()?));
-        Ok(Received { status: answer.status().as_u16(), retry_after })
+        let answer = request.send().await.map_err(|error| self.describe(error, proxy))?;
+        Ok(Received { status: answer.status().as_u16(), retry_after: retry_after(answer.headers()) })
     }
 }
 
-/// Parses a `Retry-After` value: seconds or an HTTP date.
-fn wait_of(text: &str) -> Option<Duration> {
-    if let Ok(seconds) = text.trim().parse() {
-        return Some(Duration::from_secs(seconds));
-    }
-    let date: actix_web::http::header::HttpDate = text.trim().parse().ok()?;
-    let at = std::time::SystemTime::from(date).duration_since(std::time::UNIX_EPOCH).ok()?;
-    Some(at.saturating_sub(Duration::from_millis(clock::cluster_ms())))
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Secret;
+    use crate::hooks::{Lookup, SystemLookup};
 
-/// Formats an error with its causes. The outermost error only reports that sending failed.
-fn words_of(error: &dyn std::error::Error) -> String {
-    let causes = std::iter::successors(Some(error), |error| error.source());
-    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    /// Resolves `localhost` and no other name.
+    struct OnlyLocalhost;
+
+    #[async_trait]
+    impl Lookup for OnlyLocalhost {
+        async fn addresses(&self, name: &str) -> std::io::Result<Vec<std::net::IpAddr>> {
+            if name == "localhost" { Ok(vec![std::net::Ipv4Addr::LOCALHOST.into()]) } else { Err(std::io::ErrorKind::NotFound.into()) }
+        }
+    }
+
+    #[tokio::test]
+    async fn address_guard_applies_before_the_proxy() {
+        // This listener is both the proxy and the receiver, so a broken guard reaches nothing else.
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let addresses = Addresses { allowed: Vec::new(), is_local: false, lookup: Arc::new(OnlyLocalhost) };
+        let proxy = ProxyUrl::parse(&Secret::new(format!("http://127.0.0.1:{port}"))).unwrap();
+        let post = HttpPost::with_proxy(addresses.clone(), Some(proxy));
+        for host in ["localhost", "127.0.0.1"] {
+            let url = format!("https://{host}:{port}/");
+            let outgoing = Outgoing { url, id: "id".to_owned(), seconds: 0, signature: "v1,".to_owned(), body: Bytes::new() };
+            let error = post.post(outgoing).await.unwrap_err();
+            assert!(error.contains("resolves to 127.0.0.1, which is private"), "{error}");
+        }
+        let unknown = Url::parse("https://app.example/").unwrap();
+        assert_eq!(addresses.check_for_proxy(&unknown, true).await, Ok(()), "only the proxy may be able to resolve a name");
+    }
+
+    #[test]
+    fn loopback_url_bypasses_only_a_remote_proxy() {
+        for (proxy, url, is_proxied) in [
+            ("http://proxy.example", "https://app.example/", true),
+            ("http://proxy.example", "http://localhost:8080/", false),
+            ("http://proxy.example", "https://[::1]/", false),
+            ("http://127.0.0.1:3128", "http://localhost:8080/", true),
+        ] {
+            let addresses = Addresses { allowed: Vec::new(), is_local: true, lookup: Arc::new(SystemLookup) };
+            let post = HttpPost::with_proxy(addresses, Some(ProxyUrl::parse(&Secret::new(proxy)).unwrap()));
+            assert_eq!(post.proxy_for(&Url::parse(url).unwrap()).is_some(), is_proxied, "{url} with {proxy}");
+        }
+    }
 }

@@ -218,7 +218,7 @@ impl Sender {
         let now = clock::cluster_ms();
         let since = self.hook.failure.as_ref().map_or(now, |failure| failure.since);
         // Count no attempt and set no delay: the next owner may be able to decrypt the secret.
-        self.hook.failure = Some(Failure { since, tries: 0, error: UNSIGNED.to_owned(), next_try_at: now });
+        self.hook.failure = Some(Failure { since, tries: 0, error: UNSIGNED.to_owned(), next_try_at: now, is_throttled: false });
         if !self.save().await {
             return false;
         }
@@ -236,11 +236,14 @@ impl Sender {
         let (since, tries) = self.hook.failure.as_ref().map_or((now, 0), |failure| (failure.since, failure.tries));
         let doubled = FIRST_WAIT.saturating_mul(1 << tries.min(16)).min(LONGEST_WAIT);
         let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
-        if tries.is_power_of_two() || tries == 0 {
+        let is_throttled = retry_after >= LONGEST_WAIT;
+        if is_throttled {
+            warn!(hook = self.name.as_str(), delay_seconds = wait.as_secs(), error, "webhook delivery failed with a long Retry-After");
+        } else if tries.is_power_of_two() || tries == 0 {
             warn!(hook = self.name.as_str(), tries = tries + 1, error, "webhook delivery failed");
         }
         let next_try_at = now.saturating_add(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
-        Failure { since, tries: tries + 1, error: error.chars().take(ERROR_CHARACTERS_MAX).collect(), next_try_at }
+        Failure { since, tries: tries + 1, error: error.chars().take(ERROR_CHARACTERS_MAX).collect(), next_try_at, is_throttled }
     }
 
     /// Commits progress. Returns `false` if the webhook was changed or deleted elsewhere.

@@ -1,6 +1,6 @@
 //! Queues spans and exports them in batches over OTLP. Spans that cannot be sent are dropped and counted.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -9,13 +9,14 @@ use metrics::counter;
 use opentelemetry::{InstrumentationScope, Key, KeyValue, Value};
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use opentelemetry_otlp::{ExporterBuildError, Protocol, SpanExporter as OtlpExporter, WithExportConfig as _, WithHttpConfig as _};
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTracePartialSuccess;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanExporter, SpanProcessor as _};
-use reqwest::redirect::Policy;
 use tokio::runtime::Handle;
 use tracing::{info, warn};
 
+use super::transport::{Report, Transport, WarningLimit, client};
 use crate::blocking;
 use crate::telemetry::names::SPANS_LOST_TOTAL;
 
@@ -23,9 +24,8 @@ use crate::telemetry::names::SPANS_LOST_TOTAL;
 const WAITING_MAX: usize = 16_384;
 /// Kept short so that traces appear promptly.
 const SEND_EVERY: Duration = Duration::from_secs(1);
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Responses only report rejected spans, so they are small.
-const RESPONSE_MAX_BYTES: usize = 64 * 1024;
+/// A collector's message is truncated to this length in the log.
+const MESSAGE_CHARACTERS_MAX: usize = 300;
 /// Time allowed for flushing spans at shutdown.
 const END_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -52,16 +52,27 @@ pub enum StartError {
 }
 
 /// Starts exporting spans, using the runtime `threads` for HTTP requests. Only the first call takes effect.
+/// Does nothing if `OTEL_SDK_DISABLED` is `true`.
 ///
 /// # Errors
 /// Returns [`StartError`] if the HTTP client or the exporter cannot be created.
 pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError> {
+    if is_sdk_disabled() {
+        info!("tracing is off because OTEL_SDK_DISABLED is true");
+        return Ok(());
+    }
     let url = with_path(settings.url);
-    let sender = Sender { client: client(&url)?, threads: threads.clone() };
-    let exporter = exporter(url, sender)?;
+    let transport = Transport::new(client(&url)?, threads.clone());
+    let exporter = exporter(url, transport.clone())?;
     let waiting = Arc::new(AtomicUsize::new(0));
     let queue = BatchConfigBuilder::default().with_max_queue_size(WAITING_MAX).with_scheduled_delay(SEND_EVERY).build();
-    let counting = CountingExporter { exporter, waiting: Arc::clone(&waiting), has_failed: AtomicBool::new(false) };
+    let counting = CountingExporter {
+        exporter,
+        transport,
+        waiting: Arc::clone(&waiting),
+        failure_warning: WarningLimit::default(),
+        rejection_warning: WarningLimit::default(),
+    };
     let mut processor = BatchSpanProcessor::builder(counting).with_batch_config(queue).build();
     processor.set_resource(&resource(settings.node));
     let scope = InstrumentationScope::builder("engage").with_version(env!("CARGO_PKG_VERSION")).build();
@@ -75,10 +86,22 @@ pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError
 /// # Errors
 /// Returns the [`StartError`] that [`start`] would return.
 pub fn judge(url: &str) -> Result<(), StartError> {
+    if is_sdk_disabled() {
+        return Ok(());
+    }
     let url = with_path(url);
     client(&url)?;
     exporter(url, Nowhere)?;
     Ok(())
+}
+
+/// Reads `OTEL_SDK_DISABLED`. OpenTelemetry treats every value except a case-insensitive `true` as false.
+fn is_sdk_disabled() -> bool {
+    let value = std::env::var("OTEL_SDK_DISABLED").unwrap_or_default().trim().to_ascii_lowercase();
+    if !matches!(value.as_str(), "" | "true" | "false") {
+        warn!(value, "OTEL_SDK_DISABLED is ignored; hint: use true or false");
+    }
+    value == "true"
 }
 
 fn exporter(url: String, sender: impl HttpClient + 'static) -> Result<OtlpExporter, ExporterBuildError> {
@@ -134,35 +157,14 @@ fn resource(node: &str) -> Resource {
     resource.with_attributes(node).build()
 }
 
+/// Adds the default path to a URL that has none.
 fn with_path(url: &str) -> String {
-    let host = url.split_once("://").map_or(url, |(_, host)| host);
-    if host.trim_end_matches('/').contains('/') { url.to_owned() } else { format!("{}/v1/traces", url.trim_end_matches('/')) }
-}
-
-fn client(url: &str) -> Result<reqwest::Client, reqwest::Error> {
-    // The same provider may already be installed.
-    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let client = reqwest::Client::builder()
-        .redirect(Policy::none())
-        .timeout(RESPONSE_TIMEOUT)
-        .user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
-    // Loading root certificates fails on a machine that has none, and plain HTTP does not need them.
-    let client = if url.starts_with("http://") { client.tls_certs_only([]) } else { client };
-    client.build()
-}
-
-/// HTTP client that runs requests on the node's runtime, because the exporter's thread has none.
-#[derive(Debug)]
-struct Sender {
-    client: reqwest::Client,
-    threads: Handle,
-}
-
-#[async_trait]
-impl HttpClient for Sender {
-    async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        let client = self.client.clone();
-        self.threads.spawn(async move { exchange(&client, request).await }).await?
+    let address = url.split_once("://").map_or(url, |(_, address)| address);
+    let path_start = address.trim_end_matches('/').chars().find(|char| matches!(char, '/' | '?'));
+    match path_start {
+        Some('/') => url.to_owned(),
+        Some(_) => url.replacen('?', "/v1/traces?", 1),
+        None => format!("{}/v1/traces", url.trim_end_matches('/')),
     }
 }
 
@@ -177,24 +179,26 @@ impl HttpClient for Nowhere {
     }
 }
 
-async fn exchange(client: &reqwest::Client, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-    let mut response = client.execute(request.try_into()?).await.map_err(reqwest::Error::without_url)?;
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
-        if body.len() + chunk.len() > RESPONSE_MAX_BYTES {
-            return Err("the response is too large".into());
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(Response::builder().status(response.status()).body(body.into())?)
-}
-
-/// Tracks queued and lost spans. Logs only when exports start failing or recover.
+/// Tracks queued and lost spans, and logs why spans are lost.
 #[derive(Debug)]
 struct CountingExporter {
     exporter: OtlpExporter,
+    transport: Transport,
     waiting: Arc<AtomicUsize>,
-    has_failed: AtomicBool,
+    failure_warning: WarningLimit,
+    rejection_warning: WarningLimit,
+}
+
+impl CountingExporter {
+    /// Counts the spans that the collector rejected from a batch of `count`. OTLP forbids resending them.
+    fn count_rejected(&self, partial: &ExportTracePartialSuccess, count: u64) {
+        let rejected = u64::try_from(partial.rejected_spans).unwrap_or(0).min(count);
+        counter!(SPANS_LOST_TOTAL).increment(rejected);
+        if (rejected > 0 || !partial.error_message.is_empty()) && self.rejection_warning.is_due() {
+            let reason: String = partial.error_message.chars().take(MESSAGE_CHARACTERS_MAX).collect();
+            warn!(rejected, reason, "the collector reported a partial success for exported spans");
+        }
+    }
 }
 
 impl SpanExporter for CountingExporter {
@@ -202,13 +206,20 @@ impl SpanExporter for CountingExporter {
         let count = batch.len();
         self.waiting.fetch_sub(count, Ordering::Relaxed);
         let result = self.exporter.export(batch).await;
-        let had_failed = self.has_failed.swap(result.is_err(), Ordering::Relaxed);
+        let Report { cause, partial_success } = self.transport.take_report();
         match &result {
-            Ok(()) if had_failed => info!("span export recovered"),
-            Ok(()) => {}
+            Ok(()) => {
+                if self.failure_warning.reset() {
+                    info!("span export recovered");
+                }
+                if let Some(partial) = partial_success {
+                    self.count_rejected(&partial, count as u64);
+                }
+            }
             Err(error) => {
                 counter!(SPANS_LOST_TOTAL).increment(count as u64);
-                if !had_failed {
+                if self.failure_warning.is_due() {
+                    let error = cause.unwrap_or_else(|| error.to_string());
                     // Omit the URL, because it may contain a key.
                     warn!(%error, "span export to traces.otlp_url failed, dropping spans until it recovers");
                 }
@@ -235,6 +246,9 @@ mod tests {
         for url in ["http://collector:4318", "http://collector:4318/"] {
             assert_eq!(with_path(url), "http://collector:4318/v1/traces");
         }
-        assert_eq!(with_path("https://traces.example/otlp/v1/traces"), "https://traces.example/otlp/v1/traces");
+        assert_eq!(with_path("http://collector:4318?key=a/b"), "http://collector:4318/v1/traces?key=a/b");
+        for url in ["https://traces.example/otlp/v1/traces", "https://traces.example/otlp", "https://traces.example/otlp/?key=a"] {
+            assert_eq!(with_path(url), url);
+        }
     }
 }

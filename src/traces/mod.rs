@@ -13,6 +13,7 @@ mod delivery;
 mod exporter;
 mod identity;
 mod request;
+mod transport;
 
 pub use delivery::{Commit, confirmed, offered};
 pub use exporter::{Settings, StartError, are_wanted, end, judge, start};

@@ -1,34 +1,43 @@
 //! What a node sends to others over HTTP, as a program that takes it sees it.
 
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
 /// A request whose sender waits for the answer.
-pub struct Received {
+pub struct Received<S = TcpStream> {
+    /// The request line and the headers.
+    pub head: String,
     pub body: Vec<u8>,
-    socket: BufReader<TcpStream>,
+    socket: BufReader<S>,
 }
 
-impl Received {
+impl<S: AsyncRead + AsyncWrite + Unpin> Received<S> {
     /// Reads the request of a connection that was taken.
-    pub async fn read(socket: TcpStream) -> Received {
+    pub async fn read(socket: S) -> Received<S> {
         let mut socket = BufReader::new(socket);
-        let (mut line, mut length) = (String::new(), 0);
+        let (mut head, mut line, mut length) = (String::new(), String::new(), 0);
         while line != "\r\n" {
             line.clear();
             socket.read_line(&mut line).await.expect("a line of the head");
+            head.push_str(&line);
             if let Some(bytes) = line.to_lowercase().strip_prefix("content-length:") {
                 length = bytes.trim().parse().expect("a number");
             }
         }
         let mut body = vec![0; length];
         socket.read_exact(&mut body).await.expect("the body");
-        Received { body, socket }
+        Received { head, body, socket }
     }
 
     /// Answers with this status and nothing else, and closes the connection.
     pub async fn answer(&mut self, status: u16) {
-        let answer = format!("HTTP/1.1 {status} Any\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
-        self.socket.write_all(answer.as_bytes()).await.expect("the sender waits for it");
+        self.answer_with(status, "", &[]).await;
+    }
+
+    /// Like [`Received::answer`], with a body and with header lines that each end in CRLF.
+    pub async fn answer_with(&mut self, status: u16, headers: &str, body: &[u8]) {
+        let head = format!("HTTP/1.1 {status} Any\r\nconnection: close\r\n{headers}content-length: {}\r\n\r\n", body.len());
+        self.socket.write_all(&[head.as_bytes(), body].concat()).await.expect("the sender waits for it");
+        self.socket.flush().await.expect("the sender waits for it");
     }
 }

@@ -92,6 +92,39 @@ async fn a_webhook_that_has_ended_keeps_its_secret_when_that_of_the_cluster_chan
     assert_eq!(tried.ok(200)["delivered"], true);
 }
 
+#[tokio::test]
+async fn state_gauge_follows_the_webhook() {
+    let (api, name, survey) = (Api::admin(common()), fresh("hook"), fresh("survey"));
+    let mut receiver = Receiver::answering(&[410]).await;
+    let (path, hook) = (format!("/v1/webhooks/{name}"), json!({"url": receiver.url(), "campaigns": [survey]}));
+    let put = || api.send(api.request(Method::PUT, &path).json(&hook));
+    put().await.ok(200);
+    until_gauge_shows(&api, &name, &["active"]).await;
+
+    api.queue_plain(&fresh("user"), &survey).await;
+    let (socket, _) = wait::within("a webhook request", receiver.listener.accept()).await.expect("a connection");
+    Received::read(socket).await.answer_with(429, "retry-after: 7200\r\n", &[]).await;
+    until_gauge_shows(&api, &name, &["throttled"]).await;
+
+    put().await.ok(200);
+    receiver.next().await;
+    until_gauge_shows(&api, &name, &["ended"]).await;
+
+    assert_eq!(api.delete(&path).await.status, 204);
+    until_gauge_shows(&api, &name, &[]).await;
+}
+
+/// Waits until exactly the `expected` states of a webhook have the value 1.
+async fn until_gauge_shows(api: &Api, name: &str, expected: &[&str]) {
+    let prefix = &format!("engage_webhook_state{{webhook=\"{name}\",state=\"");
+    let is_shown = || async move {
+        let metrics = api.get("/metrics").await.text;
+        let states: Vec<&str> = metrics.lines().filter_map(|line| line.strip_prefix(prefix.as_str())?.strip_suffix("\"} 1")).collect();
+        (states == expected).then_some(())
+    };
+    wait::until(&format!("the gauge shows {expected:?}"), is_shown).await;
+}
+
 /// As in a small container. Without TLS they are of no use.
 #[tokio::test]
 async fn a_machine_without_certificates_sends_without_tls_and_with_it_once_some_are_installed() {
