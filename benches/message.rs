@@ -48,6 +48,7 @@ fn write(criterion: &mut Criterion) {
         expires_in: Millis(86_400_000),
         at: LedgerTime(1_790_000_000_000),
         revision: 0,
+        resume: None,
     };
     let mut group = criterion.benchmark_group("write");
     group.throughput(Throughput::Elements(1));

@@ -16,6 +16,8 @@ pub struct Admitted {
     pub acks: HelloAcks,
     /// The token's expiry, in ms since the epoch.
     pub expires_at_ms: u64,
+    /// Whether the client supports deferring deliveries.
+    pub can_defer: bool,
 }
 
 /// The data needed, besides the ledger's replies, to respond to a hello's acks.
@@ -72,7 +74,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
         issued_at: claims.issued_at,
         revisions: hello.revisions,
     };
-    Ok(Admitted { user: claims.user, attach, acks: answers, expires_at_ms: claims.expires_at_ms })
+    Ok(Admitted { user: claims.user, attach, acks: answers, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
 }
 
 /// Converts a token error into a protocol `error`.

@@ -248,6 +248,7 @@ impl Conversation {
                 Ok(Some(ClientRequest { said: DeviceMessage::dismiss(key, data), reference }))
             }
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
+            ClientMessage::Defer(defer) => Ok(Some(DeviceMessage::Defer(defer).into())),
             ClientMessage::Seen(id) => Ok(Some(DeviceMessage::Seen(id).into())),
             ClientMessage::Token(token) => {
                 self.renewal = self.edge.keys.until_known(&token.0).map(|key| Box::new(Renewal { token: token.clone(), key }));

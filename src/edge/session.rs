@@ -41,6 +41,8 @@ pub struct Session {
     device: DeviceId,
     connection: ConnectionId,
     max_in_flight: u16,
+    /// Whether the client supports deferring deliveries. Otherwise its offers have no `resume`.
+    can_defer: bool,
     /// The `tags` and `iat` claims of the latest token.
     tags: Tags,
     issued_at: u64,
@@ -122,13 +124,14 @@ impl Session {
     /// Creates a session for an admitted hello. Its first attach is due immediately.
     #[must_use]
     pub fn new(admitted: Admitted, now: Instant) -> Session {
-        let Admitted { user, attach, acks: answers, .. } = admitted;
+        let Admitted { user, attach, acks: answers, can_defer, .. } = admitted;
         let Attach { device, connection, visibility, max_in_flight, acks, open, revisions, tags, issued_at, waited, .. } = attach;
         Session {
             user,
             device,
             connection,
             max_in_flight,
+            can_defer,
             tags,
             issued_at,
             visibility,

@@ -180,6 +180,10 @@ impl Ledger {
                 self.with_context(&user, effects, |context| context.report(what, about));
                 Reply::Done
             }
+            Command::Defer { user, device, connection, defer } => {
+                self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
+                Reply::Done
+            }
             Command::Forget { user } => self.forget(&user, effects),
             Command::Merge { user, other, step } => Reply::Merge(self.merge(&user, (&other, &step), effects)),
             Command::Publish { ref user, .. }

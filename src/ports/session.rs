@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::Command;
 use crate::ledger::campaign::tags::Tags;
-use crate::ledger::model::command::{Ack, Attach, By, Departure, Key, Visibility};
+use crate::ledger::model::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, ShardId, UserId};
@@ -46,6 +46,8 @@ pub enum DeviceMessage {
         data: Payload,
         number: u64,
     },
+    /// Not retried by the edge or the owner. The client repeats it until the grant arrives.
+    Defer(Defer),
 }
 
 impl DeviceMessage {
@@ -65,7 +67,7 @@ impl DeviceMessage {
             DeviceMessage::Ack { number, .. } | DeviceMessage::Dismiss { number, .. } | DeviceMessage::DismissWithData { number, .. } => {
                 Some(*number)
             }
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => None,
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
         }
     }
 
@@ -84,7 +86,7 @@ impl DeviceMessage {
         match self {
             DeviceMessage::Ack { ack, .. } => Some(Key { id: ack.id.clone(), window: ack.window }),
             DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => None,
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
         }
     }
 
@@ -95,7 +97,7 @@ impl DeviceMessage {
             DeviceMessage::Ack { ack, .. } => Command::Ack { user, by, ack },
             DeviceMessage::Dismiss { key: Key { id, window }, .. } => Command::Dismiss { user, by, id, window },
             DeviceMessage::DismissWithData { key, data, .. } => Command::DismissWithData { user, by, key, data },
-            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => return None,
+            DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => return None,
         })
     }
 
@@ -105,7 +107,7 @@ impl DeviceMessage {
         match self {
             DeviceMessage::Ack { ack, .. } => ack.data.as_ref().map_or(0, |data| data.0.len()),
             DeviceMessage::DismissWithData { data, .. } => data.0.len(),
-            DeviceMessage::Dismiss { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) => 0,
+            DeviceMessage::Dismiss { .. } | DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => 0,
         }
     }
 }
@@ -154,10 +156,15 @@ impl ToOwner {
 }
 
 impl ToOwner {
-    /// Downgrades the message for an older node. A new token may be reduced to its expiry, and for rule version 1 a
-    /// dismiss loses its data.
+    /// Downgrades the message for an older node. Requests to defer are omitted, a new token may be reduced to its
+    /// expiry, and for rule version 1 a dismiss loses its data.
     #[must_use]
     pub fn for_version(mut self, version: Version) -> ToOwner {
+        if !version.defers_deliveries()
+            && let ToOwner::Attach { said, .. } | ToOwner::Said { said, .. } | ToOwner::Posted { said, .. } = &mut self
+        {
+            said.retain(|said| !matches!(said, DeviceMessage::Defer(_)));
+        }
         if version.forwards_whole_token() {
             return self;
         }

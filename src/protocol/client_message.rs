@@ -11,7 +11,7 @@ use super::code::Code;
 use super::hello::{self, Hello, HelloAck};
 use super::json;
 use super::refusal::Refusal;
-use crate::ledger::model::command::{Ack, Key, Visibility};
+use crate::ledger::model::command::{Ack, Defer, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
 use crate::ledger::model::ids::{EngagementId, WindowId};
 
@@ -25,6 +25,7 @@ pub enum ClientMessage {
     Seen(EngagementId),
     Token(Token),
     Ping { reference: Option<i64> },
+    Defer(Defer),
 }
 
 /// An unverified token. Its `Debug` output is redacted.
@@ -49,6 +50,7 @@ impl ClientMessage {
             ClientMessage::Seen(_) => "seen",
             ClientMessage::Token(_) => "token",
             ClientMessage::Ping { .. } => "ping",
+            ClientMessage::Defer(_) => "defer",
         }
     }
 }
@@ -62,6 +64,7 @@ impl ClientMessage {
             ClientMessage::Ack { ack, reference } => refusal.with_reference(*reference).with_key(&ack.id, ack.window),
             ClientMessage::Dismiss { key, reference, .. } => refusal.with_reference(*reference).with_key(&key.id, key.window),
             ClientMessage::Ping { reference } => refusal.with_reference(*reference),
+            ClientMessage::Defer(defer) => refusal.with_key(&defer.key.id, defer.key.window),
             _ => refusal,
         }
     }
@@ -97,6 +100,12 @@ pub(super) struct MessageFields<'a> {
     pub(super) open: Option<&'a RawValue>,
     #[serde(borrow)]
     revision: Option<&'a RawValue>,
+    #[serde(borrow)]
+    pub(super) defer: Option<&'a RawValue>,
+    #[serde(borrow)]
+    deferred: Option<&'a RawValue>,
+    #[serde(borrow)]
+    request: Option<&'a RawValue>,
 }
 
 /// The text is not JSON at all.
@@ -117,7 +126,7 @@ pub fn parse(text: &str) -> Result<Result<ClientMessage, Refusal>, NotJson> {
 /// Whether the message's type is valid only after a hello. Other errors in the message are ignored.
 pub(super) fn comes_after_hello(message: &str) -> bool {
     let Ok(Ok(fields)) = fields(message) else { return false };
-    matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "ping" | "visible" | "seen" | "token"))
+    matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token"))
 }
 
 /// Splits an object into its fields. Rejects arrays, which serde would accept as positional fields.
@@ -145,6 +154,7 @@ impl MessageFields<'_> {
         let message = match self.kind.and_then(text).as_deref() {
             Some("ack") => self.ack().map(|ack| ClientMessage::Ack { ack, reference }),
             Some("dismiss") => self.key().and_then(|key| Ok(ClientMessage::Dismiss { key, data: self.data()?, reference })),
+            Some("defer") => self.defer().map(ClientMessage::Defer),
             Some("ping") => Ok(ClientMessage::Ping { reference }),
             Some("visible") => self.visibility().map(ClientMessage::Visible),
             Some("seen") => self.engagement_id().map(ClientMessage::Seen),
@@ -180,6 +190,16 @@ impl MessageFields<'_> {
         let Key { id, window } = self.key()?;
         let step = u32::try_from(step).map_err(|_| Refusal::new(Code::StepOutOfRange, "step is out of range"))?;
         Ok(Ack { id, window, step, data: self.data()? })
+    }
+
+    fn defer(&self) -> Result<Defer, Refusal> {
+        let is_deferred = self.deferred.and_then(|raw| raw.get().parse::<bool>().ok());
+        let request = self.request.and_then(|raw| raw.get().parse::<u32>().ok());
+        Ok(Defer {
+            is_deferred: is_deferred.ok_or_else(|| bad("deferred must be true or false"))?,
+            request: request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?,
+            key: self.key()?,
+        })
     }
 
     fn data(&self) -> Result<Option<Payload>, Refusal> {

@@ -29,6 +29,8 @@ pub struct Hello {
     pub open: Vec<Key>,
     /// The client's payload revision for each entry of `open`.
     pub revisions: Vec<u64>,
+    /// Whether the client supports deferring deliveries.
+    pub can_defer: bool,
 }
 
 /// An ack for which the client has no confirm.
@@ -51,8 +53,13 @@ pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Refusal> {
         Some("false") => Visibility::Hidden,
         Some(_) => return Err(bad("visible must be true or false")),
     };
+    let can_defer = match fields.defer.map(RawValue::get) {
+        None | Some("false") => false,
+        Some("true") => true,
+        Some(_) => return Err(bad("defer must be true or false")),
+    };
     let (open, revisions) = open(fields)?.into_iter().unzip();
-    Ok(Hello { token, device, visibility, max_in_flight: max_in_flight(fields)?, acks: acks(fields)?, open, revisions })
+    Ok(Hello { token, device, visibility, max_in_flight: max_in_flight(fields)?, acks: acks(fields)?, open, revisions, can_defer })
 }
 
 fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Refusal> {

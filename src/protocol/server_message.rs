@@ -4,7 +4,7 @@
 use super::code::Code;
 use super::object::Object;
 use super::refusal::Refusal;
-use crate::ledger::model::effect::{Offer, WithdrawReason};
+use crate::ledger::model::effect::{Offer, Resume, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::{AckReply, Confirm, State};
@@ -26,6 +26,7 @@ pub enum ServerMessage<'a> {
     Pong { reference: Option<i64>, server_time: LedgerTime },
     Bye(Bye),
     Update { id: &'a EngagementId, window: WindowId, payload: &'a Payload, revision: u64 },
+    Grant { id: &'a EngagementId, window: WindowId, request: u32 },
 }
 
 /// The response to a hello.
@@ -113,6 +114,7 @@ impl ServerMessage<'_> {
             ServerMessage::Pong { .. } => "pong",
             ServerMessage::Bye(_) => "bye",
             ServerMessage::Update { .. } => "update",
+            ServerMessage::Grant { .. } => "grant",
         }
     }
 
@@ -166,6 +168,10 @@ impl ServerMessage<'_> {
                 object.json("payload", Some(payload));
                 object.number("revision", revision);
             }
+            ServerMessage::Grant { id, window, request } => {
+                object.key(id, *window);
+                object.number("request", request);
+            }
         }
         object.close();
     }
@@ -197,6 +203,11 @@ fn write_offer(object: &mut Object<'_>, offer: &Offer) {
     object.number("at", offer.at.0);
     if offer.revision > 0 {
         object.number("revision", offer.revision);
+    }
+    match offer.resume {
+        Some(Resume::Immediately) => object.word("resume", "immediately"),
+        Some(Resume::AfterGrant) => object.word("resume", "after_grant"),
+        None => {}
     }
 }
 

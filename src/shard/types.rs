@@ -139,6 +139,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::Takeover { .. } => 64,
         Command::Detach { .. }
         | Command::Visible { .. }
+        | Command::Defer { .. }
         | Command::Dismiss { .. }
         | Command::Withdraw { .. }
         | Command::Forget { .. }

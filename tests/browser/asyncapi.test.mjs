@@ -173,10 +173,13 @@ async function conversationOfOneThatComesBack(spoken) {
 async function conversationByStream(spoken) {
   const user = "stream";
   await node.api.publish(user, { id: "survey", payload: {}, steps: 2, window: "1h" });
-  const talk = await StreamTalk.open(node, spoken, hello(user, "d1"));
+  const talk = await StreamTalk.open(node, spoken, hello(user, "d1", { defer: true }));
   await talk.hear("welcome");
   const offer = await talk.hear("offer");
   await talk.hear("caught_up");
+  const defer = { type: "defer", ...key(offer), deferred: true, request: 5 };
+  await post(node, spoken, { token: token(user), device: "d1", messages: [defer] });
+  await talk.hear("grant", (grant) => grant.request === 5);
   const messages = [
     { type: "ack", ...key(offer), step: 1, data: [1], ref: 1 },
     { type: "visible", visible: true },

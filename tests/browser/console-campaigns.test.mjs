@@ -143,7 +143,7 @@ test("all answers are saved as CSV, and the outcomes of the past are a step away
 
 test("it is edited where it is open, unless somebody else was faster", async () => {
   await press("Edit…");
-  await dialog().getByText("1 user has this campaign open. It updates in place").waitFor();
+  await dialog().getByText("1 user has an unfinished offer. It updates in place").waitFor();
   await dialog().getByLabel("Payload").fill('{"title": "How likely would you recommend us?"}');
   await dialog().getByLabel("Show again to users who completed").check();
   await unfold();
@@ -188,7 +188,7 @@ test("it is paused, goes on, and is taken back once somebody who knows how many 
   const { open } = (await page.evaluate(readOne, ADMIN_KEY)).totals;
   assert.ok(open > 0);
   await dialog()
-    .getByText(new RegExp(`^${open} (user has|users have) this campaign open`))
+    .getByText(new RegExp(`^${open} (user has|users have) an unfinished offer`))
     .waitFor();
   await shot(page, "console-campaign-take-back-wide-light");
   await page.keyboard.press("Escape");

@@ -356,7 +356,7 @@ test("who edits or takes back what is over once it was shown is told that it sta
   const banner = { ...campaignOf("news"), totals, engagement: { payload: { kind: "banner", title: "x" }, steps: 1, settle_on: "shown", priority: 0 } };
   assert.match(change(banner).text[0], /^Users who are viewing this campaign see the old content until they close it or leave the page\./);
   assert.equal(endCampaign(banner).text[0], "Users who are viewing this campaign keep it until they close it or leave the page. 3 users who are still waiting for it won't get it.");
-  assert.match(endCampaign({ ...campaignOf("nps"), totals }).text[0], /^2 users have this campaign open\. It will be removed from their screens\. 1 user/);
+  assert.match(endCampaign({ ...campaignOf("nps"), totals }).text[0], /^2 users have an unfinished offer\. It will be withdrawn\. 1 user/);
 });
 
 test("who adds a button to what is over once it was shown is told that its clicks aren't counted, in the form and on its page", async () => {

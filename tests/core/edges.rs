@@ -154,7 +154,7 @@ impl Edges {
                 self.hear_reply(connection, reply);
             }
             // Passed over where the client has it no more.
-            Word::Do(Action::Update { .. }) => {}
+            Word::Do(Action::Update { .. } | Action::Grant { .. }) => {}
             Word::Do(Action::CaughtUp) => {
                 assert!(!line.is_caught_up, "a connection was caught up twice");
                 line.is_caught_up = true;

@@ -2,7 +2,8 @@
 
 use crate::person::*;
 use bytes::Bytes;
-use engage::ledger::engagement::{Engagement, Payload, Scope};
+use engage::ledger::command::Attach;
+use engage::ledger::engagement::{Engagement, Payload, Scope, Targets};
 use engage::ledger::ids::GroupName;
 use engage::ledger::reply::PublishReply;
 use engage::ledger::time::{LedgerTime, Millis};
@@ -115,6 +116,102 @@ fn what_comes_back_after_it_was_put_off_does_not_keep_others_of_its_group_waitin
     person.ack("phone", "a", 2);
     assert_eq!(waits(&person, "b"), Some(Waits::Spacing(LedgerTime(shown_at + 7 * 24 * HOUR))));
     assert_eq!(offers(person.pass(7 * 24 * HOUR - HOUR)), ["phone: offer b #1 step 1/2"]);
+}
+
+/// Returns a user whose phone has deferred `page` and was then offered `other`.
+fn with_deferred(page: Engagement) -> Person {
+    let mut person = Person::new();
+    person.attach("phone");
+    person.publish(page);
+    person.publish(survey("other"));
+    assert_eq!(person.defer("phone", "page", 1), ["phone: grant page 1", "phone: offer other #1 step 1/2"]);
+    person
+}
+
+#[test]
+fn deferred_delivery_frees_its_group_and_resumes_after_the_spacing() {
+    let mut person = with_deferred(survey("page"));
+    let view = person.ledger.deliveries(&person.user, 0, 99).remove(0);
+    assert_eq!((view.waits, view.open.unwrap().holders), (Some(Waits::App), Vec::new()));
+    assert!(person.resume("phone", "page", 2).is_empty());
+    assert_eq!(waits(&person, "page"), Some(Waits::Group));
+    assert!(person.ack("phone", "other", 2).1.is_empty());
+    assert_eq!(waits(&person, "page"), Some(Waits::Spacing(LedgerTime(person.now + 7 * 24 * HOUR))));
+    let grant = "phone: grant page 2".to_owned();
+    assert!(!person.pass(7 * 24 * HOUR - 1).contains(&grant));
+    assert!(person.pass(1).contains(&grant));
+    assert_eq!(waits(&person, "page"), None);
+}
+
+#[test]
+fn grants_and_offers_share_one_priority_order() {
+    for (priority, first) in [(1, "phone: offer new #1 step 1/2"), (-1, "phone: grant page 2")] {
+        let mut person = with_deferred(Engagement { spacing: None, ..survey("page") });
+        person.resume("phone", "page", 2);
+        person.publish(Engagement { spacing: None, priority, ..survey("new") });
+        assert_eq!(person.ack("phone", "other", 2).1, [first]);
+    }
+}
+
+#[test]
+fn repeated_request_keeps_the_turn() {
+    let mut person = with_deferred(survey("page"));
+    person.defer("phone", "other", 2);
+    assert_eq!(person.resume("phone", "page", 3), ["phone: grant page 3"]);
+    person.publish(Engagement { priority: 9, ..survey("urgent") });
+    assert_eq!(person.resume("phone", "page", 3), ["phone: grant page 3"]);
+}
+
+#[test]
+fn deferring_again_cancels_the_request_to_resume() {
+    let mut person = with_deferred(Engagement { spacing: None, ..survey("page") });
+    person.resume("phone", "page", 2);
+    person.defer("phone", "page", 3);
+    assert!(person.ack("phone", "other", 2).1.is_empty());
+}
+
+#[test]
+fn ack_ends_a_deferral() {
+    let mut person = with_deferred(survey("page"));
+    person.ack("phone", "page", 0);
+    assert_eq!(waits(&person, "page"), None);
+}
+
+#[test]
+fn group_is_free_only_when_every_holder_has_deferred() {
+    let mut person = Person::new();
+    person.attach("laptop");
+    person.attach("phone");
+    person.publish(Engagement { targets: Targets::All, ..survey("page") });
+    person.publish(survey("other"));
+    assert!(offers(person.defer("phone", "page", 1)).is_empty());
+    assert_eq!(offers(person.defer("laptop", "page", 1)), ["phone: offer other #1 step 1/2"]);
+}
+
+#[test]
+fn reconnecting_does_not_bypass_the_spacing() {
+    let mut person = with_deferred(survey("page"));
+    person.ack("phone", "other", 2);
+    person.close("phone");
+    person.attach_with(Attach { open: vec![person.key("page")], ..person.hello("phone") });
+    assert!(person.resume("phone", "page", 2).is_empty());
+    assert!(matches!(waits(&person, "page"), Some(Waits::Spacing(_))));
+}
+
+#[test]
+fn reattach_does_not_resend_a_deferred_offer() {
+    let mut person = with_deferred(survey("page"));
+    person.take_over();
+    assert!(person.attach_with(person.again_with("phone", &[("other", 0)])).1.is_empty());
+    assert_eq!(waits(&person, "page"), Some(Waits::Group));
+}
+
+#[test]
+fn request_without_a_grant_expires_as_spacing() {
+    let mut person = with_deferred(Engagement { window: Some(Millis(HOUR)), ..survey("page") });
+    person.resume("phone", "page", 2);
+    person.pass(HOUR);
+    assert_eq!(person.outcomes().last().unwrap(), "expired page Spacing");
 }
 
 #[test]

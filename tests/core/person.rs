@@ -1,7 +1,7 @@
 //! A ledger with one person, driven in the words of the contract: each call gives what the connections were told, as short lines.
 
 use bytes::Bytes;
-use engage::ledger::command::{Ack, Attach, By, Departure, Greeting, Key, Visibility};
+use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Greeting, Key, Visibility};
 use engage::ledger::effect::{Action, CloseReason, Effect};
 use engage::ledger::engagement::{Engagement, Payload, SettleOn};
 use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, UserId, WindowId};
@@ -214,6 +214,20 @@ impl Person {
         self.lines(&applied.effects)
     }
 
+    pub fn defer(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
+        self.request(device, Defer { key: self.key(id), is_deferred: true, request })
+    }
+
+    pub fn resume(&mut self, device: &str, id: &str, request: u32) -> Vec<String> {
+        self.request(device, Defer { key: self.key(id), is_deferred: false, request })
+    }
+
+    fn request(&mut self, device: &str, defer: Defer) -> Vec<String> {
+        let (user, connection) = (self.user.clone(), self.current[device]);
+        let applied = self.apply(Command::Defer { user, device: DeviceId::parse(device).unwrap(), connection, defer });
+        self.lines(&applied.effects)
+    }
+
     pub fn key(&self, id: &str) -> Key {
         Key { id: EngagementId::parse(id).unwrap(), window: self.windows[id] }
     }
@@ -311,6 +325,7 @@ fn line(action: &Action) -> String {
             format!("progress {id} {step}{data}")
         }
         Action::Withdraw { id, reason, .. } => format!("withdraw {id} {reason:?}"),
+        Action::Grant { id, request, .. } => format!("grant {id} {request}"),
         Action::Window(_) => "window".to_string(),
         Action::CaughtUp => "caught up".to_string(),
         Action::Close(CloseReason::Replaced) => "close replaced".to_string(),

@@ -4,7 +4,7 @@
 use crate::seeded::seeded;
 use bytes::Bytes;
 use engage::ledger::campaign::{Audience, Change, Wanted};
-use engage::ledger::command::{Ack, Attach, By, Departure, Key, Visibility};
+use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
 use engage::ledger::effect::Action;
 use engage::ledger::engagement::{Engagement, Payload, Scope, SettleOn, Targets};
 use engage::ledger::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, GroupName, UserId, WindowId};
@@ -30,6 +30,7 @@ pub enum Step {
     Visible { user: u8, device: u8, visible: bool },
     Ack { user: u8, device: u8, id: u8, step: u8 },
     Dismiss { user: u8, device: u8, id: u8 },
+    Defer { user: u8, device: u8, pick: u8, is_deferred: bool },
     Withdraw { user: u8, id: u8 },
     Forget { user: u8 },
     Takeover,
@@ -56,6 +57,7 @@ impl Step {
             | Step::Visible { user, .. }
             | Step::Ack { user, .. }
             | Step::Dismiss { user, .. }
+            | Step::Defer { user, .. }
             | Step::Withdraw { user, .. }
             | Step::List { user, .. } => *user = 0,
             Step::Forget { user } | Step::SignOut { user } => *user = if *user < 2 { 0 } else { *user },
@@ -81,6 +83,7 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
         4 => (0..2u8, 0..4u8, any::<bool>()).prop_map(|(user, device, visible)| Step::Visible { user, device, visible }),
         14 => (0..2u8, 0..4u8, 0..8u8, 0..5u8).prop_map(|(user, device, id, step)| Step::Ack { user, device, id, step }),
         2 => (0..2u8, 0..4u8, 0..8u8).prop_map(|(user, device, id)| Step::Dismiss { user, device, id }),
+        5 => (0..2u8, 0..4u8, any::<u8>(), any::<bool>()).prop_map(|(user, device, pick, is_deferred)| Step::Defer { user, device, pick, is_deferred }),
         1 => (0..2u8, 0..8u8).prop_map(|(user, id)| Step::Withdraw { user, id }),
         1 => (0..20u8).prop_map(|user| Step::Forget { user }),
         1 => Just(Step::Takeover),
@@ -314,7 +317,17 @@ impl World {
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],
             // A leader never proposes a command that the shard's rules cannot decode.
-            Step::End { .. } | Step::ResponseStore { .. } if self.ledger.settings().version < Version::SEVENTH => Vec::new(),
+            Step::End { .. } | Step::ResponseStore { .. } | Step::Defer { .. } if self.ledger.settings().version < Version::SEVENTH => {
+                Vec::new()
+            }
+            Step::Defer { user, device, pick, is_deferred } => {
+                let Some(connection) = self.live.get(&(user, device)).copied() else { return Vec::new() };
+                let held = self.screens.get(&connection).and_then(|screen| screen.iter().cycle().nth(usize::from(pick)));
+                let Some((id, window)) = held else { return Vec::new() };
+                let key = Key { id: EngagementId::parse(id).unwrap(), window: *window };
+                let defer = Defer { key, is_deferred, request: u32::from(pick) };
+                vec![self.apply(Command::Defer { user: user_id(user), device: device_id(device), connection, defer })]
+            }
             Step::End { id } => vec![self.change(id, Change::End)],
             Step::ResponseStore { is_full } => vec![self.apply(Command::ResponseStore { is_full })],
             Step::Pause { id, paused } => vec![self.change(id, Change::Pause(paused))],
@@ -594,7 +607,7 @@ impl World {
                     let is_shown = is_over || screen.is_none_or(|screen| screen.contains(&(id.to_string(), *window)));
                     assert!(is_shown, "{id} is edited where it is not on the screen");
                 }
-                Action::Progress { .. } | Action::Window(_) | Action::CaughtUp => {}
+                Action::Grant { .. } | Action::Progress { .. } | Action::Window(_) | Action::CaughtUp => {}
             }
         }
         self.watch_outcomes();

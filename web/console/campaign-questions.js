@@ -58,8 +58,8 @@ export function change(campaign) {
   const { id, totals, revision, created_at: created } = campaign;
   const changing =
     totals.open > 0
-      ? `${people(totals.open)} ${totals.open === 1 ? "has" : "have"} this campaign open. It updates in place and keeps the answers given so far.`
-      : "No users have this campaign open.";
+      ? `${people(totals.open)} ${totals.open === 1 ? "has" : "have"} an unfinished offer. It updates in place and keeps the answers given so far.`
+      : "No users have an unfinished offer.";
   const open = isOverOnceShown(campaign) ? "Users who are viewing this campaign see the old content until they close it or leave the page." : changing;
   const values = valuesOf(campaign);
   const fixed = values.draft === null ? " The number of steps and when a delivery settles can't be changed." : "";

@@ -64,12 +64,12 @@ function effectOnUsers({ engagement, totals: { open, waiting } }) {
   // A delivery that settles when shown can't be withdrawn from a screen. Its open deliveries have not been shown yet.
   const settlesWhenShown = engagement.settle_on === "shown";
   const unreached = waiting + (settlesWhenShown ? open : 0);
-  let screens = "No users have this campaign open.";
+  let screens = "No users have an unfinished offer.";
   if (settlesWhenShown) {
     screens = "Users who are viewing this campaign keep it until they close it or leave the page.";
   } else if (open > 0) {
     const verb = open === 1 ? "has" : "have";
-    screens = `${people(open)} ${verb} this campaign open. It will be removed from their screens.`;
+    screens = `${people(open)} ${verb} an unfinished offer. It will be withdrawn.`;
   }
   if (unreached === 0) return screens;
   return `${screens} ${people(unreached)} who ${unreached === 1 ? "is" : "are"} still waiting for it won't get it.`;

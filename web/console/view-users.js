@@ -129,6 +129,15 @@ export const keyOf = (one) => `${one.id} ${one.window} ${one.device ?? ""}`;
 
 const isOpen = (one) => !SETTLED.includes(one.state);
 
+const WAIT_HINTS = {
+  app: "waiting for its page or for the app",
+  group: "waiting for another delivery of its group",
+  spacing: "waiting for its group's spacing",
+};
+
+/** Explains why a delivery ended or is not on screen. */
+const stateHint = (one) => one.reason?.replaceAll("_", " ") ?? WAIT_HINTS[one.waits?.for];
+
 /** What every delivery has. */
 const ABOUT = [
   {
@@ -141,7 +150,7 @@ const ABOUT = [
     key: "state",
     label: "State",
     sort: (one) => one.state,
-    cell: (one) => [badge(one.state), one.reason && h("span", { class: "hint" }, one.reason.replaceAll("_", " "))],
+    cell: (one) => [badge(one.state), stateHint(one) && h("span", { class: "hint" }, stateHint(one))],
   },
   { key: "step", label: "Step", number: true, sort: (one) => one.step / one.steps, cell: (one) => `${one.step} of ${one.steps}` },
 ];

@@ -16,6 +16,9 @@ export interface Shower {
   left(isForNow?: boolean): void;
   /** It is on the screen now, or no longer, and nobody is done with it. */
   stands(): void;
+  defer(): void;
+  /** Returns whether the delivery may be shown now. */
+  resume(): boolean;
 }
 
 /** A delivery, and what its page knows and does beside. */
@@ -30,6 +33,8 @@ export interface Shown {
   /** Returns whether it leaves the screen by that: a survey does, and a banner of which the app has said that it is over. */
   confirmed(confirmed: Confirmed, data: unknown): boolean;
   withdrawn(reason: WithdrawReason): void;
+  /** The server has granted the request to resume. */
+  granted(): void;
 }
 
 type Changing = { -readonly [Name in keyof Delivery]: Delivery[Name] };
@@ -91,6 +96,8 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     claim: () => quiet(say(0).then((confirmed) => ({ ...confirmed, show: !abort.signal.aborted && (confirmed.yours || !confirmed.settled) }))),
     close: () => shower.left(),
     release: () => shower.left(true),
+    defer: () => void (last || shower.defer()),
+    resume: () => !!last || shower.resume(),
     setVisible(visible) {
       if (visible !== isWaiting) return;
       isWaiting = !visible;
@@ -102,6 +109,7 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
     delivery,
     offer: () => (last ? undefined : message),
     isWaiting: () => isWaiting,
+    granted: () => emit("resume"),
     changed(news) {
       // An offer that is told as an edit has a step too, but the next one.
       if (news.type === "progress") reach(news.step);

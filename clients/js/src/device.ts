@@ -2,6 +2,7 @@
  * This device, as the server knows it: one line, one outbox, whatever is on the screens of its tabs. Where tabs act as one device, one of them runs it; each tab talks to it
  * by {@link FromTab} and hears {@link ToTab}.
  */
+import { createDeferrals } from "./deferrals.ts";
 import type { Found } from "./environment.ts";
 import { ALL, type FromTab, type ToTab } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
@@ -11,7 +12,7 @@ import { type Kept, openStore } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
 import { addressOf } from "./websocket.ts";
-import { type ClientMessage, CLIENT, KEYS_MAX, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
+import { type ClientMessage, CLIENT, type Key, KEYS_MAX, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
 import { windowOf } from "./words.ts";
 
 export interface DeviceEvents {
@@ -57,6 +58,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   /** None: the node can't take now what has no answer of its own. Nobody knows whether that is this or the token: both are said again. */
   let toldVisible: boolean | undefined = true;
   let helloRefs: number[] = [];
+  const deferrals = createDeferrals(environment, () => void pump());
   let pumpTimer: unknown;
   let budget = BURST;
   let budgetAt = now();
@@ -67,7 +69,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown));
 
   const status = (tab = ALL): void => {
-    if (state) tell(tab, { type: "status", status: { state, user, device, pending: outbox.size(), isResting: !line.isSure() } });
+    if (state) tell(tab, { type: "status", status: { state, user, device, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
   };
 
   const move = ({ id, window }: OfferMessage, from: string): void => tell(from, { type: "withdraw", id, window, reason: "moved" });
@@ -115,6 +117,9 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       messages.push({ ...messageOf(entry), ref: entry.ref });
     }
     if (entries.length > leaving.length) pumpIn(PACE_MS);
+    // A request follows its delivery's acks, so that spacing starts before the server offers the next delivery of the group.
+    const canSend = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
+    deferrals.sendDue(screen.requests(), (request) => canSend(request) && !!messages.push({ ...request }));
     budget -= messages.length;
     return messages;
   };
@@ -139,6 +144,8 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       const message = { ...answer, data: entry?.step === answer.step ? entry.data : undefined };
       screen.confirmed(message, !!entry && entry.step === undefined);
       tell(ALL, message);
+      // An ack ends a deferral at the server.
+      deferrals.repeat(answer);
     } else if (answer.retry) {
       pumpIn();
     } else if (!entry?.waiting.length) {
@@ -173,6 +180,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   const hello = (token: string): ClientMessage => {
     const open = screen.open();
     outbox.again();
+    deferrals.reset();
     toldVisible = screen.isVisible();
     const acks = outbox.unsent(line.count()).filter(({ step }) => step !== undefined);
     const first = fitting(acks, 500 + token.length + sizeOf(JSON.stringify(open)));
@@ -182,7 +190,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     });
     // What does not belong on this page shall not keep others waiting at the server.
     const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);
-    return { type: "hello", token, device, visible: toldVisible, max_in_flight, acks: first.map(wordOf), open, client: CLIENT };
+    return { type: "hello", token, device, visible: toldVisible, max_in_flight, acks: first.map(wordOf), open, defer: true, client: CLIENT };
   };
 
   const heard = (message: ServerMessage): void => {
@@ -190,8 +198,12 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       case "offer": {
         const tab = screen.hold(message);
         if (tab) tell(tab, message);
+        deferrals.repeat(message);
         return place();
       }
+      case "grant":
+        deferrals.granted(message);
+        return tell(ALL, message);
       case "confirm":
         return answered(message, message.ref);
       case "error":
@@ -261,7 +273,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
         if (line.phase() === "open") line.send([message]);
       } else {
         if (message.type === "here") {
-          const { visible, usedAt = now(), open, waiting = [], words, isBeat } = message;
+          const { visible, usedAt = now(), open, waiting = [], requests = [], words, isBeat } = message;
           device ||= message.device;
           screen.tabs.set(from, { visible, usedAt });
           for (const offer of open) {
@@ -269,6 +281,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
             if ((screen.hold(offer, from) ?? from) !== from) move(offer, from);
           }
           screen.shown(from, waiting);
+          screen.setRequests(from, requests);
           for (const [n, word] of words) say(from, n, word);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat) line.resume();
@@ -292,6 +305,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     },
     async close() {
       clearTimeout(pumpTimer as never);
+      deferrals.reset();
       line.finish("closed", "");
       await saving;
     },

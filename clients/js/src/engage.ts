@@ -10,7 +10,7 @@ import type { Answer, Word } from "./outbox.ts";
 import { watch, type Watched } from "./page.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
 import type { Confirmed, Connect, Engage, EngageError, Events, State, WithdrawReason } from "./types.ts";
-import { changed, type ConfirmedMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
+import { changed, type ConfirmedMessage, type DeferMessage, type GrantMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
 
 /** Something that was said, has no answer yet, and will have one of two. */
@@ -22,7 +22,7 @@ const UNHEARD_MS = 1_000;
 /** Starts a client. It connects by itself, and again after every loss, until it is closed. */
 export const connect: Connect = (options) => {
   const environment = findEnvironment(options.environment);
-  const { setTimeout, now, document } = environment;
+  const { setTimeout, now, random, document } = environment;
   const { on, has, emit } = createEmitter<Events>();
   /** On the screen, by key. */
   const screen = new Map<string, Shown>();
@@ -30,6 +30,9 @@ export const connect: Connect = (options) => {
   const queue = new Map<string, OfferMessage>();
   /** What was released waits for more than room: for a look. */
   const released = new Set<string>();
+  /** Deferrals, and requests to resume that have no grant yet, by key. */
+  const requests = new Map<string, DeferMessage>();
+  let canDefer: boolean | undefined;
   const sayings = new Map<number, Saying>();
   let said = 0;
   let visible = options.visible ?? "page";
@@ -56,11 +59,36 @@ export const connect: Connect = (options) => {
     const open = whole ? [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer) : [];
     const words = whole ? [...sayings].map(([n, [word]]) => [n, word] as const) : [];
     const waiting = [...queue.keys(), ...[...screen].filter(([, shown]) => shown.isWaiting()).map(([key]) => key)];
-    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, words, device: engage.device };
+    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], words, device: engage.device };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
   const stands = (): void => void Promise.resolve().then(() => isClosed || tabs?.post({ ...presence(), isBeat: true }));
+
+  /** Defers a delivery or asks to resume it, unless that is already its state. */
+  const setDeferred = (offer: OfferMessage, deferred: boolean): void => {
+    const key = keyOf(offer);
+    if (!offer.resume || !!requests.get(key)?.deferred === deferred) return;
+    // The number is random because every tab of the device receives every grant.
+    requests.set(key, { type: "defer", id: offer.id, window: offer.window, deferred, request: Math.floor(random() * 2 ** 32) });
+    stands();
+  };
+
+  /** Returns whether a delivery may be shown now, and asks for a grant if it was deferred. */
+  const resume = (offer: OfferMessage): boolean => {
+    setDeferred(offer, false);
+    return !(canDefer && offer.resume === "after_grant" && requests.has(keyOf(offer)));
+  };
+
+  const granted = (grant: GrantMessage): void => {
+    const key = keyOf(grant);
+    const pending = requests.get(key);
+    if (pending?.request !== grant.request || pending.deferred) return;
+    requests.delete(key);
+    stands();
+    screen.get(key)?.granted();
+    show();
+  };
 
   /** What comes into view, or is loaded, beside the window that has the focus is not in use. */
   const used = (): void => {
@@ -113,6 +141,8 @@ export const connect: Connect = (options) => {
       const shown: Shown = createDelivery(message, {
         say,
         stands,
+        defer: () => void (screen.get(key) === shown && setDeferred(message, true)),
+        resume: () => screen.get(key) === shown && resume(message),
         left(isForNow) {
           const offer = isForNow && shown.offer();
           // What was released, and is dismissed all the same, does not come back.
@@ -121,17 +151,20 @@ export const connect: Connect = (options) => {
           if (offer) {
             queue.set(key, offer);
             released.add(key);
+            setDeferred(offer, true);
             stands();
-          }
+          } else requests.delete(key);
           leave(key);
         },
       });
+      let belongs = false;
       try {
-        if (released.has(key) || (options.when && !options.when(shown.delivery))) continue;
+        belongs = !released.has(key) && (!options.when || options.when(shown.delivery));
       } catch (thrown) {
         void Promise.reject(thrown);
-        continue;
       }
+      if (!belongs) setDeferred(message, true);
+      if (!belongs || !resume(message)) continue;
       queue.delete(key);
       screen.set(key, shown);
       return shown;
@@ -156,6 +189,7 @@ export const connect: Connect = (options) => {
   const withdraw = (key: string, reason: WithdrawReason): void => {
     const shown = screen.get(key);
     queue.delete(key);
+    requests.delete(key);
     if (!shown) return;
     screen.delete(key);
     const { delivery } = shown;
@@ -188,6 +222,7 @@ export const connect: Connect = (options) => {
     }
     queue.set(key, message);
     released.delete(key);
+    if (message.deferred) setDeferred(message, true);
     show();
   };
 
@@ -196,7 +231,10 @@ export const connect: Connect = (options) => {
     const confirmed = confirmedOf(message);
     const leaves = screen.get(key)?.confirmed(confirmed, message.data);
     emit("confirm", confirmed);
-    if (confirmed.settled) queue.delete(key);
+    if (confirmed.settled) {
+      queue.delete(key);
+      requests.delete(key);
+    }
     if (confirmed.settled && !confirmed.yours) withdraw(key, /^[ew]/.test(confirmed.state) ? (confirmed.state as "expired" | "withdrawn") : "done_elsewhere");
     else if (leaves) leave(key);
     refresh();
@@ -214,9 +252,10 @@ export const connect: Connect = (options) => {
     saying[1](confirmedOf(answer));
   };
 
-  const status = ({ isResting: rests, ...next }: Pick<Status, "state" | "isResting">): void => {
+  const status = ({ isResting: rests, canDefer: defers, ...next }: Pick<Status, "state" | "isResting" | "canDefer">): void => {
     const before = engage.state;
     isResting = rests;
+    canDefer = defers;
     const { state } = Object.assign(engage, next);
     if (state.name === "closed") abandon(state.code);
     if (JSON.stringify(before) !== JSON.stringify(state)) emit("state", state);
@@ -236,6 +275,8 @@ export const connect: Connect = (options) => {
         return change(message);
       case "confirm":
         return confirmed(message);
+      case "grant":
+        return granted(message);
       case "answer":
         return answered(message.n, message.answer);
       case "notice":

@@ -3,7 +3,7 @@
  */
 import type { Answer, Word } from "./outbox.ts";
 import type { State, Traffic, Window } from "./types.ts";
-import type { ConfirmedMessage, NoticeMessage, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "./wire.ts";
+import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "./wire.ts";
 
 /** How a tab is: at its start, at each change, when a new device asks, and now and then to hear whether the device is there. */
 export interface Presence {
@@ -17,6 +17,8 @@ export interface Presence {
   readonly open: readonly OfferMessage[];
   /** What of all that it has is not on the screen, by key. */
   readonly waiting?: readonly string[];
+  /** Its deferrals, and its requests to resume that have no grant yet. */
+  readonly requests?: readonly DeferMessage[];
   /** What it has no answer to. */
   readonly words: readonly (readonly [n: number, word: Word])[];
   /** The device's id, where the tab has heard of it. */
@@ -39,6 +41,7 @@ export type ToTab =
   | UpdateMessage
   | WithdrawMessage
   | NoticeMessage
+  | GrantMessage
   | ConfirmedMessage
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
@@ -55,6 +58,8 @@ export interface Status {
   readonly pending: number;
   /** It counts as open, but has no connection, or one of which nobody knows whether it is alive. An earlier version doesn't tell. */
   readonly isResting?: boolean;
+  /** The device forwards requests to defer. An earlier version does not, so no grant would arrive. */
+  readonly canDefer?: boolean;
 }
 
 /** All tabs, as an address. */

@@ -2,7 +2,7 @@
  * What this device holds, and which of its tabs shows it. Decides only; the device tells.
  */
 import type { Outbox } from "./outbox.ts";
-import { advanced, changed, type ConfirmedMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "./wire.ts";
+import { advanced, changed, type ConfirmedMessage, type DeferMessage, isSettled, type Key, KEYS_MAX, keyOf, type OfferMessage, type ProgressMessage, type Revised, type UpdateMessage } from "./wire.ts";
 
 interface Held {
   /** As offered, with the progress confirmed since, and the newest payload. */
@@ -11,6 +11,10 @@ interface Held {
   tab?: string;
   /** It is on the screen there. */
   isShown?: boolean;
+  /** The tab's latest request to defer or resume it. */
+  request?: DeferMessage;
+  /** It moved between tabs while deferred, and the new tab has not sent its own request yet. */
+  wasDeferred?: boolean;
 }
 
 /** Whether a tab can be seen, and when the person used it last. */
@@ -33,6 +37,10 @@ export interface Screen {
   hold(offer: OfferMessage, tab?: string): string | undefined;
   /** What a tab has is on the screen there, but for what waits, by key. */
   shown(tab: string, waiting: readonly string[]): void;
+  /** Replaces a tab's requests to defer or resume. */
+  setRequests(tab: string, requests: readonly DeferMessage[]): void;
+  /** Returns the current requests, each with its offer, highest priority first. */
+  requests(): [DeferMessage, OfferMessage][];
   /** Returns whether that is news of something held. */
   change(message: ProgressMessage | UpdateMessage): boolean;
   /** `isDismissal`: what is confirmed was no ack. */
@@ -75,7 +83,23 @@ export function createScreen(outbox: Outbox): Screen {
     isVisible: () => [...tabs.keys()].some(isSeen),
     active,
     change,
-    open: () => [...held.values()].slice(0, KEYS_MAX).map(({ offer: { id, window, revision } }) => ({ id, window, revision })),
+    // Deferred deliveries come last: after a lease has expired, the first delivery of a group in this list takes its turn.
+    open: () =>
+      [...held.values()]
+        .sort((one, other) => +!!one.request - +!!other.request)
+        .slice(0, KEYS_MAX)
+        .map(({ offer: { id, window, revision } }) => ({ id, window, revision })),
+    setRequests(tab, requests) {
+      for (const [key, known] of held) {
+        if (known.tab !== tab) continue;
+        known.request = requests.find((request) => keyOf(request) === key);
+        known.wasDeferred &&= !known.request;
+      }
+    },
+    requests: () =>
+      [...held.values()]
+        .sort((one, other) => other.offer.priority - one.offer.priority)
+        .flatMap(({ request, offer }) => (request ? [[request, offer] as [DeferMessage, OfferMessage]] : [])),
     hold(offer, tab) {
       const key = keyOf(offer);
       if (!tab && settled.has(key)) return undefined;
@@ -106,7 +130,9 @@ export function createScreen(outbox: Outbox): Screen {
         if (!offer) continue;
         known.tab = to;
         known.isShown = false;
-        move(offer, to, from);
+        known.wasDeferred ||= !!known.request;
+        known.request = undefined;
+        move(known.wasDeferred ? { ...offer, deferred: true } : offer, to, from);
       }
     },
   };

@@ -30,7 +30,7 @@ export interface Options {
    */
   show?: number | undefined;
   /**
-   * Returns whether a delivery may be shown now. If false, the delivery waits, and blocks only deliveries in its own
+   * Returns whether a delivery may be shown now. If false, the delivery waits without blocking others, even in its
    * group. Called again when the client's state changes, and by {@link Engage.look}.
    */
   when?: ((delivery: Delivery) => boolean) | undefined;
@@ -206,6 +206,16 @@ export interface Delivery<Payload = unknown, Data = unknown> {
    */
   release(): void;
   /**
+   * Reports that the delivery is not on screen, so that it does not block its group. Unlike `release`, this keeps the
+   * `Delivery` and its slot. Call {@link Delivery.resume} before showing it.
+   */
+  defer(): void;
+  /**
+   * Returns whether the delivery may be shown now. A deferred delivery with a group must wait for its turn: this then
+   * returns false, and the `resume` event fires when the server grants the turn.
+   */
+  resume(): boolean;
+  /**
    * Reports to the other tabs whether the delivery is on screen. An offered delivery counts as on screen by default,
    * and stays in its tab while that tab is visible. After `setVisible(false)`, it can move to the active tab.
    */
@@ -222,6 +232,8 @@ export interface DeliveryEvents {
   progress: undefined;
   /** The publisher edited the payload. */
   update: undefined;
+  /** The deferred delivery may be shown. See {@link Delivery.resume}. */
+  resume: undefined;
   /** The delivery expired. A `withdraw` event follows. */
   expire: undefined;
   /** The server confirmed an ack or a dismissal. */

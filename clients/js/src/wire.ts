@@ -27,6 +27,24 @@ export interface OfferMessage extends Revised {
   readonly priority: number;
   readonly expires_in_ms: number;
   readonly at: number;
+  /** When the delivery may be shown after deferring it. Absent if the server does not support deferring. */
+  readonly resume?: "immediately" | "after_grant";
+  /** Set by the device, not by the server: another tab has deferred the delivery. */
+  readonly deferred?: boolean;
+}
+
+/** Defers a held delivery, or asks to resume it. */
+export interface DeferMessage extends Key {
+  readonly type: "defer";
+  readonly deferred: boolean;
+  /** Echoed in the grant. */
+  readonly request: number;
+}
+
+/** The `defer` with this request number has taken effect. */
+export interface GrantMessage extends Key {
+  readonly type: "grant";
+  readonly request: number;
 }
 
 export interface ConfirmMessage extends Key {
@@ -102,6 +120,7 @@ export type ServerMessage =
   | UpdateMessage
   | WithdrawMessage
   | NoticeMessage
+  | GrantMessage
   | { readonly type: "caught_up" }
   | { readonly type: "window"; readonly window: WindowFields }
   | { readonly type: "pong" }

@@ -24,9 +24,9 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   return stdout;
 }
 
-test("the main entry has at most 8.9 KB, gzipped", () => {
+test("the main entry has at most 9.6 KB, gzipped", () => {
   const bytes = gzipSync(read("dist/index.js"), { level: 9 }).length;
-  assert.ok(bytes <= 9_100, `${bytes} bytes`);
+  assert.ok(bytes <= 9_850, `${bytes} bytes`);
 });
 
 test("it needs no package", () => {
@@ -187,15 +187,30 @@ test("the package.json of an install from git says what this one does", () => {
   assert.ok(scripts && devDependencies && atRoot);
 });
 
+/** Copies the files of a fresh checkout, including uncommitted ones, to a folder under build/. */
+function freshCheckout(name: string): string {
+  const folder = `${root}/build/${name}`;
+  rmSync(folder, { recursive: true, force: true });
+  const list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard", "package.json", ".gitignore", "README.md", "Cargo.toml", "src/main.rs", "clients/js"];
+  const paths = execFileSync("git", list, { cwd: `${root}/../..`, encoding: "utf8" }).split("\0").filter((path) => path && existsSync(`${root}/../../${path}`));
+  for (const path of paths) cpSync(`${root}/../../${path}`, `${folder}/${path}`);
+  return folder;
+}
+
+test("npm pack in a fresh checkout includes every exported file", () => {
+  const cwd = `${freshCheckout("packed")}/clients/js`;
+  const output = execFileSync("npm", ["pack", "--dry-run", "--json", "--prefer-offline"], { cwd, encoding: "utf8", stdio: "pipe" });
+  const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
+  const exported = read("package.json").match(/dist\/[\w.]+/g) ?? [];
+  assert.ok(exported.length >= 16);
+  assert.deepEqual(exported.filter((wanted) => !files.some(({ path }) => path === wanted)), []);
+});
+
 test("it can be installed from the git repository, and is all there", () => {
   const app = `${root}/build/installed`;
-  const repository = `${root}/build/repository`;
-  for (const folder of [app, repository]) rmSync(folder, { recursive: true, force: true });
+  const repository = freshCheckout("repository");
+  rmSync(app, { recursive: true, force: true });
   mkdirSync(app, { recursive: true });
-  // What is not committed yet is tried as well.
-  const list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard", "package.json", ".gitignore", "README.md", "Cargo.toml", "src/main.rs", "clients/js"];
-  const names = execFileSync("git", list, { cwd: `${root}/../..`, encoding: "utf8" }).split("\0").filter((name) => name && existsSync(`${root}/../../${name}`));
-  for (const name of names) cpSync(`${root}/../../${name}`, `${repository}/${name}`);
   const git = (...args: string[]) => execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test@localhost", ...args], { cwd: repository });
   git("init", "--quiet");
   git("add", "--all");

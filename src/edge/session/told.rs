@@ -60,7 +60,12 @@ impl Session {
             Item::Answer { number, reply } => self.answered(number, reply, told, output),
             Item::NotTaken { number } => self.not_taken(number, output),
             Item::Noted { key, step, hold } => self.held.noted(&key, step, hold),
-            Item::Do(action) => self.act(&action, told, output),
+            Item::Do(mut action) => {
+                if let Action::Offer(offer) = &mut action {
+                    offer.resume = offer.resume.filter(|_| self.can_defer);
+                }
+                self.act(&action, told, output);
+            }
             Item::Notice { id, payload, at } => output.tell(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
             Item::NewToken(token) => {
@@ -200,6 +205,7 @@ impl Session {
                     output.tell(&ServerMessage::Update { id, window: *window, payload, revision: *revision });
                 }
             }
+            Action::Grant { id, window, request } => output.tell(&ServerMessage::Grant { id, window: *window, request: *request }),
             Action::Window(window) => {
                 self.held.window = Some(window.id);
                 output.tell(&ServerMessage::Window(*window));

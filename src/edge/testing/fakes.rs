@@ -157,6 +157,7 @@ pub fn offer(name: &str, scope: Scope, payload_bytes: usize) -> Action {
         expires_in: Millis(1),
         at: LedgerTime(7),
         revision: 0,
+        resume: None,
     }))
 }
 

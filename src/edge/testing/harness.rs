@@ -246,7 +246,7 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
 
 /// Builds an admitted hello of user `u1`.
 pub fn admitted(attach: Attach, refused: Vec<(usize, Refusal)>) -> Admitted {
-    Admitted { user: user("u1"), attach, acks: HelloAcks { refused, references: Vec::new() }, expires_at_ms: u64::MAX }
+    Admitted { user: user("u1"), attach, acks: HelloAcks { refused, references: Vec::new() }, expires_at_ms: u64::MAX, can_defer: false }
 }
 
 /// Records frames, up to an optional limit.

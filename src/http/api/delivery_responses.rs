@@ -43,7 +43,7 @@ pub struct DeliveryAnswer {
     /// Number of times the delivery was offered.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offers: Option<u32>,
-    /// Devices that currently hold the delivery.
+    /// Devices that hold the delivery and have not deferred it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub holders: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,7 +55,7 @@ pub struct DeliveryAnswer {
     /// The delivery is not offered before this time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<u64>,
-    /// Why the delivery is not being offered, even if a device is connected.
+    /// Why the delivery is held back, even if a device is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub waits: Option<WaitsAnswer>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,7 +66,8 @@ pub struct DeliveryAnswer {
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 pub struct WaitsAnswer {
     /// `not_before` or `snooze`: the delivery is not due yet. `spacing`: another engagement of its group was shown too
-    /// recently. `group`: another engagement of its group is on screen.
+    /// recently. `group`: another engagement of its group is on screen. `app`: a device has deferred the delivery
+    /// until its page opens or the app is ready.
     #[schema(schema_with = words::waits_for)]
     pub r#for: &'static str,
     /// End of the wait, or `null` if unknown.
@@ -80,6 +81,7 @@ impl From<Waits> for WaitsAnswer {
             Waits::Snooze(at) => ("snooze", Some(at.0)),
             Waits::Spacing(at) => ("spacing", Some(at.0)),
             Waits::Group => ("group", None),
+            Waits::App => ("app", None),
         };
         WaitsAnswer { r#for, until }
     }

@@ -164,6 +164,7 @@ impl<'a> Poster<'a> {
                 self.ask(command, key, reference).await
             }
             ClientMessage::Visible(visibility) => self.say(DeviceMessage::Visible(visibility)),
+            ClientMessage::Defer(defer) => self.say(DeviceMessage::Defer(defer)),
             ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Ping { reference } => Slot::Pong { reference },

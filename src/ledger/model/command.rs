@@ -74,6 +74,8 @@ pub enum Command {
     /// Blocks or unblocks the campaigns that collect responses. The ledger cannot tell by itself, because the limit
     /// applies to all shards together. Returns [`super::reply::Reply::Done`].
     ResponseStore { is_full: bool },
+    /// Defers a delivery that the device holds, or asks to resume it. Returns [`super::reply::Reply::Done`].
+    Defer { user: UserId, device: DeviceId, connection: ConnectionId, defer: Defer },
 }
 
 impl Command {
@@ -91,6 +93,7 @@ impl Command {
             | Command::Attach { user, .. }
             | Command::Detach { user, .. }
             | Command::Visible { user, .. }
+            | Command::Defer { user, .. }
             | Command::Ack { user, .. }
             | Command::Dismiss { user, .. }
             | Command::Withdraw { user, .. }
@@ -153,6 +156,7 @@ impl Command {
             Command::Publish { engagement, .. } if !engagement.is_as_released() => Version::EXTENDED_COMMANDS,
             Command::Attach { attach, .. } if !attach.is_as_released() => Version::EXTENDED_COMMANDS,
             Command::Ack { by, .. } | Command::Dismiss { by, .. } if by.issued_at > 0 => Version::EXTENDED_COMMANDS,
+            Command::Defer { .. } => Version::DEFERRALS,
             Command::Takeover { settings, .. } => settings.version,
             Command::Upgrade { settings } => settings.version.max(Version::EXTENDED_COMMANDS),
             Command::Merge { step: MergeStep::Take(part), .. } => part.version(),
@@ -294,6 +298,16 @@ pub struct Ack {
     pub step: u32,
     /// JSON text that replaces the delivery's data. `None` leaves the data unchanged.
     pub data: Option<Payload>,
+}
+
+/// A holder's request to defer a delivery or to resume it. Repeating a request is harmless.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Defer {
+    pub key: Key,
+    /// `false` asks to resume.
+    pub is_deferred: bool,
+    /// Chosen by the client and echoed in the grant, so that a late grant is not mistaken for a newer one.
+    pub request: u32,
 }
 
 /// Whether the user can see a device's app.

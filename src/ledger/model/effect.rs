@@ -33,6 +33,8 @@ pub enum Action {
     Close(CloseReason),
     /// Replaces the payload of a delivery that the device shows.
     Update { id: EngagementId, window: WindowId, payload: Payload, revision: u64 },
+    /// The device's request to defer or resume a delivery has taken effect.
+    Grant { id: EngagementId, window: WindowId, request: u32 },
 }
 
 /// An offer of a delivery to one device.
@@ -57,8 +59,26 @@ pub struct Offer {
     /// The payload's revision, or 0 if it has none.
     #[serde(default)]
     pub revision: u64,
+    /// `None` if the device must not defer the delivery, because the rule version or a node does not support it.
+    #[serde(default)]
+    pub resume: Option<Resume>,
 }
-impl_extensible!(Offer, released: 12, first: &'de str, as_released: |offer| offer.revision == 0);
+impl_extensible!(
+    Offer,
+    released: 12,
+    first: &'de str,
+    as_released: |offer| offer.revision == 0 && offer.resume.is_none(),
+    until 13: |offer| offer.resume.is_none()
+);
+
+/// When a device may show a delivery that it has deferred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Resume {
+    /// At any time, because the delivery has no group.
+    Immediately,
+    /// After an [`Action::Grant`].
+    AfterGrant,
+}
 
 /// Why a device must remove a delivery from its screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,6 +9,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::reply::State;
+
 /// A version of the ledger's rules and of the formats that a shard writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -375,6 +377,19 @@ impl Version {
     /// A delivery reports a limited number of corrected answers as outcomes.
     pub(crate) fn limits_corrected_answers(self) -> bool {
         self >= Version::SEVENTH
+    }
+
+    /// A campaign's repeat interval starts when a delivery settles in this state, instead of when it was created.
+    pub(crate) fn repeats_from_answer(self, state: State) -> bool {
+        self >= Version::SEVENTH && matches!(state, State::Completed | State::Dismissed)
+    }
+
+    /// The first version that decodes requests to defer a delivery, and their grants.
+    pub(crate) const DEFERRALS: Version = Version::SEVENTH;
+
+    /// A holder can defer a delivery, which then does not block its group.
+    pub(crate) fn defers_deliveries(self) -> bool {
+        self >= Version::DEFERRALS
     }
 
     /// The sign-out of an erased user is stored under a hash of the ID.

@@ -111,6 +111,8 @@ pub enum Waits {
     Spacing(LedgerTime),
     /// Another engagement of its group is on screen.
     Group,
+    /// Every holder has deferred it: it waits for its page or for the app.
+    App,
 }
 
 /// Details of an unsettled delivery.
@@ -120,6 +122,7 @@ pub struct OpenView {
     pub priority: i8,
     pub data: Option<Payload>,
     pub offers: u32,
+    /// The holders that have not deferred the delivery.
     pub holders: Vec<DeviceId>,
     pub published_at: LedgerTime,
     pub expires_at: LedgerTime,

@@ -53,6 +53,7 @@ impl User {
         let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && data.is_some() && data != delivery.data();
         let is_changed = step > step_before || data.is_some() && data != delivery.data();
         let state = delivery.advance_to(step, data);
+        delivery.set_deferral(device, None);
         if context.settings.version.tracks_advancing_device() && step > step_before {
             delivery.note_brought_on(device);
         }

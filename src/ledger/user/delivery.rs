@@ -7,7 +7,7 @@ use super::context::Context;
 use super::due::NEVER;
 use super::settled::{REVISED, Settled, Times, Turn};
 use crate::ledger::model::command::{By, Key};
-use crate::ledger::model::effect::Offer;
+use crate::ledger::model::effect::{Offer, Resume};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::State;
@@ -86,12 +86,33 @@ impl DeviceLinks {
     }
 }
 
-/// A device that has a delivery on screen.
+/// A device that has a delivery on screen, or has deferred it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(crate) struct Holder {
     pub device: DeviceId,
     /// The number of the offer that the device received, or 0 if it reported the delivery as open without one.
     pub offer: u32,
+    /// Set while the device does not show the delivery.
+    #[serde(default)]
+    pub deferral: Option<Deferral>,
+}
+impl_extensible!(Holder, released: 2, first: &'de str, as_released: |holder| holder.deferral.is_none());
+
+impl Holder {
+    /// Returns the number of the request to resume that waits for a grant.
+    pub fn pending_request(&self) -> Option<u32> {
+        if let Some(Deferral::Ready(request)) = self.deferral { Some(request) } else { None }
+    }
+}
+
+/// Why a holder does not show a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Deferral {
+    /// The delivery waits for its page or for the app.
+    Waiting,
+    /// The device asked to resume, in the request with this number, and waits for a grant.
+    Ready(u32),
 }
 
 impl Delivery {
@@ -142,6 +163,29 @@ impl Delivery {
 
     pub fn is_held_by(&self, device: &DeviceId) -> bool {
         self.holders().iter().any(|holder| holder.device == *device)
+    }
+
+    /// Returns whether any holder has not deferred the delivery.
+    pub fn may_be_on_screen(&self) -> bool {
+        self.holders().iter().any(|holder| holder.deferral.is_none())
+    }
+
+    /// Returns whether any holder waits for a grant.
+    pub fn has_pending_request(&self) -> bool {
+        self.holders().iter().any(|holder| holder.pending_request().is_some())
+    }
+
+    /// Returns whether the delivery needs an offer or a grant to appear, so that its group can hold it back.
+    pub fn needs_turn(&self) -> bool {
+        self.holders().is_empty() || self.has_pending_request() && !self.may_be_on_screen()
+    }
+
+    /// Sets or clears the device's deferral. Has no effect unless the device is a holder.
+    pub fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
+        let mut holders = self.touched.iter_mut().flat_map(|touched| touched.holders.iter_mut());
+        if let Some(holder) = holders.find(|holder| holder.device == *device) {
+            holder.deferral = deferral;
+        }
     }
 
     /// Returns whether `key`, sent by `device`, refers to this delivery.
@@ -237,11 +281,11 @@ impl Delivery {
     }
 
     /// Records an offer to a device and returns the message.
-    pub fn offer_to(&mut self, device: &DeviceId, at: LedgerTime) -> Offer {
+    pub fn offer_to(&mut self, device: &DeviceId, context: &Context<'_>) -> Offer {
         self.offers = self.offers.saturating_add(1);
         self.state = self.state.max(State::Offered);
         self.hold(device, self.offers);
-        self.offer_message(self.offers, at)
+        self.offer_message(self.offers, context)
     }
 
     /// Makes the device a holder.
@@ -250,7 +294,7 @@ impl Delivery {
         touched.former.retain(|former| former != device);
         // Most deliveries have one holder, so do not allocate spare capacity.
         touched.holders.reserve_exact(1);
-        touched.holders.push(Holder { device: device.clone(), offer });
+        touched.holders.push(Holder { device: device.clone(), offer, deferral: None });
     }
 
     /// Removes the device from the holders.
@@ -297,7 +341,9 @@ impl Delivery {
     }
 
     /// Builds the message for the offer with this number.
-    pub fn offer_message(&self, offer: u32, at: LedgerTime) -> Offer {
+    pub fn offer_message(&self, offer: u32, context: &Context<'_>) -> Offer {
+        let at = context.at;
+        let resume = if self.content.group_bytes().is_some() { Resume::AfterGrant } else { Resume::Immediately };
         Offer {
             id: self.id(),
             window: self.window,
@@ -312,6 +358,7 @@ impl Delivery {
             expires_in: self.expires_at.since(at),
             at,
             revision: self.content.revision(),
+            resume: context.settings.version.defers_deliveries().then_some(resume),
         }
     }
 
@@ -367,6 +414,7 @@ impl Delivery {
         });
         let closes_at = match turn.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
+            Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
             // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
             // first.
             Some(window) => self.published_at.plus(window),

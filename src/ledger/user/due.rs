@@ -56,15 +56,15 @@ impl User {
         if !context.settings.version.campaign_window_extends_records() {
             return Vec::new();
         }
+        let counts_until = |record: &Settled| context.campaigns.counts_until(record, context.settings.version);
         let counts = |record: &Settled| {
             record.is_of_campaign
                 && record.times.forget_at(context.settings.window_carry) <= context.at
                 && record.turn.is_none_or(|turn| turn.was_seen)
-                && context.campaigns.counts_until(record) > context.at
+                && counts_until(record) > context.at
                 && context.campaigns.is_blocked_by(&record.id, record)
         };
-        let longer =
-            |record: Settled| Settled { times: Times { closes_at: context.campaigns.counts_until(&record), ..record.times }, ..record };
+        let longer = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
         self.settled.iter().filter(counts).map(longer).collect()
     }
 
@@ -72,7 +72,7 @@ impl User {
         let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
         let had_no_turn =
             context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
-        if (is_spaced || had_no_turn) && delivery.holders().is_empty() {
+        if (is_spaced || had_no_turn) && delivery.needs_turn() {
             return Reason::Spacing;
         }
         if delivery.ttl_ends_at(context.settings.version).is_some_and(|ttl_ends| ttl_ends <= self.ends_at(delivery, context.settings)) {
@@ -118,7 +118,7 @@ impl User {
         for index in 0..self.replay.len() {
             let delivery = self.replay.get(index);
             let Some(span) = delivery.content.unseen_after().filter(|_| is_timed(delivery)) else { continue };
-            let is_kept_back = delivery.holders().is_empty() && self.group_wait(delivery, context.at).is_some();
+            let is_kept_back = delivery.needs_turn() && self.group_wait(delivery, context.at).is_some();
             let unseen_at = match (is_kept_back, delivery.unseen_at) {
                 (true, _) => NEVER,
                 (false, NEVER) => context.at.max(delivery.waits_until).plus(span),

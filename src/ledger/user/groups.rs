@@ -16,7 +16,7 @@ pub(crate) enum GroupWait {
 }
 
 impl User {
-    /// Returns why the delivery's group prevents an offer at `at`, if it does.
+    /// Returns why the delivery's group prevents an offer or a grant at `at`, if it does.
     pub fn group_wait(&self, delivery: &Delivery, at: LedgerTime) -> Option<GroupWait> {
         if self.is_group_on_screen(delivery) {
             return Some(GroupWait::Turn);
@@ -24,11 +24,11 @@ impl User {
         self.spaced_until(delivery).filter(|until| *until > at && !mutant!(SpacingIgnored)).map(GroupWait::Spacing)
     }
 
-    /// Returns whether another delivery of the same group is on screen.
+    /// Returns whether another delivery of the same group has a holder that has not deferred it.
     pub fn is_group_on_screen(&self, delivery: &Delivery) -> bool {
         let Some(group) = delivery.content.group_bytes() else { return false };
         let is_other = |other: &Delivery| other.sequence != delivery.sequence && other.content.group_bytes() == Some(group);
-        self.replay.iter().any(|other| !other.holders().is_empty() && is_other(other))
+        self.replay.iter().any(|other| other.may_be_on_screen() && is_other(other))
     }
 
     /// Returns when the spacing interval ends. Spacing no longer applies once the user has seen the delivery.

@@ -6,6 +6,7 @@
 //!
 //! - `state`: publish, withdraw, reset, sign-out, erase and settle.
 //! - `offer`, `groups`: which device is offered which delivery.
+//! - `defer`: deliveries that a device holds but does not show.
 //! - `ack`: acks, dismissals and snoozes.
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
 //! - `due`: expiry and other timed work.
@@ -21,6 +22,7 @@ pub(super) mod delivery;
 pub(super) mod due;
 pub(super) mod offer;
 pub(super) mod groups;
+pub(super) mod defer;
 pub(super) mod revise;
 pub(super) mod screen;
 pub(super) mod replay;

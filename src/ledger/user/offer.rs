@@ -19,7 +19,7 @@ pub(crate) struct Candidate {
 }
 
 impl User {
-    /// Makes every offer that is possible now. Runs at the end of every command for the user.
+    /// Makes every offer and grant that is possible now. Runs at the end of every command for the user.
     ///
     /// It first creates campaign and per-device deliveries, and takes deliveries away from hidden devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
@@ -27,7 +27,7 @@ impl User {
         self.spread_out(context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
-        if !self.replay.iter().any(Delivery::may_be_offered) {
+        if !self.replay.iter().any(|delivery| delivery.may_be_offered() || delivery.has_pending_request()) {
             return;
         }
         let mut places = self.places();
@@ -36,6 +36,7 @@ impl User {
         }
         let mut index = 0;
         while index < self.replay.len() {
+            self.grant(context, index);
             let delivery = self.replay.get(index);
             match places.iter_mut().find(|place| self.fits(place, delivery, context)) {
                 None => index += 1,
@@ -55,7 +56,7 @@ impl User {
         if delivery.state == State::Queued {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
-        let offer = delivery.offer_to(&place.device, context.at);
+        let offer = delivery.offer_to(&place.device, context);
         context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&place.device)));
         context.tell(place.connection, Action::Offer(Box::new(offer)));
     }

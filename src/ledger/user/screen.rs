@@ -54,7 +54,8 @@ impl User {
     /// Resends offers that were lost: the device holds the delivery but does not report it as open. A resent offer is
     /// not counted or reported again.
     ///
-    /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more.
+    /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more. Deferred
+    /// deliveries are released too, because a resent offer would bypass their group.
     fn offer_lost(&mut self, context: &mut Context<'_>, attach: &Attach) {
         let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
         for index in 0..self.replay.len() {
@@ -64,14 +65,15 @@ impl User {
                 continue;
             }
             let is_in_place = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
-            if delivery.is_for_active() && !is_in_place {
+            let is_deferred = holder.deferral.is_some();
+            if delivery.is_for_active() && !is_in_place && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.replay.get_mut(index).take_back_offer(&attach.device);
-            } else if holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
+            } else if is_deferred || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {
-                let offer = delivery.offer_message(holder.offer, context.at);
+                let offer = delivery.offer_message(holder.offer, context);
                 context.tell(attach.connection, Action::Offer(Box::new(offer)));
             }
         }

@@ -58,10 +58,10 @@ impl User {
 }
 
 impl User {
-    /// Returns why a delivery without a holder is not being offered.
+    /// Returns why a delivery is held back.
     fn waits(&self, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
-        if !delivery.holders().is_empty() {
-            return None;
+        if !delivery.needs_turn() {
+            return (!delivery.may_be_on_screen()).then_some(Waits::App);
         }
         let until = delivery.waits_until;
         if delivery.is_waiting(at) {
@@ -107,7 +107,7 @@ fn open_view(delivery: &Delivery, at: LedgerTime) -> DeliveryView {
             priority: delivery.content.priority(),
             data: delivery.data().cloned(),
             offers: delivery.offers,
-            holders: delivery.holders().iter().map(|holder| holder.device.clone()).collect(),
+            holders: delivery.holders().iter().filter(|holder| holder.deferral.is_none()).map(|holder| holder.device.clone()).collect(),
             published_at: delivery.published_at,
             expires_at: delivery.expires_at,
             waits_until: delivery.is_waiting(at).then_some(delivery.waits_until),

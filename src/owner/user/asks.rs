@@ -4,7 +4,7 @@ use metrics::counter;
 
 use super::User;
 use crate::clock;
-use crate::ledger::model::command::{Departure, Greeting, Visibility};
+use crate::ledger::model::command::{Defer, Departure, Greeting, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId};
 use crate::ledger::model::reply::{EndState, Reply, State};
 use crate::ledger::model::time::LedgerTime;
@@ -59,6 +59,7 @@ impl User {
             match said {
                 DeviceMessage::Visible(visibility) => self.show(attempt.connection, visibility),
                 DeviceMessage::Seen(id) => self.seen(&device, id),
+                DeviceMessage::Defer(defer) => self.defer(&device, attempt.connection, defer),
                 asked => {
                     let (Some(number), Some(command)) = (asked.number(), asked.command(self.user.clone(), by.clone())) else { continue };
                     let asker = ReplyTo::Device { attempt, device: device.clone(), number };
@@ -75,6 +76,16 @@ impl User {
             ReplyTo::Device { attempt, number, .. } if self.queue_is_full() => step.tell(attempt.connection, Item::NotTaken { number }),
             _ => self.queue.push_back(work),
         }
+    }
+
+    /// Queues a request to defer or resume. If the queue is full, the client gets no grant and repeats the request.
+    fn defer(&mut self, device: &DeviceId, connection: ConnectionId, defer: Defer) {
+        if self.queue_is_full() {
+            counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
+            return;
+        }
+        let command = Command::Defer { user: self.user.clone(), device: device.clone(), connection, defer };
+        self.queue.push_back(Work { command, asker: ReplyTo::Nobody });
     }
 
     fn show(&mut self, connection: ConnectionId, visibility: Visibility) {
@@ -145,6 +156,7 @@ impl User {
                     // The edge includes the visibility in every later attach.
                     self.tell_one(attempt, Item::Visible(visibility));
                 }
+                (DeviceMessage::Defer(defer), Some(attempt)) => self.defer(device, attempt.connection, defer),
                 (DeviceMessage::Seen(id), _) => self.seen(device, id),
                 // Posted acks arrive as calls instead.
                 _ => {}

@@ -41,6 +41,8 @@ window.offer = (payload, { id = "it", steps = payload?.questions?.length || payl
     close: () => (leave(), say("close")),
     // It tells other tabs, and no server.
     setVisible: (visible) => void (delivery.isOnScreen = visible),
+    defer: () => void (delivery.isDeferred = true),
+    resume: () => ((delivery.isDeferred = false), true),
     update: (next) => ((delivery.payload = next), own.update?.()),
     progress: (step, answers) => (Object.assign(delivery, { nextStep: step, data: answers }), own.progress?.()),
     withdraw: (reason) => (leave(), abort.abort(reason)),

@@ -3,9 +3,9 @@
  * clock but a counter: a test says when the time of something is over.
  */
 import type { DeliveryState } from "../types.ts";
-import { type ConfirmMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../wire.ts";
+import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../wire.ts";
 import { lifeOf } from "./life.ts";
-import { offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";
+import { grantOf, offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";
 
 /** An engagement to publish. The fields match the HTTP API. */
 export interface Engagement {
@@ -16,6 +16,8 @@ export interface Engagement {
   readonly scope?: "user" | "device";
   readonly targets?: "active" | "all";
   readonly priority?: number;
+  /** A user sees one delivery of a group at a time. */
+  readonly group?: string;
   /** If set, a dismissal snoozes the delivery until {@link FakeServer.wake}. */
   readonly snooze?: string;
   /** Delivery window, such as `"2m"` (1 s to 366 days, default 24 h). `"forever"` reserves the ID until a reset. */
@@ -31,6 +33,8 @@ export interface Attached {
   /** Grows: when it became visible. */
   order: number;
   readonly maxInFlight: number;
+  /** Whether the hello announced support for `defer`. */
+  readonly canDefer: boolean;
   send(message: ServerMessage): void;
   /** Replaced by a later connection of the same device. */
   replace(): void;
@@ -57,6 +61,8 @@ export interface Stored extends Key {
   late: boolean;
   settledBy?: string;
   readonly holders: Set<string>;
+  /** The latest request of each holder that has deferred the delivery. */
+  readonly deferrals: Map<string, DeferMessage>;
 }
 
 /** What is for each device, also for those that come later. */
@@ -145,6 +151,7 @@ export class FakeLedger {
     if (step !== undefined && !(step >= 0 && step <= one.steps)) return refuse("step_out_of_range");
     if (!isSettled(one.state)) {
       one.seen = true;
+      one.deferrals.delete(device);
       if (step === undefined) this.dismiss(one, device, data);
       else this.advance(one, device, step, data);
     }
@@ -152,6 +159,17 @@ export class FakeLedger {
     const confirm: ConfirmMessage = { type: "confirm", id, window, step: one.step, steps, state, yours: one.settledBy === device, at: this.tick() };
     this.fill();
     return confirm;
+  }
+
+  /** Applies a holder's request to defer or resume a delivery. */
+  defer(device: Attached, message: DeferMessage): void {
+    const one = this.find(message, device.device);
+    if (!one?.holders.has(device.device)) return;
+    // A repeated request to resume keeps its turn, because the first grant may be in flight.
+    const hasTurn = !one.deferrals.has(device.device) && !this.isGroupOnScreen(one);
+    if (message.deferred || !hasTurn) one.deferrals.set(device.device, message);
+    if (message.deferred || hasTurn) device.send(grantOf(message));
+    this.fill();
   }
 
   /** The publisher, or its `ttl`, takes it back. */
@@ -196,7 +214,24 @@ export class FakeLedger {
   fill(): void {
     for (const one of this.deliveries) if (one.late && !one.holders.size && !isSettled(one.state)) this.settle(one, "expired", undefined, "expired");
     const byPriority = [...this.deliveries].sort((one, other) => (other.engagement.priority ?? 0) - (one.engagement.priority ?? 0));
-    for (const one of byPriority) if (!isSettled(one.state) && !one.snoozed && !one.late) for (const device of this.targets(one)) this.offer(one, device);
+    for (const one of byPriority) {
+      this.grant(one);
+      if (!isSettled(one.state) && !one.snoozed && !one.late) for (const device of this.targets(one)) this.offer(one, device);
+    }
+  }
+
+  private isGroupOnScreen({ id, engagement: { group } }: Stored): boolean {
+    const others = this.deliveries.filter((other) => group !== undefined && other.engagement.group === group && other.id !== id);
+    return others.some(({ holders, deferrals }) => [...holders].some((device) => !deferrals.has(device)));
+  }
+
+  private grant(one: Stored): void {
+    for (const [device, request] of one.deferrals) {
+      const holder = one.holders.has(device) && this.attached.get(device);
+      if (!holder || request.deferred || this.isGroupOnScreen(one)) continue;
+      one.deferrals.delete(device);
+      holder.send(grantOf(request));
+    }
   }
 
   private add({ engagement, revision, window }: Spread, device?: string): void {
@@ -217,6 +252,7 @@ export class FakeLedger {
       seen: false,
       late: false,
       holders: new Set(),
+      deferrals: new Map(),
     });
   }
 
@@ -228,7 +264,9 @@ export class FakeLedger {
     const one = this.find(key, device.device);
     const others = one && [...one.holders].some((holder) => holder !== device.device);
     const isElsewhere = others && one.engagement.targets !== "all";
-    if (one && !isSettled(one.state) && !isElsewhere && !one.snoozed) {
+    const hasTurn = one && (one.holders.has(device.device) || !this.isGroupOnScreen(one));
+    if (one && !isSettled(one.state) && !isElsewhere && !one.snoozed && hasTurn) {
+      if (!one.holders.has(device.device)) one.deferrals.delete(device.device);
       one.holders.add(device.device);
       if (one.revision > (key.revision ?? 0)) device.send(updateOf(one));
       // Others may have gone on with it.
@@ -257,11 +295,13 @@ export class FakeLedger {
 
   private offer(one: Stored, to: Attached): void {
     const held = this.deliveries.filter(({ state, holders }) => !isSettled(state) && holders.has(to.device)).length;
-    if (one.holders.has(to.device) || held >= to.maxInFlight) return;
+    if (one.holders.has(to.device) || held >= to.maxInFlight || this.isGroupOnScreen(one)) return;
     one.holders.add(to.device);
+    one.deferrals.delete(to.device);
     if (one.state === "queued") one.state = "offered";
     one.offers++;
-    to.send(offerOf(one, this.tick()));
+    const resume = one.engagement.group === undefined ? "immediately" : "after_grant";
+    to.send({ ...offerOf(one, this.tick()), ...(to.canDefer && { resume }) });
   }
 
   private advance(one: Stored, device: string, step: number, data: unknown): void {

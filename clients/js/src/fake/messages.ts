@@ -2,7 +2,7 @@
  * What the fake server says of a delivery, from how it stands. It decides nothing.
  */
 import type { WithdrawReason } from "../types.ts";
-import type { Key, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "../wire.ts";
+import type { DeferMessage, GrantMessage, Key, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "../wire.ts";
 import type { Stored } from "./ledger.ts";
 import { lifeOf } from "./life.ts";
 
@@ -27,5 +27,7 @@ export const offerOf = ({ id, window, engagement, revision, offers, step, steps,
 export const updateOf = ({ id, window, engagement, revision }: Stored): UpdateMessage => ({ type: "update", id, window, payload: engagement.payload ?? null, revision });
 
 export const progressOf = ({ id, window, step, data }: Stored): ProgressMessage => ({ type: "progress", id, window, step, data });
+
+export const grantOf = ({ id, window, request }: DeferMessage): GrantMessage => ({ type: "grant", id, window, request });
 
 export const withdrawOf = ({ id, window }: Key, reason: WithdrawReason): WithdrawMessage => ({ type: "withdraw", id, window, reason });

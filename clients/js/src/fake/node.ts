@@ -2,7 +2,7 @@
  * What the fake server does with what it hears: hellos, acks, tokens. How it hears it, and what a test may do with it, stands elsewhere.
  */
 import { claimsOf } from "../token.ts";
-import type { ClientMessage, ConfirmMessage, ErrorMessage, Key, Revised, ServerMessage } from "../wire.ts";
+import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Revised, ServerMessage } from "../wire.ts";
 import { type Attached, FakeLedger } from "./ledger.ts";
 
 /** Most messages remembered. */
@@ -115,6 +115,7 @@ export class FakeNode {
       visible: hello.visible !== false,
       order: this.tick(),
       maxInFlight: Number(hello.max_in_flight ?? 16),
+      canDefer: hello.defer === true,
       send: (message) => this.live.has(peer) && peer.deliver([message]),
       replace: () => {
         this.gone(peer, false);
@@ -147,6 +148,7 @@ export class FakeNode {
       return answer ? [answer] : [];
     }
     if (message.type === "ping") return this.isSilent ? [] : [{ type: "pong" }];
+    if (message.type === "defer" && live) ledger.defer(live, message as unknown as DeferMessage);
     if (message.type === "token" && live) {
       const renewed = this.userOf(String(message.token));
       if (renewed !== user) this.refuse(live.peer, typeof renewed === "object" ? renewed.code : "forbidden");

@@ -48,6 +48,14 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
                 json!({"id": id(), "window": window_id(), "data": data(), "ref": optional(number_of_client())}),
             ),
         ),
+        (
+            "Defer",
+            message(
+                "defer",
+                &["id", "window", "deferred", "request"],
+                json!({"id": id(), "window": window_id(), "deferred": {"type": "boolean", "description": "`true` defers a held delivery, so that it does not block its group. `false` asks to resume it."}, "request": request()}),
+            ),
+        ),
         ("Visible", message("visible", &["visible"], json!({"visible": {"type": "boolean"}}))),
         ("Seen", message("seen", &["id"], json!({"id": id()}))),
         ("Token", message("token", &["token"], json!({"token": token()}))),
@@ -87,6 +95,7 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
                 json!({"id": id(), "window": window_id(), "reason": reference("WithdrawReason"), "at": time()}),
             ),
         ),
+        ("Grant", message("grant", &["id", "window", "request"], json!({"id": id(), "window": window_id(), "request": request()}))),
         ("Notice", message("notice", &["id", "payload", "at"], json!({"id": id(), "payload": payload(), "at": time()}))),
         ("WindowOpened", message("window", &["window"], json!({"window": window()}))),
         ("Error", error()),
@@ -138,6 +147,7 @@ fn hello() -> Value {
         "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
         "open": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("Key"), "description": "Deliveries that the device is currently showing."},
+        "defer": {"type": ["boolean", "null"], "description": "Whether the client supports `defer`. If `true`, offers that can be deferred have `resume`."},
         "client": {"description": "Client name and version as a string. Informational only."},
     });
     message("hello", &["device"], fields)
@@ -188,6 +198,7 @@ fn offer() -> Value {
         "expires_in_ms": {"type": "integer", "minimum": 0, "description": "Time until the delivery expires, measured by the server."},
         "at": time(),
         "revision": revision(),
+        "resume": {"type": "string", "enum": ["immediately", "after_grant"], "description": "When the client may show the delivery after deferring it. If absent, the client must not send `defer`."},
     });
     message(
         "offer",
@@ -288,6 +299,10 @@ fn payload() -> Value {
 
 fn revision() -> Value {
     json!({"type": "integer", "minimum": 1, "description": "Increases when the payload is edited."})
+}
+
+fn request() -> Value {
+    json!({"type": "integer", "minimum": 0, "maximum": u32::MAX, "description": "A number that the client chooses for a `defer`. The `grant` echoes it once the request takes effect."})
 }
 
 fn steps() -> Value {

@@ -1,0 +1,140 @@
+/**
+ * A delivery that waits for its page or for the app does not block its group.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createDeferrals } from "../src/deferrals.ts";
+import type { DeferMessage, OfferMessage } from "../src/wire.ts";
+import { Browser } from "./lib/browser.ts";
+import { Clock } from "./lib/clock.ts";
+import { World } from "./lib/setup.ts";
+
+function worldWithGroup(): World {
+  const world = new World();
+  for (const id of ["page", "other"]) world.server.publish("ann", { id, steps: 2, group: "survey" });
+  return world;
+}
+
+for (const transport of ["websocket", "stream"] as const) {
+  test(`${transport}: a delivery that \`when\` rejects frees its group and then waits for its turn`, async () => {
+    const world = worldWithGroup();
+    let isOnPage = false;
+    const client = world.connect({ transport, when: ({ id }) => isOnPage || id !== "page" });
+    const other = await client.offered("other");
+    isOnPage = true;
+    client.engage.look();
+    await world.clock.pass(10_000);
+    assert.deepEqual(client.ids, ["other"]);
+    void other.complete();
+    assert.equal((await client.offered("page")).offer, 1);
+    await world.end();
+  });
+}
+
+test("a released delivery frees its group after its ack is confirmed", async () => {
+  const world = worldWithGroup();
+  const client = world.connect();
+  const page = await client.offered("page");
+  world.server.refuseNext("unavailable", true);
+  void page.shown();
+  page.release();
+  await client.offered("other");
+  assert.equal(page.state, "shown");
+  await world.end();
+});
+
+test("resume() returns false until the grant", async () => {
+  const world = worldWithGroup();
+  const client = world.connect();
+  const page = await client.offered("page");
+  assert.equal(page.resume(), true);
+  page.defer();
+  const other = await client.offered("other");
+  let isGranted = false;
+  page.on("resume", () => (isGranted = true));
+  assert.equal(page.resume(), false);
+  await world.clock.pass(5_000);
+  assert.equal(page.resume(), false);
+  void other.complete();
+  await world.until(() => isGranted);
+  assert.equal(page.resume(), true);
+  await world.end();
+});
+
+test("a reconnect keeps the delivery that is on screen, and the deferred one still follows", async () => {
+  const world = worldWithGroup();
+  let isOnPage = false;
+  const client = world.connect({ when: ({ id }) => isOnPage || id !== "page" });
+  const other = await client.offered("other");
+  client.engage.reconnect();
+  isOnPage = true;
+  await world.clock.pass(10_000);
+  assert.deepEqual([client.ids, other.signal.aborted], [["other"], false]);
+  void other.complete();
+  await client.offered("page");
+  await world.end();
+});
+
+test("a deferred delivery that moves to another tab still waits for its turn", async () => {
+  const world = worldWithGroup();
+  const browser = new Browser(world.clock, world.environment);
+  const first = world.connect({ device: undefined, environment: browser.open().environment, when: ({ id }) => id !== "page" });
+  const other = await first.offered("other");
+  await world.clock.pass(1_000);
+  const tab = browser.open();
+  const second = await world.connect({ device: undefined, environment: tab.environment }).open();
+  tab.look(true);
+  await world.clock.pass(10_000);
+  assert.deepEqual(second.ids, []);
+  void other.complete();
+  await second.offered("page");
+  await world.end();
+});
+
+test("a grant for an earlier request is ignored", async () => {
+  const world = new World();
+  world.server.publish("ann", { id: "page", steps: 2, group: "survey" });
+  const client = world.connect();
+  const page = await client.offered("page");
+  page.defer();
+  await world.until(() => world.heard("defer").length === 1);
+  await world.clock.pass(1_000);
+  const events: string[] = [];
+  client.engage.on("message", ({ message }) => {
+    if ((message as { type: string }).type !== "grant") return;
+    // Replace the request just before its grant is handled.
+    if (events.push("grant") === 1) {
+      page.defer();
+      page.resume();
+    }
+  });
+  page.on("resume", () => events.push("resume"));
+  page.resume();
+  await world.until(() => events.includes("resume"));
+  assert.deepEqual(events, ["grant", "grant", "resume"]);
+  await world.end();
+});
+
+test("a delivery without a group resumes immediately", async () => {
+  const world = new World();
+  world.server.publish("ann", { id: "page", steps: 2 });
+  const page = await world.connect().offered("page");
+  page.defer();
+  await world.until(() => world.heard("defer").length);
+  assert.equal(page.resume(), true);
+  await world.end();
+});
+
+test("a request is repeated with a growing delay until its grant arrives", async () => {
+  const clock = new Clock();
+  const request: DeferMessage = { type: "defer", id: "page", window: "w", deferred: true, request: 7 };
+  const sentAt: number[] = [];
+  const start = clock.now;
+  const send = (): void => deferrals.sendDue([[request, { resume: "after_grant" } as OfferMessage]], () => !!sentAt.push(clock.now - start));
+  const deferrals = createDeferrals(clock.environment as never, send);
+  send();
+  await clock.pass(7_000);
+  deferrals.granted({ ...request, type: "grant" });
+  await clock.pass(120_000);
+  assert.deepEqual(sentAt, [0, 2_000, 6_000]);
+});
