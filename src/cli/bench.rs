@@ -6,13 +6,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
-use clap::builder::RangedU64ValueParser;
 use clap::{Args, ValueEnum};
 
 use super::greeting::not_optimised;
-use super::output;
 use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
+use super::{input, output};
 use crate::bench::options::{Job, LoadTarget, Options, Own};
 use crate::bench::{self, BenchError, Report, Stage};
 use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
@@ -26,19 +25,19 @@ pub(super) struct Bench {
     job: JobName,
     /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
     /// and answers 100000; growth up to 1000000]
-    #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=10_000_000))]
+    #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
     /// Number of responses that `answers` loads into the response store [default: 100000]
-    #[arg(long, value_name = "COUNT", value_parser = RangedU64ValueParser::<usize>::new().range(1..=100_000_000))]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=100_000_000))]
     responses: Option<usize>,
     /// Number of nodes to start [default: 3; absent and answers 1; growth up to 5]
-    #[arg(long, value_parser = RangedU64ValueParser::<usize>::new().range(1..=9))]
+    #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
     /// Number of shards in the started cluster [default: 16; growth up to 64]
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1024))]
+    #[arg(long, value_parser = input::whole::<u16>(1..=1024))]
     shards: Option<u16>,
     /// Threads per started node for connections, and the same number for shards; 0 uses the node's defaults
-    #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u16).range(0..=64))]
+    #[arg(long, default_value_t = 0, value_parser = input::whole::<u16>(0..=64))]
     node_threads: u16,
     /// Keep the Raft logs of started nodes in memory instead of syncing them to disk
     #[arg(long)]
@@ -47,40 +46,40 @@ pub(super) struct Bench {
     #[arg(long, value_name = "DIR", value_delimiter = ',', conflicts_with_all = ["memory", "url"])]
     data: Vec<PathBuf>,
     /// Add this delay to each sync on the second node, and report `deliver` latency separately for its shards
-    #[arg(long, value_name = "SPAN", conflicts_with_all = ["memory", "url"])]
+    #[arg(long, value_name = "SPAN", conflicts_with_all = ["memory", "url"], value_parser = input::span())]
     slow_disk: Option<Span>,
     /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
-    #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url")]
+    #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url", value_parser = input::span())]
     commit_delay: Span,
     /// Duration of the measurement; in `answers`, the time between snapshots
-    #[arg(long, default_value = "10s")]
+    #[arg(long, default_value = "10s", value_parser = input::span())]
     span: Span,
     /// Duration of the warm-up before the measurement
-    #[arg(long, default_value = "3s")]
+    #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
     /// Fixed rate in deliveries per second (open loop) [default: closed loop; failover 1000]
-    #[arg(long)]
+    #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
-    #[arg(long, default_value_t = 200, value_parser = RangedU64ValueParser::<usize>::new().range(12..=16_384))]
+    #[arg(long, default_value_t = 200, value_parser = input::bytes(12..=16_384))]
     payload: usize,
     /// Maximum number of pending publishes to send in one request
-    #[arg(long, default_value_t = 1, value_parser = RangedU64ValueParser::<usize>::new().range(1..=1_000))]
+    #[arg(long, default_value_t = 1, value_parser = input::whole::<usize>(1..=1_000))]
     batch: usize,
     /// Pending deliveries per user in `recover` and `absent`
-    #[arg(long, default_value_t = 20, value_parser = RangedU64ValueParser::<usize>::new().range(1..=64))]
+    #[arg(long, default_value_t = 20, value_parser = input::whole::<usize>(1..=64))]
     waiting: usize,
     /// Settled deliveries per user in `absent`
-    #[arg(long, default_value_t = 20, value_parser = RangedU64ValueParser::<usize>::new().range(0..=4_000))]
+    #[arg(long, default_value_t = 20, value_parser = input::whole::<usize>(0..=4_000))]
     settled: usize,
     /// Number of times that `failover` kills a node
-    #[arg(long, default_value_t = 6, value_parser = RangedU64ValueParser::<usize>::new().range(1..=100))]
+    #[arg(long, default_value_t = 6, value_parser = input::whole::<usize>(1..=100))]
     kills: usize,
     /// Concurrent commands in `commit`, or per shard in `growth`
-    #[arg(long, default_value_t = 1_024, value_parser = RangedU64ValueParser::<usize>::new().range(1..=100_000))]
+    #[arg(long, default_value_t = 1_024, value_parser = input::whole::<usize>(1..=100_000))]
     writers: usize,
     /// Load generator threads
-    #[arg(long, default_value_t = 1, value_parser = RangedU64ValueParser::<usize>::new().range(1..=64))]
+    #[arg(long, default_value_t = 1, value_parser = input::whole::<usize>(1..=64))]
     threads: usize,
     /// URL of a further node in the `--url` cluster for clients to connect to; can be repeated
     #[arg(long, value_name = "URL", requires = "url")]

@@ -5,16 +5,18 @@ use std::io::Read as _;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail};
-use clap::{Args, Subcommand, value_parser};
+use clap::{Args, Subcommand};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
 
 use super::arguments::UsageError;
+use super::input::{self, DateAs};
 use super::results::{Download, Responses, Summarize};
 use super::target::{Need, Target};
+use super::user_list::ListOptions;
 use super::waiting::{WaitLimit, is_transient};
-use super::{output, pasted, people};
+use super::{encoding, output, pasted};
 use crate::client::{Api, ApiError, Campaign, ManyItem, ResponseStorage};
 use crate::config::Span;
 
@@ -80,28 +82,28 @@ struct Put {
     #[arg(long, group = "audience", value_name = "KEY=VALUE", value_parser = tag)]
     tag: Vec<(String, String)>,
     /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
-    #[arg(long, value_parser = value_parser!(u8).range(1..=100))]
+    #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
-    /// Deliver once per user in each window of this length, such as 7d [default: once ever]
-    #[arg(long, value_name = "DURATION")]
+    /// Deliver once per user in each window of this length, such as 7d or "90 days" [default: once ever]
+    #[arg(long, value_name = "DURATION", value_parser = input::window())]
     window: Option<String>,
     /// Priority from -100 to 100; higher is offered first [default: 0]
-    #[arg(long, allow_negative_numbers = true, value_parser = value_parser!(i8).range(-100..=100))]
+    #[arg(long, allow_negative_numbers = true, value_parser = input::whole::<i8>(-100..=100))]
     priority: Option<i8>,
     /// Group name; a user sees only one engagement of a group at a time
     #[arg(long)]
     group: Option<String>,
     /// Minimum time since another engagement of the group was shown
-    #[arg(long, value_name = "DURATION", requires = "group")]
+    #[arg(long, value_name = "DURATION", requires = "group", value_parser = input::period())]
     spacing: Option<String>,
-    /// Start time, in ms since the epoch or like 2026-12-24T18:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    /// Start time, such as 2026-12-24T18:00:00Z or "24 Dec 2026 18:00 Europe/Berlin"
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
     starts_at: Option<u64>,
-    /// Time after which no further users are offered the campaign
-    #[arg(long, value_name = "TIME", value_parser = time)]
+    /// Time after which no further users are offered the campaign; a date includes that day
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::EndOfDay))]
     ends_at: Option<u64>,
     /// Stop offering to further users after this many completions
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole(0..=u64::MAX))]
     stop_after: Option<u64>,
     /// Offer the campaign again to users who have already settled it
     #[arg(long)]
@@ -148,9 +150,11 @@ struct Add {
     /// User IDs to add
     #[arg(value_parser = pasted::text)]
     users: Vec<String>,
-    /// File of user IDs, one per line or in the first column of a CSV; - reads stdin
+    /// File of user IDs, one per line or in a column of a CSV; - reads stdin
     #[arg(long, value_name = "FILE", required_unless_present = "users")]
     file: Option<PathBuf>,
+    #[command(flatten)]
+    list_options: ListOptions,
     #[command(flatten)]
     target: Target,
 }
@@ -228,9 +232,8 @@ impl OutputOptions {
 impl Put {
     fn body(&self) -> anyhow::Result<Box<RawValue>> {
         if let Some(file) = &self.file {
-            let text = people::decoded(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
-            let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
-            return pasted::as_written(text).with_context(|| format!("{} is not JSON", file.display()));
+            let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
+            return pasted::as_written(&text).with_context(|| format!("{} is not JSON", file.display()));
         }
         let audience = match (self.everyone, self.listed) {
             (true, _) => json!("everyone"),
@@ -266,16 +269,7 @@ impl Add {
     async fn run(&self) -> anyhow::Result<()> {
         let mut users = self.users.clone();
         if let Some(file) = &self.file {
-            let (listed, heading) = people::read(&contents(file)?)?;
-            if let Some(heading) = heading {
-                output::note(format_args!("skipping the first line, {heading:?}, as a heading"));
-            }
-            if let Some(name) = listed.iter().find(|name| people::is_shortened(name)) {
-                output::note(format_args!(
-                    "warning: a spreadsheet has rounded some IDs, such as {name}; hint: format the column as text and export the original IDs again"
-                ));
-            }
-            users.extend(listed);
+            users.extend(self.list_options.read(&contents(file)?)?);
         }
         if users.is_empty() {
             bail!("the list contains no users");
@@ -342,17 +336,6 @@ pub(super) fn tag(text: &str) -> Result<(String, String), String> {
         .ok_or_else(|| "expected KEY=VALUE, such as plan=pro".to_owned())
 }
 
-/// Parses milliseconds since the epoch or an RFC 3339 timestamp.
-pub(super) fn time(text: &str) -> Result<u64, String> {
-    if let Ok(ms) = text.parse() {
-        return Ok(ms);
-    }
-    let at =
-        humantime::parse_rfc3339_weak(text).map_err(|_| "expected ms since the epoch, or a time like 2026-12-24T18:00:00Z".to_owned())?;
-    let since = at.duration_since(std::time::UNIX_EPOCH).map_err(|_| "the time is before 1970".to_owned())?;
-    u64::try_from(since.as_millis()).map_err(|_| "the time is too far in the future".to_owned())
-}
-
 /// Formats the audience for display.
 fn audience(campaign: &Campaign) -> String {
     match &campaign.audience {
@@ -415,15 +398,6 @@ fn sentences(campaign: &Campaign) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn time_accepts_epoch_ms_and_rfc3339() {
-        assert_eq!(
-            [time("1700000000000"), time("2023-11-14T22:13:20Z"), time("2023-11-14 22:13:20")],
-            [const { Ok(1_700_000_000_000) }; 3]
-        );
-        assert!(time("tomorrow").is_err());
-    }
 
     #[test]
     fn storage_warning_starts_at_80_percent() {

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use anyhow::bail;
-use clap::{Args, value_parser};
+use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::device::{Device, OfferPolicy};
 use super::target::Target;
-use super::{output, pasted};
+use super::{input, output, pasted};
 use crate::backoff::Backoff;
 use crate::client::{Claims, ConnectError, Connection, Left, NOBODY_THERE, ServerMessage};
 use crate::clock;
@@ -38,7 +38,7 @@ pub(super) struct Connect {
     #[arg(long)]
     hidden: bool,
     /// Maximum number of unsettled offers to hold, 1 to 256 [default: 16]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..=256))]
+    #[arg(long, value_name = "N", value_parser = input::whole::<u16>(1..=256))]
     max_in_flight: Option<u16>,
     /// Client token [default: sign one with the node's secret]
     #[arg(long, env = "ENGAGE_TOKEN", hide_env_values = true, allow_hyphen_values = true, value_parser = pasted::secret)]

@@ -3,19 +3,19 @@
 use std::cell::RefCell;
 use std::process::{Command, Stdio};
 
-use clap::{Args, value_parser};
+use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::greeting::program;
-use super::output;
 use super::progress::ProgressDisplay;
+use super::{input, output};
 use crate::demo::{Demo as Running, DemoOptions};
 use crate::fleet::Progress;
 
 #[derive(Debug, Args)]
 pub(super) struct Demo {
     /// Port of the demo page [default: 7480, or a free port if 7480 is in use]
-    #[arg(long, value_parser = value_parser!(u16).range(1..))]
+    #[arg(long, value_parser = input::whole::<u16>(1..=65_535))]
     port: Option<u16>,
     /// Do not open the page in a browser
     #[arg(long)]

@@ -1,9 +1,10 @@
 //! `engage publish`: publishes one engagement to one user and prints the result. Does not retry.
 
 use anyhow::Context as _;
-use clap::{Args, ValueEnum, value_parser};
+use clap::{Args, ValueEnum};
 use serde_json::value::RawValue;
 
+use super::input::{self, DateAs};
 use super::target::{Need, Target};
 use super::{output, pasted};
 use crate::client::{self, Published};
@@ -20,7 +21,7 @@ pub(super) struct Publish {
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::payload)]
     payload: Box<RawValue>,
     /// Number of steps [default: 1]
-    #[arg(long, value_parser = value_parser!(u8).range(1..=100))]
+    #[arg(long, value_parser = input::whole::<u8>(1..=100))]
     steps: Option<u8>,
     /// Ack that settles the delivery [default: shown for one step, completed for several]
     #[arg(long, value_enum)]
@@ -34,35 +35,35 @@ pub(super) struct Publish {
     /// Store and repeat until confirmed, or send only once [default: standard]
     #[arg(long, value_enum)]
     mode: Option<Mode>,
-    /// Length of the delivery window, such as 2m, 180d or forever [default: the nodes' window.length, normally 24h]
-    #[arg(long, value_name = "DURATION")]
+    /// Length of the delivery window, such as 2h, "180 days" or forever [default: the nodes' window.length, normally 24h]
+    #[arg(long, value_name = "DURATION", value_parser = input::window())]
     window: Option<String>,
     /// Expire after this time, even while on screen [default: when the window closes, unless it is on screen]
-    #[arg(long, value_name = "DURATION")]
+    #[arg(long, value_name = "DURATION", value_parser = input::period())]
     ttl: Option<String>,
-    /// Earliest offer time, in ms since the epoch or like 2026-12-24T18:00:00Z
-    #[arg(long, value_name = "TIME", value_parser = super::campaign::time)]
+    /// Earliest offer time, such as "2026-12-24 18:00 Europe/Berlin" or "in 2 hours"
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
     not_before: Option<u64>,
     /// Priority from -100 to 100; higher is offered first [default: 0]
-    #[arg(long, allow_negative_numbers = true, value_parser = value_parser!(i8).range(-100..=100))]
+    #[arg(long, allow_negative_numbers = true, value_parser = input::whole::<i8>(-100..=100))]
     priority: Option<i8>,
     /// Expire instead of offering more than this many times; 0 means no limit [default: 0]
-    #[arg(long)]
+    #[arg(long, value_parser = input::whole(0..=u32::MAX))]
     max_offers: Option<u32>,
     /// Snooze for this time when dismissed [default: a dismiss ends the delivery]
-    #[arg(long, value_name = "DURATION")]
+    #[arg(long, value_name = "DURATION", value_parser = input::period())]
     snooze: Option<String>,
     /// Payload revision; a higher revision replaces the payload of an open delivery
-    #[arg(long)]
+    #[arg(long, value_parser = input::whole(0..=u64::MAX))]
     revision: Option<u64>,
     /// Group name; a user sees only one engagement of a group at a time
     #[arg(long)]
     group: Option<String>,
     /// Minimum time since another engagement of the group was shown
-    #[arg(long, value_name = "DURATION", requires = "group")]
+    #[arg(long, value_name = "DURATION", requires = "group", value_parser = input::period())]
     spacing: Option<String>,
     /// Report an `unseen` outcome if it is not shown within this time of becoming available
-    #[arg(long, value_name = "DURATION")]
+    #[arg(long, value_name = "DURATION", value_parser = input::period())]
     unseen_after: Option<String>,
     /// Print the response as JSON
     #[arg(long)]

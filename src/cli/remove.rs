@@ -3,9 +3,9 @@
 use clap::Args;
 use serde_json::json;
 
-use super::output;
 use super::target::{Need, Target};
 use super::waiting::{PollResult, WaitLimit, is_transient};
+use super::{input, output};
 use crate::client::Cluster;
 use crate::config::Span;
 
@@ -14,7 +14,7 @@ pub(super) struct Remove {
     /// Node name, as shown by `engage status`
     node: String,
     /// How long to wait for the removal to finish
-    #[arg(long, default_value = "10m")]
+    #[arg(long, default_value = "10m", value_parser = input::span())]
     timeout: Span,
     /// Print the result as JSON
     #[arg(long)]

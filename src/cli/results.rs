@@ -3,12 +3,12 @@
 use std::io::Write as _;
 
 use anyhow::Context as _;
-use clap::{Args, value_parser};
+use clap::Args;
 
 use super::escape::{self, StreamEscaper};
 use super::target::{Need, Target};
 use super::time_range::RangeOptions;
-use super::{output, pasted};
+use super::{input, output, pasted};
 use crate::client::{Pieces, QuestionSummary, ResponsesQuery, Summary, SummaryQuery};
 
 /// The arguments of a command that streams results.
@@ -29,7 +29,7 @@ pub(super) struct Responses {
     #[command(flatten)]
     range: RangeOptions,
     /// Print only this many of the newest responses, newest first; 1 to 1000
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u32).range(1..=1_000))]
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<u32>(1..=1_000))]
     limit: Option<u32>,
     /// Print JSON lines, which is the default
     #[arg(long = "json", conflicts_with = "csv")]

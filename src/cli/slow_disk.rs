@@ -2,13 +2,14 @@
 
 use clap::Args;
 
+use super::input;
 use crate::config::Span;
 use crate::node;
 
 /// A hidden option that the benchmark passes to the slow node.
 #[derive(Debug, Args)]
 pub(super) struct SlowDisk {
-    #[arg(long, hide = true, value_name = "SPAN")]
+    #[arg(long, hide = true, value_name = "SPAN", value_parser = input::span())]
     slower_syncs: Option<Span>,
 }
 

@@ -5,7 +5,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::target::Local;
-use super::{output, pasted};
+use super::{input, output, pasted};
 use crate::client::Claims;
 use crate::clock;
 use crate::config::Span;
@@ -22,7 +22,7 @@ pub(super) struct Token {
     #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
     device: Option<String>,
     /// Lifetime of the token
-    #[arg(long, default_value = "1h")]
+    #[arg(long, default_value = "1h", value_parser = input::span())]
     ttl: Span,
     /// Add a tag for campaign targeting; can be repeated, including for the same key
     #[arg(long, value_name = "KEY=VALUE", value_parser = super::campaign::tag)]

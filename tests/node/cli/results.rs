@@ -61,7 +61,7 @@ async fn summary_is_a_table_or_json() {
 fn invalid_ranges_are_usage_errors() {
     for (options, cause) in [
         (&["--from", "2027-01-16", "--to", "2027-01-15"][..], "--from must be before --to"),
-        (&["--from", "2027-01-15T09:00:00"], "a time with an offset"),
+        (&["--from", "03/04/2027"], "2027-04-03 or 2027-03-04"),
         (&["--interval", "year"], "day, week, month"),
     ] {
         let ran = against_common(&[&["campaign", "summary", "nps"], options].concat(), READ_KEY);

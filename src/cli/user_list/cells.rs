@@ -1,0 +1,127 @@
+//! Classifies single cells: IDs, totals, labels and the placeholders that spreadsheets write.
+
+/// The words that start a total row.
+const TOTALS: [&str; 16] = [
+    "grand total",
+    "subtotal",
+    "totals",
+    "totale",
+    "totaal",
+    "total",
+    "summe",
+    "somme",
+    "suma",
+    "sum",
+    "gesamtergebnis",
+    "gesamtsumme",
+    "gesamt",
+    "insgesamt",
+    "anzahl",
+    "count",
+];
+/// The nouns in a total such as `Total users` or `(3 rows)`.
+const COUNTED: [&str; 10] = ["row", "rows", "record", "records", "user", "users", "customers", "results", "count", "général"];
+/// Words that are common in headers and titles.
+const LABEL_WORDS: [&str; 20] = [
+    "id",
+    "ids",
+    "uuid",
+    "guid",
+    "identifier",
+    "name",
+    "number",
+    "nr",
+    "ref",
+    "reference",
+    "key",
+    "account",
+    "accounts",
+    "email",
+    "emails",
+    "users",
+    "customers",
+    "subscriber",
+    "export",
+    "report",
+];
+const PLACEHOLDERS: [&str; 9] = ["#N/A", "#NV", "#REF!", "#VALUE!", "#NAME?", "N/A", "NULL", "\\N", "(blank)"];
+/// The characters that start a formula, as in `src/http/export/table.rs`.
+const FORMULA_SIGNS: [char; 12] =
+    ['=', '+', '-', '@', '\u{ff1d}', '\u{ff0b}', '\u{ff0d}', '\u{ff20}', '\u{fe66}', '\u{fe62}', '\u{fe63}', '\u{fe6b}'];
+
+/// Removes the apostrophes that our CSV exports put before a possible formula: at the start of a cell, and after a
+/// semicolon.
+pub(super) fn bare(cell: &str) -> String {
+    let is_padding = |c: char| c.is_whitespace() || matches!(c, '"' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');
+    let is_formula = |field: &&str| field.trim_start_matches(is_padding).starts_with(FORMULA_SIGNS);
+    cell.split_inclusive(';').map(|field| field.strip_prefix('\'').filter(is_formula).unwrap_or(field)).collect()
+}
+
+/// Whether the ID is a number that a spreadsheet has rounded to scientific notation, such as `4.9E+12`.
+pub(super) fn is_shortened(name: &str) -> bool {
+    let Some((number, power)) = name.split_once("E+") else { return false };
+    let (whole, rest) = number.split_once(['.', ',']).unwrap_or((number, "0"));
+    whole.len() == 1 && [whole, rest, power].iter().all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+/// Whether the cell is like `Total`, `Total: 3`, `Total users` or `(3 rows)`.
+pub(super) fn is_total(cell: &str) -> bool {
+    let cell = cell.to_lowercase();
+    let is_count = |text: &str| words(text).all(|word| is_number(word) || COUNTED.contains(&word) || word == "total");
+    match TOTALS.iter().find_map(|total| cell.strip_prefix(total)) {
+        Some(rest) => rest.is_empty() || (rest.starts_with([' ', ':']) && is_count(rest)),
+        None => cell.contains(' ') && words(&cell).next().is_some_and(is_number) && cell.contains(char::is_alphabetic) && is_count(&cell),
+    }
+}
+
+/// Whether the cell is a horizontal line, as below the header in a database client's output.
+pub(super) fn is_rule(cell: &str) -> bool {
+    cell.len() >= 3 && cell.chars().all(|c| "-=+".contains(c))
+}
+
+/// Whether the cell is a comment or stands for a missing value.
+pub(super) fn is_placeholder(cell: &str) -> bool {
+    cell.starts_with("# ") || PLACEHOLDERS.contains(&cell)
+}
+
+pub(super) fn is_number(cell: &str) -> bool {
+    cell.contains(|c: char| c.is_ascii_digit()) && cell.chars().all(|c| c.is_ascii_digit() || ",. ".contains(c))
+}
+
+/// Whether the cell has a digit or an `@`, as most IDs do and most headers do not.
+pub(super) fn is_coded(cell: &str) -> bool {
+    cell.contains(|c: char| c.is_ascii_digit() || c == '@')
+}
+
+/// Whether the cell has several words or ends with a colon.
+pub(super) fn is_phrase(cell: &str) -> bool {
+    cell.contains(' ') || cell.ends_with(':')
+}
+
+/// Whether the cell is like `account_ref`, `accountId` or `Report`.
+pub(super) fn has_label_word(cell: &str) -> bool {
+    let is_camel_case_id = cell.strip_suffix("Id").or(cell.strip_suffix("ID")).is_some_and(|rest| rest.ends_with(char::is_lowercase));
+    let lower = cell.to_lowercase();
+    // In an ID such as `report-bot`, the label word is not the last one.
+    let skipped = if is_phrase(cell) { 0 } else { words(&lower).count().saturating_sub(1) };
+    !is_coded(cell) && (is_camel_case_id || words(&lower).skip(skipped).any(|word| LABEL_WORDS.contains(&word)))
+}
+
+/// Whether two cells follow the same pattern with digits or an `@`, as `u1` and `u23` do.
+pub(super) fn are_alike(one: &str, other: &str) -> bool {
+    let pattern = |cell: &str| {
+        let class = |c: char| match c {
+            _ if c.is_alphabetic() => 'a',
+            _ if c.is_numeric() => '9',
+            _ => c,
+        };
+        let mut classes: Vec<char> = cell.chars().map(class).collect();
+        classes.dedup();
+        classes
+    };
+    is_coded(one) && ((one.contains('@') && other.contains('@')) || pattern(one) == pattern(other))
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
+}

@@ -1,0 +1,103 @@
+//! The column headers that name user IDs.
+
+/// Known headers, the likeliest first, in the form that [`plain`] returns. The console has the same list.
+pub(super) const HEADINGS: [&str; 81] = [
+    "userid",
+    "userids",
+    "uid",
+    "benutzerid",
+    "nutzerid",
+    "idutilisateur",
+    "identifiant",
+    "iddeusuario",
+    "idutente",
+    "gebruikersid",
+    "externalid",
+    "user",
+    "users",
+    "benutzer",
+    "nutzer",
+    "utilisateur",
+    "usuario",
+    "utente",
+    "gebruiker",
+    "utilizador",
+    "usuário",
+    "customerid",
+    "customernumber",
+    "kundenid",
+    "kundennr",
+    "kundennummer",
+    "clientid",
+    "idclient",
+    "nclient",
+    "numéroclient",
+    "numérodeclient",
+    "codeclient",
+    "idcliente",
+    "ncliente",
+    "nºcliente",
+    "númerodecliente",
+    "códigodecliente",
+    "codicecliente",
+    "numerocliente",
+    "númerodocliente",
+    "códigodocliente",
+    "klantid",
+    "klantnr",
+    "klantnummer",
+    "memberid",
+    "personid",
+    "id",
+    "ids",
+    "username",
+    "login",
+    "benutzername",
+    "nutzername",
+    "nomdutilisateur",
+    "nombredeusuario",
+    "nomeutente",
+    "gebruikersnaam",
+    "nomedeutilizador",
+    "nomedeusuário",
+    "email",
+    "emailaddress",
+    "mail",
+    "emailadresse",
+    "mailadresse",
+    "adresseemail",
+    "adressemail",
+    "courriel",
+    "correo",
+    "correoelectrónico",
+    "correoelectronico",
+    "indirizzoemail",
+    "emailadres",
+    "mailadres",
+    "endereçodeemail",
+    "correioeletrónico",
+    "customer",
+    "kunde",
+    "client",
+    "cliente",
+    "klant",
+    "member",
+    "person",
+];
+
+/// Returns the letters and digits of a header in lower case.
+pub(super) fn plain(cell: &str) -> String {
+    cell.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+/// Returns the position of a header in [`HEADINGS`].
+pub(super) fn rank(cell: &str) -> Option<usize> {
+    let plain = plain(cell);
+    HEADINGS.iter().position(|heading| *heading == plain)
+}
+
+/// Whether the cell is a header like `user_id`, as opposed to one like `member` that could also be a value.
+pub(super) fn is_unmistakable(cell: &str) -> bool {
+    let plain = plain(cell);
+    rank(cell).is_some() && plain.len() > "ids".len() && ["id", "ids", "nr", "nummer", "number"].iter().any(|end| plain.ends_with(end))
+}

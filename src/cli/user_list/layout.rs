@@ -1,0 +1,137 @@
+//! Finds the header of a list and the column that holds the user IDs.
+
+use super::rows::Row;
+use super::{ListError, cells, headings};
+
+/// How many rows at the top are searched for the header.
+const HEADER_ROWS_MAX: usize = 30;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Layout {
+    /// The index of the header row. The rows above it are titles.
+    pub(super) header: Option<usize>,
+    pub(super) column: usize,
+}
+
+/// Finds the layout. `choice` is a header, or a column number from 1.
+pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListError> {
+    let header = known_header(rows);
+    let Some(choice) = choice.map(str::trim) else {
+        return match (header, filled_columns(rows, header).as_slice()) {
+            (Some(index), _) => {
+                let row = &rows[index];
+                let is_own = is_own_export(row);
+                let best = if is_own { headings::rank("user") } else { row.trimmed().filter_map(headings::rank).min() };
+                // In our own exports, the user comes before the questions, which can have any name.
+                let columns = columns_where(row, |cell| headings::rank(cell) == best);
+                only_column(rows, index, if is_own { &columns[..1] } else { &columns })
+            }
+            (None, [column]) => Ok(Layout { header, column: *column }),
+            (None, columns) => Err(ListError::Column(describe(rows, None, columns))),
+        };
+    };
+    let columns = filled_columns(rows, header);
+    let missing = || ListError::Invalid(format!("there is no column {choice:?}; the columns are:\n{}", describe(rows, header, &columns)));
+    if let Ok(number) = choice.parse::<usize>() {
+        let column = number.checked_sub(1).filter(|column| columns.contains(column));
+        return column.map(|column| Layout { header, column }).ok_or_else(missing);
+    }
+    let plain = headings::plain(choice);
+    let is_exact = |cell: &str| !cell.is_empty() && cell == choice;
+    let is_similar = |cell: &str| !plain.is_empty() && headings::plain(cell) == plain;
+    // A title may repeat the name, so the widest row wins.
+    let named = (0..rows.len().min(HEADER_ROWS_MAX)).filter(|index| rows[*index].trimmed().any(|cell| is_exact(cell) || is_similar(cell)));
+    let index =
+        named.min_by_key(|index| (Some(*index) != header, rows[*index].filled().count() < typical_width(rows))).ok_or_else(missing)?;
+    let exact = columns_where(&rows[index], is_exact);
+    only_column(rows, index, &if exact.is_empty() { columns_where(&rows[index], is_similar) } else { exact })
+}
+
+/// Returns the number of filled cells in the middle row, which is unlikely to be a title or a total.
+pub(super) fn typical_width(rows: &[Row]) -> usize {
+    rows.get(rows.len() / 2).map_or(0, |row| row.filled().count())
+}
+
+/// Returns the index of the row that is most likely a header with a known name.
+pub(super) fn known_header(rows: &[Row]) -> Option<usize> {
+    let candidates = (0..rows.len().min(HEADER_ROWS_MAX)).filter(|index| may_be_header(rows, *index));
+    candidates.min_by_key(|index| {
+        let row = &rows[*index];
+        (!is_own_export(row), row.filled().count() < typical_width(rows), !row.trimmed().any(headings::is_unmistakable))
+    })
+}
+
+/// Whether the row is the header of one of our own CSV exports, which may have a column for any question.
+pub(super) fn is_own_export(row: &Row) -> bool {
+    ["user", "step", "at", "data"].iter().all(|name| row.trimmed().any(|cell| cell == *name))
+}
+
+fn may_be_header(rows: &[Row], index: usize) -> bool {
+    let row = &rows[index];
+    // A single word may be a user's ID.
+    if (rows.len() == 1 && row.filled().count() == 1) || !row.trimmed().any(is_known) {
+        return false;
+    }
+    if is_own_export(row) || row.trimmed().any(headings::is_unmistakable) {
+        return !(0..index).any(|above| resembles_next(rows, above) && !rows[above].filled().any(cells::is_phrase));
+    }
+    // A word like `member` may also be a value or a title.
+    differs_from_data(rows, index) && follows_only_titles(rows, index)
+}
+
+fn differs_from_data(rows: &[Row], index: usize) -> bool {
+    let (row, next) = (&rows[index], rows.get(index + 1));
+    if row.filled().count() == 1 {
+        return !next.is_some_and(|next| next.filled().any(|cell| is_known(cell) && cell.starts_with(char::is_uppercase)));
+    }
+    let heads_ids = |column: usize| column == 0 || next.is_none_or(|next| cells::is_coded(next.cell(column)));
+    let label_count = row.filled().filter(|cell| is_known(cell) || cells::has_label_word(cell)).count();
+    let is_labelled = label_count > 1 || columns_where(row, is_known).into_iter().any(heads_ids);
+    is_labelled && !resembles_next(rows, index) && !row.trimmed().any(|cell| cell.contains('@'))
+}
+
+fn follows_only_titles(rows: &[Row], index: usize) -> bool {
+    let (row, above) = (&rows[index], &rows[..index]);
+    let width = row.filled().count();
+    let is_label = |cell: &str| cells::is_phrase(cell) || (cell.starts_with(char::is_uppercase) && cells::has_label_word(cell));
+    let is_set_off = above.last().is_some_and(|last| last.line + 1 < row.line && (width > 1 || last.filled().any(is_label)));
+    is_set_off || above.iter().all(|title| title.filled().count() < width || (width == 1 && title.filled().any(is_label)))
+}
+
+fn resembles_next(rows: &[Row], index: usize) -> bool {
+    rows.get(index + 1).is_some_and(|next| rows[index].trimmed().zip(next.trimmed()).any(|(one, other)| cells::are_alike(one, other)))
+}
+
+fn is_known(cell: &str) -> bool {
+    headings::rank(cell).is_some()
+}
+
+fn only_column(rows: &[Row], header: usize, columns: &[usize]) -> Result<Layout, ListError> {
+    match columns {
+        [column] => Ok(Layout { header: Some(header), column: *column }),
+        _ => Err(ListError::Column(describe(rows, Some(header), columns))),
+    }
+}
+
+fn columns_where(row: &Row, is_wanted: impl Fn(&str) -> bool) -> Vec<usize> {
+    (0..row.cells.len()).filter(|column| is_wanted(row.cell(*column))).collect()
+}
+
+/// Returns the columns that have a value in or below the header.
+fn filled_columns(rows: &[Row], header: Option<usize>) -> Vec<usize> {
+    let rows = &rows[header.unwrap_or(0)..];
+    let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
+    (0..width).filter(|column| rows.iter().any(|row| !row.cell(*column).is_empty())).collect()
+}
+
+/// Lists the columns with their first values, one per line.
+fn describe(rows: &[Row], header: Option<usize>, columns: &[usize]) -> String {
+    let width = typical_width(rows);
+    let start = header.or_else(|| rows.iter().position(|row| row.filled().count() >= width)).unwrap_or(0);
+    let line = |column: &usize| {
+        let values = rows[start..].iter().map(|row| row.cell(*column)).filter(|cell| !cell.is_empty()).take(3);
+        let values: Vec<String> = values.map(|cell| format!("{:?}", cell.chars().take(40).collect::<String>())).collect();
+        format!("  {}: {}", column + 1, values.join(", "))
+    };
+    columns.iter().map(line).collect::<Vec<_>>().join("\n")
+}

@@ -1,0 +1,119 @@
+//! Extracts the user IDs from the text of a list, and describes what was read.
+
+use std::collections::HashSet;
+
+use super::classify::{RowKind, classify};
+use super::layout::{self, Layout, is_own_export};
+use super::rows::{self, Row};
+use super::{ListError, UnclearRows, cells};
+
+/// How many IDs a report shows.
+const SHOWN_IDS_MAX: usize = 5;
+/// How many skipped or unclear rows a message shows.
+const SHOWN_ROWS_MAX: usize = 10;
+
+#[derive(Debug)]
+pub(super) struct UserList {
+    /// The distinct IDs, in the order of the file.
+    pub(super) ids: Vec<String>,
+    /// The lines that describe what was read.
+    pub(super) report: Vec<String>,
+}
+
+/// Reads a list. `column` and `unclear` are the user's answers to [`ListError::Column`] and [`ListError::Rows`].
+pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows>) -> Result<UserList, ListError> {
+    let mut rows = rows::parse(text)?;
+    let is_one_line = rows.len() == 1 && column.is_none() && layout::known_header(&rows).is_none();
+    if is_one_line {
+        rows = rows[0].filled().map(|cell| Row { line: rows[0].line, cells: vec![cell.to_owned()] }).collect();
+    }
+    if rows.is_empty() {
+        return Ok(UserList { ids: Vec::new(), report: Vec::new() });
+    }
+    let layout = layout::find(&rows, column)?;
+    let (mut users, mut skipped, mut questions) = (Vec::new(), Vec::new(), Vec::new());
+    for (row, kind) in rows.iter().zip(classify(&rows, layout)) {
+        match (kind, unclear) {
+            (RowKind::User, _) | (RowKind::Unclear(_), Some(UnclearRows::Keep)) => users.push(row),
+            (RowKind::Skipped(reason), _) | (RowKind::Unclear(reason), Some(UnclearRows::Skip)) => skipped.push((row, reason)),
+            (RowKind::Unclear(reason), None) => questions.push((row, reason)),
+        }
+    }
+    let is_own = layout.header.is_some_and(|index| is_own_export(&rows[index]));
+    let (mut ids, mut seen) = (Vec::new(), HashSet::new());
+    for row in &users {
+        // In our own exports, the spaces around an ID are part of it.
+        let id = cells::bare(row.cells.get(layout.column).filter(|_| is_own).map_or(row.cell(layout.column), String::as_str));
+        check(&id, row)?;
+        if seen.insert(id.clone()) {
+            ids.push(id);
+        }
+    }
+    if !questions.is_empty() {
+        return Err(ListError::Rows(listed(&questions)));
+    }
+    let source = if is_one_line { "a single line".to_owned() } else { column_name(&rows, layout) };
+    let mut report = vec![summary(&ids, &source)];
+    if users.len() > ids.len() {
+        report.push(format!("ignored {}", count(users.len() - ids.len(), "duplicate")));
+    }
+    if !skipped.is_empty() {
+        report.push(format!("skipped {}:\n{}", count(skipped.len(), "row"), listed(&skipped)));
+    }
+    report.extend(warnings(&ids, layout));
+    Ok(UserList { ids, report })
+}
+
+fn check(id: &str, row: &Row) -> Result<(), ListError> {
+    let cause = match id {
+        _ if id.contains('\n') => "contains a line break; hint: check for a missing quote",
+        _ if id.contains(char::REPLACEMENT_CHARACTER) => "is not UTF-8; hint: save the file as UTF-8",
+        _ => return Ok(()),
+    };
+    Err(ListError::Invalid(format!("the ID on line {} {cause}", row.line)))
+}
+
+fn column_name(rows: &[Row], layout: Layout) -> String {
+    let name = layout.header.map(|index| format!(" ({:?})", rows[index].cell(layout.column)));
+    format!("column {}{}", layout.column + 1, name.unwrap_or_default())
+}
+
+fn summary(ids: &[String], source: &str) -> String {
+    let first: Vec<String> = ids.iter().take(SHOWN_IDS_MAX).map(|id| format!("{id:?}")).collect();
+    let more = if ids.len() > SHOWN_IDS_MAX { ", …" } else { "" };
+    let colon = if ids.is_empty() { "" } else { ": " };
+    format!("read {} from {source}{colon}{}{more}", count(ids.len(), "user ID"), first.join(", "))
+}
+
+fn warnings(ids: &[String], layout: Layout) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let [first, rest @ ..] = ids
+        && layout.header.is_none()
+        && !rest.is_empty()
+        && !cells::is_coded(first)
+        && rest.iter().all(|id| cells::is_coded(id))
+    {
+        warnings.push(format!(
+            "warning: {first:?} does not look like the other IDs, but is read as a user; hint: if it is a header, pass --column {first:?}"
+        ));
+    }
+    if let Some(id) = ids.iter().find(|id| cells::is_shortened(id)) {
+        warnings.push(format!(
+            "warning: a spreadsheet has rounded some IDs, such as {id}; hint: format the column as text and export the original IDs again"
+        ));
+    }
+    warnings
+}
+
+/// Lists rows with their reasons, one per line.
+fn listed(rows: &[(&Row, &str)]) -> String {
+    let mut lines: Vec<String> = rows.iter().take(SHOWN_ROWS_MAX).map(|(row, reason)| format!("  {} ({reason})", row.excerpt())).collect();
+    if rows.len() > SHOWN_ROWS_MAX {
+        lines.push(format!("  and {} more", rows.len() - SHOWN_ROWS_MAX));
+    }
+    lines.join("\n")
+}
+
+fn count(count: usize, noun: &str) -> String {
+    crate::cli::output::count(count as u64, noun)
+}

@@ -1,0 +1,89 @@
+//! Runs the lists that the console shares, and checks the report and the questions.
+
+use serde_json::{Value, json};
+
+use super::*;
+
+const UNKNOWN_HEADERS: &str = "name,ref\nAnn,u1\nBob,u2\n";
+
+fn ids(text: &str) -> Vec<String> {
+    list::read(text, None, None).unwrap().ids
+}
+
+#[test]
+fn lists_match_the_shared_cases() {
+    let table: Value = serde_json::from_str(include_str!("../../../tests/inputs/cases.json")).unwrap();
+    for case in table["lists"].as_array().unwrap() {
+        let result = match list::read(case["text"].as_str().unwrap(), case["column"].as_str(), None) {
+            Ok(list) if list.ids.is_empty() => json!("error"),
+            Ok(list) => json!(list.ids),
+            Err(ListError::Column(_) | ListError::Rows(_)) => json!("ambiguous"),
+            Err(ListError::Invalid(_)) => json!("error"),
+        };
+        assert_eq!(result, case["expect"], "{case}");
+    }
+}
+
+#[test]
+fn headings_match_the_console() {
+    let script = include_str!("../../../web/console/pasted-users.js");
+    let names = script.split("const NAMES = [").nth(1).and_then(|rest| rest.split(']').next()).expect("the script defines NAMES");
+    assert_eq!(names.split('"').skip(1).step_by(2).collect::<Vec<_>>(), headings::HEADINGS);
+}
+
+#[test]
+fn own_exports_hold_only_users() {
+    assert_eq!(ids("user,step,at,data\r\nTotal,1,2,{}\r\nNULL,1,2,{}\r\n j ,1,2,{}\r\n"), ["Total", "NULL", " j "]);
+}
+
+#[test]
+fn header_is_found_below_titles() {
+    for text in ["Users\n\nEmail\nu1\nu2", "Customers\nEmail\nu1\nu2", "Export\nCreated,2027-01-15\n\nid,name\nu1,Ann\nu2,Bob"] {
+        assert_eq!(ids(text), ["u1", "u2"], "{text}");
+    }
+}
+
+#[test]
+fn doubtful_lists_raise_a_question() {
+    for text in ["Ann,member\nBob,admin", "Testers\n\nann\nbob\ncy", "user_id,seats\nann,1\nbo,2\ntotal,3", "u1\nu2\nTotal:2"] {
+        assert!(matches!(list::read(text, None, None), Err(ListError::Column(_) | ListError::Rows(_))), "{text}");
+    }
+}
+
+#[test]
+fn report_shows_column_ids_and_skipped_rows() {
+    let report = list::read("Testers\n\nname,user_id\nAnn,u1\nAnn,u1\nBob,u2\nTotal,\n", None, None).unwrap().report;
+    let skipped = "skipped 3 rows:\n  line 1: \"Testers\" (title)\n  line 3: \"name, user_id\" (header)\n  line 7: \"Total\" (total)";
+    assert_eq!(report, [r#"read 2 user IDs from column 2 ("user_id"): "u1", "u2""#, "ignored 1 duplicate", skipped]);
+}
+
+#[test]
+fn first_id_unlike_the_others_gets_a_warning() {
+    assert!(list::read("konto\nu1\nu2\n", None, None).unwrap().report[1].contains("--column \"konto\""));
+}
+
+#[test]
+fn rounded_numbers_get_a_warning() {
+    for text in ["1,23457E+12\n1,23458E+12", "user;name\n1,23457E+12;Ann", "user,name\n\"1,23457E+12\",Ann\n17,Bo"] {
+        let list = list::read(text, None, None).unwrap();
+        assert!(list.ids[0] == "1.23457E+12" && list.report.last().unwrap().contains("rounded"), "{text}: {list:?}");
+    }
+    assert!(!["17", "ann", "E+1", "4.E+12", "12.3E+4", "4.9E+", "annE+1"].into_iter().any(cells::is_shortened));
+}
+
+#[test]
+fn undecodable_text_is_only_rejected_in_ids() {
+    assert_eq!(ids("name,user_id\nJ\u{fffd}rgen,u1\n"), ["u1"]);
+    assert!(list::read("J\u{fffd}rgen\n", None, None).unwrap_err().to_string().contains("not UTF-8"));
+}
+
+#[test]
+fn answers_resolve_the_column_and_the_rows() {
+    let ask = |answers: &str| ListOptions::default().ask(UNKNOWN_HEADERS, &mut answers.as_bytes()).map(|list| list.ids);
+    assert_eq!(ask("ref\n").unwrap(), ["u1", "u2"]);
+    assert_eq!(ask("7\n2\nperhaps\nskip\n").unwrap(), ["u1", "u2"]);
+    assert_eq!(ask("2\nkeep\n").unwrap(), ["ref", "u1", "u2"]);
+    for answers in ["", "\n", "2\n"] {
+        assert!(ask(answers).unwrap_err().to_string().contains("cancelled"), "{answers:?}");
+    }
+}
