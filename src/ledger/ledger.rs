@@ -231,6 +231,9 @@ impl Ledger {
             }
             self.users.get_or_insert(id);
         }
+        // These steps name an erased ID on a shard that does not apply its erasure, or that applied it long before.
+        let is_erasing = |user: &User| user.open_merges().any(|(_, stage)| matches!(stage, Stage::Forgotten(_)));
+        self.storage_effects.has_erased |= *step == MergeStep::Unlink || self.users.hot(id).is_some_and(is_erasing);
         let reply = self.with_user(id, effects, |user, context| user.merge(context, other, step));
         if matches!(step, MergeStep::Forget { .. }) {
             self.finish_erasure(id);

@@ -13,7 +13,10 @@ use lsm_tree::{
 };
 
 const BLOCK_BYTES: u32 = 16 * 1024;
-const FILE_BYTES: u64 = 16 * 1024 * 1024;
+const FILE_BYTES: u64 = 4 * 1024 * 1024;
+/// The number of flushes that triggers a compaction. Even a tiny flush spans all keys, so a compaction rewrites the whole
+/// next level, which holds up to this many files.
+const FLUSHES_PER_COMPACTION: u8 = 16;
 /// Reads see the latest value, and flushes and compactions keep no older ones.
 const LATEST: SeqNo = SeqNo::MAX;
 
@@ -97,7 +100,7 @@ impl Table {
 
     /// Merges some files if enough have accumulated.
     pub fn compact(&self) -> io::Result<()> {
-        let strategy = || Arc::new(Leveled::default().with_table_target_size(FILE_BYTES));
+        let strategy = || Arc::new(Leveled::default().with_l0_threshold(FLUSHES_PER_COMPACTION).with_table_target_size(FILE_BYTES));
         self.tree().map_or(Ok(()), |tree| tree.compact(strategy(), LATEST).map_err(to_io))
     }
 
