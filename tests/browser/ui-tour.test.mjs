@@ -114,6 +114,7 @@ test("a stop finds its place in a dialog of the app and inside a component, and 
   assert.equal(await page.getByRole("heading", { name: "Outside" }).count(), 0, "behind the dialog it could not be used");
   await page.evaluate(() => document.querySelector("#own").close());
   await page.getByRole("heading", { name: "Outside" }).waitFor();
+  await page.locator("engage-view .layer:not(.arriving)").waitFor();
   await page.keyboard.press("Escape");
   assert.deepEqual((await said(page)).at(-1), ["it", "dismiss"]);
 });
@@ -249,6 +250,7 @@ test("a tour goes on where another device left it; a selector that is none harms
   await page.getByRole("heading", { name: "That's it" }).waitFor();
   await page.evaluate(() => (deliveries.it.withdraw("moved"), offer({ kind: "tour", stops: [{ target: "#[", title: "x" }] }, { id: "odd" }), offer({ kind: "modal", title: "Next" }, { id: "next" })));
   await page.getByRole("dialog", { name: "Next" }).waitFor();
+  assert.match(page.faults.splice(0).join(), /not a valid CSS selector/);
 });
 
 for (const [size, viewport] of Object.entries({ phone: { width: 360, height: 640 }, desk: { width: 1440, height: 900 } })) {

@@ -427,12 +427,12 @@ test("blanks are no answer to a question that needs one", async () => {
 
 test("what is no number is not taken for no answer", async () => {
   const page = await open({ payload: { kind: "survey", questions: [{ ...WHY, input: "number" }] } });
-  const field = page.getByRole("spinbutton");
+  const field = page.getByRole("textbox");
   await field.focus();
   await page.keyboard.type("5-10");
   await page.getByRole("button", { name: "Send" }).click();
   await page.getByRole("alert").filter({ hasText: /./ }).waitFor();
-  assert.ok(await field.evaluate((it) => it.validity.badInput), "it still stands there");
+  assert.equal(await field.inputValue(), "5-10", "it still stands there");
   assert.deepEqual(await said(page), [["it", "shown"]]);
   await page.keyboard.press("Backspace");
   await page.keyboard.press("Backspace");
@@ -715,6 +715,7 @@ test("at 400 %, or on a phone held sideways, all of a question can be read", asy
   const viewport = { width: 340, height: 157 };
   const page = await open({ payload: { kind: "survey", questions: [WHY, { ...WHY, id: "more" }, { ...WHY, id: "last", title: "What else?" }] }, nextStep: 2, data: { why: "Hello" }, viewport });
   for (const part of [page.getByRole("heading", { name: WHY.title }), page.getByRole("textbox"), ...["Back", "Skip", "Next"].map((name) => page.getByRole("button", { name }))]) {
+    await page.locator("engage-view .panel:not(.arriving)").waitFor();
     const isWhole = await part.evaluate((it) => {
       it.scrollIntoView({ block: "nearest" });
       const { left, top, bottom, width } = it.getBoundingClientRect();

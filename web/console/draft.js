@@ -3,6 +3,9 @@
 
 import { leadsOn } from "./draft-change.js";
 import { idOf } from "./ids.js";
+import { attempt } from "./parse-input.js";
+import { parseWhole } from "./parse-number.js";
+import { TEXT_LENGTH, selectionCount } from "./value-types.js";
 
 /** A payload that doesn't say its language is written in it, as far as the editor knows. */
 export const LANG = "en";
@@ -68,9 +71,9 @@ export function draftOf(payload) {
 
 function read(payload) {
   if (!isObject(payload) || !KINDS.includes(payload.kind)) throw new Unknown();
-  const { kind, lang = LANG, closable = true, questions, stops, buttons, ...rest } = payload;
+  const { kind, lang = LANG, closable = true, push = false, questions, stops, buttons, ...rest } = payload;
   known(rest, ["title", "text", "slot", "where", "thanks"]);
-  if (typeof lang !== "string" || typeof closable !== "boolean") throw new Unknown();
+  if (typeof lang !== "string" || typeof closable !== "boolean" || typeof push !== "boolean") throw new Unknown();
   const langs = new Set([lang]);
   const texts = (value) => textsOf(value, lang, langs);
   const draft = {
@@ -78,6 +81,7 @@ function read(payload) {
     lang,
     saysLang: payload.lang !== undefined,
     closable,
+    push,
     title: texts(rest.title),
     text: texts(rest.text),
     thanks: texts(rest.thanks),
@@ -244,6 +248,9 @@ export function idsOf({ questions }) {
   return new Map(questions.flatMap((one) => [one, ...one.choices]).map(({ key, id }) => [key, id]));
 }
 
+/** Whether the draft is a message in the top slot, where it can push the page down. */
+export const canPush = ({ kind, slot }) => MESSAGES.includes(kind) && (slot ? slot === "top" : kind === "banner");
+
 /** Whether the payload says in which language it is. */
 export const namesLang = ({ saysLang, langs }) => saysLang || langs.length > 1;
 
@@ -266,6 +273,7 @@ export function payloadOf(unnamed, ids) {
     slot: kind !== "tour" && draft.slot,
     where: draft.where.trim(),
     closable: draft.closable ? "" : new Said(false),
+    push: canPush(draft) && draft.push,
     buttons:
       isMessage && draft.buttons.map(({ text, href, does }) => ({ text: texts(text), ...filled({ href: href.trim(), does: does !== "complete" && does }) })),
     questions: kind === "survey" && draft.questions.map((one) => questionOf(one, draft, texts)),
@@ -288,7 +296,19 @@ function filled(fields) {
   return Object.fromEntries(there.map(([name, value]) => [name, value instanceof Said ? value.value : value]));
 }
 
-const number = (text) => (text === "" ? "" : new Said(Number(text)));
+/** An invalid number is left out of the preview. `unfinished` keeps it from being sent. */
+function number(text) {
+  const { value } = attempt(() => parseWhole(text));
+  return value === undefined ? "" : new Said(value);
+}
+
+/** The first invalid number of a question, as its field in the payload and the error, or undefined. */
+function invalidNumber(one) {
+  const selections = ["min", "max"].map((name) => [name, selectionCount(one), one[name]]);
+  const fields = { text: [["max", TEXT_LENGTH, one.length]], some: selections }[one.type] ?? [];
+  const typed = fields.filter(([, , text]) => text.trim() !== "");
+  return typed.map(([name, type, text]) => ({ name, ...attempt(() => type(text)) })).find(({ error }) => error);
+}
 
 function questionOf(one, draft, texts) {
   const { type, score } = one;
@@ -328,9 +348,11 @@ function boundBeyond({ when, ...rule }, question) {
   return when === "range" ? ["min", "max"].find(isBeyond) : undefined;
 }
 
-/** The first rule that isn't finished, as the node would name it, and what is missing in it; or null. What leads nowhere is left out of the payload, and harms nobody. */
+/** The first invalid number or rule that isn't finished, as the node would name it, and what is missing in it; or null. What leads nowhere is left out of the payload, and harms nobody. */
 export function unfinished({ questions }) {
   for (const [index, one] of questions.entries()) {
+    const invalid = invalidNumber(one);
+    if (invalid) return { field: `payload.questions[${index}].${invalid.name}`, said: invalid.error };
     const rules = one.next.filter((rule) => leadsOn(questions, one.key, rule));
     const place = rules.findIndex((rule) => isBoundless(rule) || boundBeyond(rule, one) || (rule.when === "is" && rule.is.length === 0));
     if (place === -1) continue;

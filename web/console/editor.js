@@ -2,13 +2,14 @@
 
 import { h } from "./dom.js";
 import { changed, without } from "./draft-change.js";
-import { newButton, newStop } from "./draft.js";
+import { canPush, newButton, newStop } from "./draft.js";
 import { check, control, select } from "./field.js";
 import { act, adding, arranging, folded } from "./editor-steps.js";
 import { languageTabs, languages } from "./languages.js";
 import { linkField } from "./link-field.js";
 import { surveyFields } from "./survey-fields.js";
 import { textField } from "./text-field.js";
+import { whereField } from "./where-field.js";
 
 const SLOTS = {
   top: "top",
@@ -43,13 +44,9 @@ function places({ draft, fault, edit }) {
         value: slot === usual ? "" : slot,
         change: change("slot"),
       }),
-    control("payload.where", "Pages", fault, {
-      value: where,
-      placeholder: "/reports/*",
-      hint: "Leave empty for all pages",
-      oninput: (event) => change("where")(event.target.value),
-    }),
+    whereField("payload.where", fault, { value: where, hint: "Leave empty for all pages", change: change("where") }),
     check("payload.closable", "Users can close it", closable, change("closable")),
+    canPush(draft) && check("payload.push", "Push the page down", draft.push, change("push")),
   );
 }
 
@@ -130,7 +127,7 @@ function tourFields(at) {
           class: "words",
         }),
         typed("target", "Target element", { placeholder: "#export", hint: "CSS selector. Leave empty to center" }),
-        typed("where", "Pages", { placeholder: "/reports/*", hint: "Defaults to the previous stop or the tour" }),
+        whereField(`${path}.where`, fault, { value: one.where, hint: "Defaults to the previous stop or the tour", change: (where) => change(() => ({ where })) }),
         one.target !== "" &&
           select(`${path}.advance`, "Advance on", fault, {
             choices: [

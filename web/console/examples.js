@@ -90,7 +90,7 @@ export const EXAMPLES = [
         name: "news",
         label: "Banner",
         words: "A bar across the page",
-        payload: { kind: "banner", title: "Dark mode is here", buttons: [{ text: "Try it", href: "/settings" }] },
+        payload: { kind: "banner", title: "Dark mode is here", push: true, buttons: [{ text: "Try it", href: "/settings" }] },
       },
       {
         name: "hint",

@@ -47,6 +47,16 @@ fn message_settles_on_click_only_with_buttons() {
 }
 
 #[test]
+fn push_requires_top_slot() {
+    drawn(&json!({"kind": "banner", "title": "A", "push": true}));
+    drawn(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));
+    drawn(&json!({"kind": "toast", "title": "A", "push": false}));
+    assert_eq!(fields(&json!({"kind": "banner", "title": "A", "push": "yes"})), ["payload.push"]);
+    assert_eq!(fields(&json!({"kind": "banner", "title": "A", "slot": "bottom", "push": true})), ["payload.push"]);
+    assert_eq!(fields(&json!({"kind": "toast", "title": "A", "push": true})), ["payload.push"]);
+}
+
+#[test]
 fn uncounted_clicks_produce_warning() {
     let banner = |buttons: Value| drawn(&json!({"kind": "banner", "title": "Dark mode", "buttons": buttons}));
     let with_button = banner(json!([{"text": "Try it"}]));

@@ -4,11 +4,27 @@
 
 type Attribute = string | number | boolean | undefined | ((event: never) => void);
 
+const RELAYED = "engage-relay-";
+
+/** Passes an event that was stopped at the window to the listeners that `listen` added at or above `target`. */
+export function relay(target: Element, event: Event): void {
+  target.dispatchEvent(new CustomEvent(RELAYED + event.type, { bubbles: true, detail: event }));
+}
+
+/** Listens for an event, whether it arrives directly or through `relay`. */
+export function listen<Type extends Event>(element: Element, type: string, listener: (event: Type) => void): void {
+  element.addEventListener(type, (event) => listener(event as Type));
+  element.addEventListener(RELAYED + type, (event) => listener((event as CustomEvent<Type>).detail));
+}
+
+/** Bubbles inside a view when `redraw` shows another step. */
+export const STEP_EVENT = "engage-step";
+
 /** An element. A function listens for the event of that name; `true` is an attribute without a value, `false` and `undefined` are none. */
 export function make<Name extends keyof HTMLElementTagNameMap>(name: Name, attributes: Readonly<Record<string, Attribute>>, ...children: readonly (Node | string | false | undefined)[]): HTMLElementTagNameMap[Name] {
   const element = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) {
-    if (typeof value === "function") element.addEventListener(key, value as (event: Event) => void);
+    if (typeof value === "function") listen(element, key, value as (event: Event) => void);
     else if (value !== undefined && value !== false) element.setAttribute(key, value === true ? "" : String(value));
   }
   element.append(...children.filter((child): child is Node | string => !!child));
@@ -47,6 +63,7 @@ export function redraw(element: HTMLElement, isNew: boolean, ...children: readon
   element.replaceChildren(...children);
   // On a low screen all of it scrolls.
   if (isNew) element.scrollTop = 0;
+  if (isNew) element.dispatchEvent(new Event(STEP_EVENT, { bubbles: true }));
   if (!hadFocus) return;
   const isSame = (field: Field): boolean => field.name === before.name && (field.value === before.value || field.matches(".field"));
   const same = isNew ? undefined : [...element.querySelectorAll<Field>("input,textarea,button,a")].find(isSame);

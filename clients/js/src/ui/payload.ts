@@ -26,6 +26,8 @@ export interface Button {
 export interface Message extends Common {
   readonly kind: "banner" | "toast" | "modal";
   readonly buttons?: readonly Button[];
+  /** In the `top` slot, moves the page down instead of covering it. */
+  readonly push?: boolean;
 }
 
 /** Where to go on after an answer. */
@@ -87,6 +89,9 @@ const USUAL: Readonly<Record<string, Slot>> = { banner: "top", toast: "corner", 
 
 /** Where it stands. */
 export const slotOf = ({ kind, slot }: Payload): Slot => (kind !== "tour" && SLOTS.find((known) => known === slot)) || (USUAL[kind] ?? "center");
+
+/** Whether the view moves the page down instead of covering it. */
+export const pushesPage = (payload: Payload): boolean => (payload as Message).push === true && slotOf(payload) === "top";
 
 const textsOf = (value: unknown): unknown[] => (value && typeof value === "object" ? Object.values(value) : [value]).filter((text) => typeof text === "string");
 

@@ -3,6 +3,7 @@
  */
 import type { Answer, Answers } from "./answers.ts";
 import { icon, make } from "./dom.ts";
+import { parseNumber, suggestNumbers } from "./numbers.ts";
 import type { Question } from "./payload.ts";
 import type { Speech } from "./speech.ts";
 
@@ -65,9 +66,14 @@ function text({ input = "text", max, optional }: Question, answer: Answer): HTML
   const most = within(max, 1, 1000, 500);
   const common = { class: "field", part: "field", name: ANSWER, maxlength: most, required: !optional, "aria-labelledby": "title" };
   if (input === "text" && most > 100) return make("textarea", { ...common, rows: 3 }, (answer as string) ?? "");
+  if (input === "number") {
+    // The decimal keypad of an iPhone has no minus key. A length limit would silently cut off digits.
+    const inputmode = !/iPhone/.test(navigator.userAgent) && "decimal";
+    return make("input", { ...common, type: "text", inputmode, maxlength: false, autocomplete: "off", value: (answer as string) ?? "" });
+  }
   // Nobody types `https://`, and a browser would insist on it.
-  const type = /^(email|number|tel)$/.test(input) ? input : "text";
-  return make("input", { ...common, type, step: "any", inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value: (answer as string) ?? "" });
+  const type = /^(email|tel)$/.test(input) ? input : "text";
+  return make("input", { ...common, type, inputmode: input === "url" && "url", autocomplete: /^(email|tel|url)$/.test(input) && input, value: (answer as string) ?? "" });
 }
 
 /** The controls of a question; none where it only tells something. */
@@ -89,10 +95,28 @@ export function read({ id, type }: Question, form: HTMLFormElement): Answers {
   return { [id]: answer, ...(own ? { [`${id}.other`]: own as string } : {}) };
 }
 
+export const asksNumber = ({ type, input }: Question): boolean => type === "text" && input === "number";
+
+/** The languages whose number format the user may follow. */
+export const numberLangs = (speech: Speech): readonly [string, string] => [speech.lang, navigator.language];
+
+/** Converts valid input to the answer that is stored. */
+export function stored(question: Question, speech: Speech, answers: Answers): Answers {
+  const text = answers[question.id];
+  if (!asksNumber(question) || typeof text !== "string") return answers;
+  return { [question.id]: parseNumber(text, numberLangs(speech)) ?? text };
+}
+
 /** What is wrong with the answer; empty where nothing is. What is missing in a field the browser says, in its own words. */
-export function fault({ type, optional, min, max }: Question, speech: Speech, form: HTMLFormElement, answer: Answer): string {
+export function fault(question: Question, speech: Speech, form: HTMLFormElement, answer: Answer): string {
+  const { type, optional, min, max } = question;
   const wrong = form.querySelector<HTMLInputElement>("input:invalid,textarea:invalid");
   if (wrong) return wrong.validationMessage;
+  if (asksNumber(question) && typeof answer === "string" && !parseNumber(answer, numberLangs(speech))) {
+    // The browser's own message for a wrong format, as for the other fields, followed by valid spellings.
+    const { validationMessage } = make("input", { pattern: "0", value: "1" });
+    return `${validationMessage} (${suggestNumbers(answer, speech.lang).join(" / ")})`;
+  }
   const count = Array.isArray(answer) ? answer.length : 0;
   const least = Math.max(Number(min) || 0, optional ? 0 : 1);
   if (type !== "some" || (optional && !count)) return "";

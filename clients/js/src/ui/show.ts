@@ -1,11 +1,13 @@
 /**
- * Shows what a client is offered: one thing in each slot, on the pages where it belongs. What has to wait keeps only others of its group waiting.
+ * Shows what a client is offered: one thing in each slot, on the pages where it belongs. A view that waits for its page does not block its group.
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
 import type { Answers } from "./answers.ts";
 import { make } from "./dom.ts";
+import { isolateViews } from "./events.ts";
+import { containerFor, mustYield } from "./overlays.ts";
 import { createHost, createPanel, type Panel } from "./panel.ts";
-import { canDraw, type Payload, type Slot, slotOf } from "./payload.ts";
+import { canDraw, type Payload, pushesPage, type Slot, slotOf } from "./payload.ts";
 import { createSpeech, languages } from "./speech.ts";
 import { isBarred, openModal } from "./target.ts";
 import type { View } from "./view.ts";
@@ -29,6 +31,8 @@ interface Item {
   wasSeen?: boolean;
   /** Since when its person is done with it. */
   doneAt?: number;
+  /** Since when its page or target has been missing. */
+  missingAt?: number;
 }
 
 /** The path and the page are looked at so often: nobody tells when they change. */
@@ -48,6 +52,9 @@ const LOADED_AFTER_MS = 3000;
 
 /** What is not repeated is worthless late: it waits no longer for its place. */
 const LATE_MS = 60_000;
+
+/** A view in progress keeps its group's turn for this long without its page or target, which may still be loading. */
+const DEFER_AFTER_MS = 2000;
 
 /** What stays the same in this is the same view, drawn anew. */
 const formOf = (payload: unknown): string | false => canDraw(payload) && `${payload.kind} ${slotOf(payload)}`;
@@ -78,10 +85,20 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     setTimeout(() => said.remove(), SAID_AFTER_MS);
   };
 
-  const open = (item: Item, parent: Element): void => {
+  const open = (item: Item, spot: Element, modal: Element | undefined): void => {
     const { panel, view, delivery, wasSeen } = item;
+    const parent = containerFor(spot, view.about?.());
+    const isTour = (delivery.payload as Payload).kind === "tour";
     panel.open(parent);
+    // The browser stacks modal dialogs itself, and a hidden one would still block the page.
+    if (isTour || slotAt(item) !== "center") panel.setHidden(mustYield(parent, view.about?.(), modal));
     view.stand?.();
+    if (!wasSeen && !(engage.isVisible() && panel.isOperable())) {
+      // A tour draws its card later. Other views are removed before the browser paints them, and try again.
+      if (!isTour) panel.close();
+      return;
+    }
+    panel.setPushing(pushesPage(delivery.payload as Payload));
     if (wasSeen) return;
     item.wasSeen = true;
     delivery.setVisible(true);
@@ -93,6 +110,14 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   /** It doesn't come again to who leaves its page. A tour goes on elsewhere. */
   const isOver = ({ delivery, view }: Item): boolean => !!view.isDone || (delivery.state === "completed" && (delivery.payload as Payload).kind !== "tour");
 
+  /** Frees the group of a view whose page or target is missing. */
+  const deferIfMissing = (item: Item, isMissing: boolean): void => {
+    if (!isMissing) return void (item.missingAt = undefined);
+    item.missingAt ??= Date.now();
+    const isInProgress = item.wasSeen || item.delivery.resumed;
+    if (!isInProgress || Date.now() - item.missingAt >= DEFER_AFTER_MS) item.delivery.defer();
+  };
+
   const look = (): void => {
     if (!timer || !items.size) return;
     // Some apps exchange all that is in a page.
@@ -100,6 +125,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     const here = path();
     const all = [...items.values()].sort((one, another) => another.delivery.priority - one.delivery.priority);
     const taken = new Set<Slot>();
+    const modal = openModal();
     for (const item of all) {
       const { panel, view } = item;
       if (!panel.isOpen && !isOver(item)) continue;
@@ -108,14 +134,14 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       if (!panel.isOpen) continue;
       if (parent) {
         taken.add(slotAt(item));
-        open(item, parent);
+        open(item, parent, modal);
       } else panel.close();
     }
+    for (const item of all) deferIfMissing(item, !item.panel.isOpen && !item.view.spot(here));
     const isWaitedFor = (one: Item): boolean => all.some((item) => !item.panel.isOpen && slotAt(item) === slotAt(one) && !!item.view.spot(here));
     const read = all.find((item) => item.view.isDone && Date.now() - (item.doneAt ??= Date.now()) >= THANKED_MS && isWaitedFor(item));
     // That looks again.
     if (read) return remove(read.delivery);
-    const modal = openModal();
     const isAnswering = all.some(({ panel, view }) => panel.isOpen && !view.isDone && panel.element.matches(":focus-within"));
     for (const item of all) {
       // Beside something modal nothing can be used, and nobody sees what comes up where nobody looks.
@@ -125,10 +151,12 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       const slot = slotAt(item);
       const parent = item.panel.isOpen || taken.has(slot) ? undefined : item.view.spot(here);
       if (!parent || (modal && modal !== parent) || isBarred(item.view.about?.())) continue;
+      if (mustYield(containerFor(parent, item.view.about?.()), item.view.about?.(), modal)) continue;
       // It would take the screen from under the person's hands.
       if (slot === "center" && (isAnswering || (!item.wasSeen && Date.now() - typedAt < PAUSED_MS))) continue;
+      if (!item.delivery.resume()) continue;
       taken.add(slot);
-      open(item, parent);
+      open(item, parent, modal);
     }
   };
 
@@ -161,7 +189,10 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     let item: Item | undefined;
     const stopUpdates = delivery.on("update", () => {
       if (signal.aborted || items.get(delivery) !== item) return;
-      if (formOf(delivery.payload) === formOf(payload)) return item?.view.draw();
+      if (formOf(delivery.payload) === formOf(payload)) {
+        item?.view.draw();
+        return item?.panel.guard();
+      }
       // It has become something else, or stands elsewhere.
       stopUpdates();
       remove(delivery);
@@ -169,11 +200,12 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     });
     if (!canDraw(payload)) return other?.(delivery);
     const speech = (of: Payload) => createSpeech(of, languages(lang));
-    const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close());
+    const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;
     const view = createView({ subject: delivery, panel, isPreview: false, draft, speech, over: () => remove(delivery), look, announce: () => announce(panel) });
     view.draw();
     items.set(delivery, (item = { delivery, panel, view }));
+    delivery.on("resume", look);
     delivery.on("progress", () => items.get(delivery) === item && view.progress?.());
     delivery.signal.addEventListener("abort", () => view.isDone || remove(delivery), { once: true });
     look();
@@ -186,7 +218,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
     if (!canDraw(payload) || payload.kind === "survey") return;
     const none = (): void => {};
     const { signal } = new AbortController();
-    const said = { on: () => none, shown: seen, setVisible: none, complete: none, dismiss: none, close: none };
+    const said = { on: () => none, shown: seen, setVisible: none, defer: none, resume: () => true, complete: none, dismiss: none, close: none };
     const delivery = { payload, priority: 0, nextStep: 1, settleOn: "shown", state: "completed", signal, ...said } as unknown as Delivery;
     take(delivery);
     setTimeout(() => items.get(delivery)?.wasSeen || remove(delivery), LATE_MS);
@@ -203,6 +235,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   };
   const listening = new AbortController();
   const { signal } = listening;
+  isolateViews(signal);
   engage.deliveries.forEach(take);
   const stops = [engage.on("offer", take), engage.on("notice", takeNotice)];
   // Frameworks that take over a page that came from the server trip over elements that they don't know.
@@ -212,6 +245,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
   addEventListener("popstate", look, { signal });
   addEventListener("pageshow", returned, { signal });
   addEventListener("input", typed, { signal });
+  addEventListener("keydown", typed, { signal });
 
   return {
     stop() {

@@ -39,6 +39,12 @@ const CSS = `
 dialog::backdrop { background: rgb(14 17 30 / .5); }
 :host([inline]) .panel { position: relative; inset: auto; z-index: auto; margin: 0 auto; max-width: 100%; max-height: none; }
 
+/* Guards against slips. A blocked click lands on the panel and has no effect. */
+.arriving :is(.button, .close, label) { pointer-events: none; }
+.shielded::after { content: ""; position: fixed; z-index: 2147483001; left: var(--click-x); top: var(--click-y); width: 48px; height: 48px; margin: -24px; pointer-events: auto; }
+.yielding, .yielding *, :host([inert]) section { visibility: hidden !important; }
+@media print { :host(:not([inline])) { display: none !important; } }
+
 /* A tour: a card and a frame on a layer that lets everything through. */
 .layer { position: fixed; inset: 0; z-index: 2147483000; width: 100%; height: 100%; max-width: none; max-height: none; margin: 0; border: 0; padding: 0; background: none; overflow: visible; pointer-events: none; }
 .card { inset: auto; width: min(360px, 100vw - 24px); }

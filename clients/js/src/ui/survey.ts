@@ -3,8 +3,9 @@
  */
 import { type Answer, type Answers, fitted, following, wayFrom } from "./answers.ts";
 import { make, redraw } from "./dom.ts";
+import { formatNumber } from "./numbers.ts";
 import type { Question, Survey } from "./payload.ts";
-import { controls, fault, read } from "./questions.ts";
+import { asksNumber, controls, fault, numberLangs, read, stored } from "./questions.ts";
 import type { Speech } from "./speech.ts";
 import { button, cross, headline, onPages, paragraph, type Stage, type View } from "./view.ts";
 
@@ -136,12 +137,11 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       // Blanks around a text say nothing, and are no answer.
       for (const field of form.querySelectorAll<HTMLInputElement>(".field")) {
         const words = field.value.trim();
-        // What a browser can't read as a number has no value, and would be gone.
         if (words !== field.value) field.value = words;
       }
       const answer = type === "info" ? { [id]: isLink ? null : "clicked" } : read(question, form);
       error.textContent = fault(question, speech, form, answer[id] as Answer);
-      if (!error.textContent) return goOn(speech, answer);
+      if (!error.textContent) return goOn(speech, stored(question, speech, answer));
       (form.querySelector<HTMLElement>("input:invalid,textarea:invalid") ?? form.querySelector("input"))?.focus();
       // On a low screen all of it scrolls.
       error.scrollIntoView({ block: "nearest" });
@@ -162,6 +162,9 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
       at = trail.pop() as number;
       draw(true);
     };
+    // A stored number has a decimal point, which may mean thousands in the user's language.
+    const isStoredNumber = asksNumber(question) && typeof given[id] === "string" && known[id] === given[id];
+    const values = isStoredNumber ? { [id]: formatNumber(given[id] as string, numberLangs(speech)) } : known;
     const form = make(
       "form",
       { novalidate: true, submit, input: shorten },
@@ -172,7 +175,7 @@ export function createSurvey({ subject, panel, speech: speechOf, isPreview, draf
         !trail.length && paragraph(speech, payload().text, { class: "lead" }),
         headline(speech, question.title),
         paragraph(speech, question.text),
-        controls(shuffled(question), speech, known),
+        controls(shuffled(question), speech, values),
       ),
       make(
         "div",

@@ -2,17 +2,24 @@
  * A tour: one stop after the other, each beside what it is about. That stays usable: it is drawn around, and nothing is laid over it. A stop whose place isn't there yet waits, and leaves the
  * screen free.
  */
+import { chooseTarget } from "./choose.ts";
 import { heading, make, redraw } from "./dom.ts";
 import type { Stop, Tour } from "./payload.ts";
-import { belongs } from "./place.ts";
-import { closest, findTarget, focused, openModal } from "./target.ts";
+import { place } from "./place.ts";
+import { watchPresses } from "./press.ts";
+import { scrollToward, uncover, viewport, visibleBox } from "./sight.ts";
+import { closest, focused, openModal } from "./target.ts";
 import { button, cross, headline, paragraph, type Stage, type View } from "./view.ts";
+import { belongs } from "./where.ts";
 
 /** The card comes when its place has rested for so long, or after so much time in any case. */
 const [REST_MS, PATIENCE_MS] = [90, 1500];
 
-/** Between the card and its target, and between both and the edge of the screen. */
-const [GAP, EDGE, RING] = [14, 12, 6];
+/** The card stays in place this long after its target is gone, because a re-render usually brings the target back. */
+const GRACE_MS = 1000;
+
+/** An overlay can appear without moving the target, so its visible part is also measured at this interval. */
+const MEASURE_EVERY_MS = 200;
 
 /** Also a frame: nobody can tell what is done in it. */
 const EDITABLE = "input,textarea,select,[contenteditable],iframe";
@@ -33,7 +40,17 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
   /** The stop before this one could come up here: nobody is led back to where there is nothing. */
   let hasBack = isPreview;
   let frame = 0;
-  let [seen, restsSince, began] = ["", 0, 0];
+  let stopWatching: (() => void) | undefined;
+  let [seen, restsSince, began, placedAt] = ["", 0, 0, 0];
+  /** The matches of this stop that scrolling did not reveal. */
+  let failed: Element[] = [];
+  /** When the target of the open stop disappeared, or 0. */
+  let lostAt = 0;
+  /** Whether the target was in sight when it was last measured. */
+  let wasVisible = false;
+  /** Which part of the stop had the focus in the last frame. A re-render that removes that part drops the focus. */
+  let focusHolder: "card" | "target" | undefined;
+  let isReplaced = false;
 
   const payload = (): Tour => subject.payload as Tour;
   const stop = (): Stop => payload().stops[at] as Stop;
@@ -48,11 +65,22 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
   const spotOf = (path: string, index: number): readonly [spot?: Element, beside?: Element] => {
     if (!isOn(path, index)) return [];
     const { target: selector } = payload().stops[index] as Stop;
-    const beside = typeof selector === "string" ? findTarget(selector) : undefined;
+    const isCurrent = index === at;
+    const beside = typeof selector === "string" ? chooseTarget(selector, isCurrent ? target : undefined, isCurrent ? failed : []) : undefined;
     const modal = openModal();
     if ((selector && !beside) || (modal && !closest(beside, (one) => one === modal))) return [];
     // A dialog that isn't modal, or doesn't say so, may close by a click outside of it.
     return [modal ?? closest(beside, (one) => one.matches("[role$=dialog]")) ?? document.documentElement, beside];
+  };
+
+  /** Returns the card's current parent while it may wait there for a replacement of its target. */
+  const parentDuringGrace = (): Element | undefined => {
+    const parent = (card.getRootNode() as ShadowRoot).host.parentElement;
+    const modal = openModal();
+    if (!parent?.isConnected || parent.checkVisibility?.() === false) return undefined;
+    lostAt ||= performance.now();
+    const isBlocked = modal && !closest(parent, (one) => one === modal);
+    return !isBlocked && performance.now() - lostAt < GRACE_MS ? parent : undefined;
   };
 
   const catchUp = (): void => {
@@ -76,63 +104,71 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
       highest = to;
       if (subject.settleOn === "completed" && subject.steps > 1) void subject.step(Math.min(to, subject.steps - 1));
     }
-    [target, wasFocused] = [undefined, false];
-    begin();
+    restart();
     draw(true);
     look();
   };
 
-  /** The card waits until the page has scrolled there, and whatever moves has come to rest. */
+  /** Forgets the previous stop. */
+  const restart = (): void => {
+    [target, wasFocused, failed] = [undefined, false, []];
+    begin();
+  };
+
+  /** Hides the card until the page has scrolled to the target and the target has stopped moving. */
   const begin = (): void => {
     isThere = isPreview;
     card.style.visibility = ring.style.visibility = isPreview ? "" : "hidden";
-    [seen, restsSince, began] = ["", 0, performance.now()];
-    if (!target) return;
-    const { top, bottom, left, right, height } = target.getBoundingClientRect();
-    const isInside = top >= 0 && left >= 0 && bottom <= innerHeight && right <= innerWidth;
-    const [x, y, root] = [(left + right) / 2, (top + bottom) / 2, target.getRootNode() as Document];
-    const sides: [number, number][] = [[x, top + 1], [x, bottom - 1], [left + 1, y], [right - 1, y]];
-    // In a header that stays, say, it is seen whole: to scroll there would only move the page.
-    if (isInside && sides.every((side) => target?.contains(root.elementFromPoint(...side)))) return;
-    const isCalm = matchMedia("(prefers-reduced-motion: reduce)").matches;
-    // What is inside the window may be scrolled out of sight in a box of the page.
-    const block = isInside ? "nearest" : height > innerHeight ? "start" : "center";
-    target.scrollIntoView({ block, inline: "nearest", behavior: isCalm ? "instant" : "smooth" });
+    [seen, restsSince, began, lostAt, focusHolder] = ["", 0, performance.now(), 0, undefined];
+    if (target) scrollToward(target, matchMedia("(prefers-reduced-motion: reduce)").matches ? "instant" : "smooth");
   };
 
-  /** Below its target, or else above, beside, or over its lower end. */
-  const place = (box: DOMRect | undefined): void => {
-    const [width, height] = [card.offsetWidth, card.offsetHeight];
-    const within = (value: number, most: number): number => Math.max(EDGE, Math.min(value, most - EDGE));
-    let [left, top] = [(innerWidth - width) / 2, (innerHeight - height) / 2];
-    if (box) {
-      const middle = box.top + (box.height - height) / 2;
-      left = box.left + (box.width - width) / 2;
-      if (box.bottom + GAP + height + EDGE <= innerHeight) top = box.bottom + GAP;
-      else if (box.top - GAP - height >= EDGE) top = box.top - GAP - height;
-      else if (box.right + GAP + width + EDGE <= innerWidth) [left, top] = [box.right + GAP, middle];
-      else if (box.left - GAP - width >= EDGE) [left, top] = [box.left - GAP - width, middle];
-      else top = innerHeight;
-    }
-    card.style.left = `${within(left, innerWidth - width)}px`;
-    card.style.top = `${within(top, innerHeight - height)}px`;
-    const around = box ? [box.left - RING, box.top - RING, box.width + 2 * RING, box.height + 2 * RING] : [-99, -99, 0, 0];
-    [ring.style.left, ring.style.top, ring.style.width, ring.style.height] = around.map((length) => `${length}px`) as [string, string, string, string];
+  const position = (now: number): void => {
+    const visible = target && visibleBox(target);
+    [wasVisible, placedAt] = [!!visible, now];
+    place(card, ring, visible ?? target?.getBoundingClientRect(), visible);
   };
 
-  /** Looks at each frame where the target is: it may move, grow or scroll away, and nobody tells. */
+  const keepFocus = (): void => {
+    const holder = focusHolder && (focusHolder === "card" ? heading(card) : (target as HTMLElement));
+    if (isReplaced && focused() === document.body) holder?.focus({ preventScroll: true });
+    isReplaced = false;
+    focusHolder = card.matches(":focus-within") ? "card" : focused() === target ? "target" : undefined;
+  };
+
+  const isTargetGone = (): boolean => !!target && !target.getClientRects().length;
+
+  /** Runs on every frame, because no event reports that an element has moved or was replaced. */
   const follow = (now: number): void => {
+    if (panel.isOpen && isTargetGone()) look();
     frame = panel.isOpen ? requestAnimationFrame(follow) : 0;
-    if (!frame) return removeEventListener("click", clicked, true);
-    const box = target?.getBoundingClientRect();
-    const sight = JSON.stringify([box, card.offsetWidth, card.offsetHeight, innerWidth, innerHeight]);
-    const isResting = sight === seen;
-    if (!isResting) [seen, restsSince] = [sight, now];
-    if (isThere ? !isResting : now - restsSince > REST_MS || now - began > PATIENCE_MS) place(box);
-    else return;
-    if (isThere) return;
-    isThere = true;
+    if (!frame) return stopWatching?.();
+    if (lostAt || isTargetGone()) return;
+    const sight = JSON.stringify([target?.getBoundingClientRect(), card.offsetWidth, card.offsetHeight, viewport()]);
+    const hasMoved = sight !== seen;
+    if (hasMoved) [seen, restsSince] = [sight, now];
+    if (isThere) {
+      keepFocus();
+      if (hasMoved || now - placedAt > MEASURE_EVERY_MS) position(now);
+    } else if (now - restsSince > REST_MS || now - began > PATIENCE_MS) appear(now);
+  };
+
+  /** Shows the card, unless the target is still out of sight. Then the stop waits and leaves the screen free. */
+  const appear = (now: number): void => {
+    if (target) {
+      // A layout shift or the user may have interrupted the smooth scroll.
+      scrollToward(target, "instant");
+      uncover(target);
+      if (!visibleBox(target)) {
+        failed.push(target);
+        target = undefined;
+        return look();
+      }
+    }
+    position(now);
+    [isThere, failed] = [true, []];
     card.style.visibility = ring.style.visibility = "";
+    look();
     if (wasFocused) return;
     wasFocused = true;
     // Who is writing goes on writing; and a button that is to be pressed is where a keyboard needs to be.
@@ -142,8 +178,12 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     if (isWriting || isPressed) announce();
   };
 
-  const clicked = (event: Event): void => {
-    if (panel.isOpen && stop().advance === "click" && target && event.composedPath().includes(target)) go(at + 1);
+  /** The element that advances the tour when it is pressed. */
+  const pressTarget = (): Element | undefined => {
+    if (!panel.isOpen || stop().advance !== "click") return undefined;
+    // The app may have replaced the target since the last frame, for example on `pointerup`.
+    if (isTargetGone()) look();
+    return target;
   };
 
   const draw = (isNew = false): void => {
@@ -176,13 +216,15 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     progress() {
       if (subject.nextStep - 1 <= highest) return;
       catchUp();
-      [target, wasFocused] = [undefined, false];
+      restart();
       draw(true);
       look();
     },
     spot(path) {
       const [spot, beside] = spotOf(path, at);
-      found = beside;
+      const parent = !spot && panel.isOpen && isThere && target && isOn(path, at) && parentDuringGrace();
+      if (parent) return parent;
+      [found, lostAt] = [beside, 0];
       const hadBack = hasBack;
       hasBack = !!spot && at > 0 && !!spotOf(path, at - 1)[0];
       if (hasBack !== hadBack) draw();
@@ -191,11 +233,13 @@ export function createTour({ subject, panel, speech: speechOf, isPreview, over, 
     about: () => found,
     stand() {
       if (frame && found === target) return;
+      // A replacement takes over without a blink, and without scrolling back if the user has scrolled away.
+      isReplaced = !!frame && isThere && !!found && (!wasVisible || !!visibleBox(found));
       target = found;
-      begin();
+      if (!isReplaced) begin();
       if (frame) return;
       frame = requestAnimationFrame(follow);
-      addEventListener("click", clicked, true);
+      stopWatching = watchPresses(pressTarget, () => go(at + 1));
     },
   };
 }

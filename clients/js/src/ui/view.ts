@@ -6,7 +6,7 @@ import type { Answers } from "./answers.ts";
 import { icon, make, safe } from "./dom.ts";
 import type { Panel } from "./panel.ts";
 import type { Payload, Texts } from "./payload.ts";
-import { belongs } from "./place.ts";
+import { belongs } from "./where.ts";
 import type { Speech } from "./speech.ts";
 
 /** What a view says about what it shows. A delivery is one, and so is what a preview makes. */
