@@ -22,14 +22,14 @@ function question(one, place, ui) {
   const { id, type, title, skipped, left, result } = one;
   const { count: answered, invalid } = result;
   const values = new Map(Object.entries(result.counts));
-  const body = { rating, text: () => null }[type] ?? choices;
+  const body = { rating, text: () => null, info: clicks }[type] ?? choices;
   const isInfo = type === "info";
-  const told = [isInfo ? "Info page" : answersText(answered), !isInfo && skipped > 0 && `${exact(skipped)} skipped`, invalid > 0 && `${exact(invalid)} invalid`, left > 0 && `${exact(left)} exited here`].filter(Boolean).join(", ");
+  const told = [isInfo ? "Info page" : answersText(answered), skipped > 0 && `${exact(skipped)} skipped`, invalid > 0 && `${exact(invalid)} invalid`, left > 0 && `${exact(left)} exited here`].filter(Boolean).join(", ");
   return h(
     "figure",
     { class: "card answered", key: `answers ${id}`, "aria-label": title },
     h("figcaption", {}, h("h3", { dir: "auto" }, place && h("span", { class: "dim" }, place), title), h("p", { class: "hint" }, told)),
-    answered === 0 ? !isInfo && h("p", { class: "hint", key: "none" }, invalid > 0 ? "No valid answers." : "No answers yet.") : body({ ...one, answered }, values),
+    answered === 0 && !isInfo ? h("p", { class: "hint", key: "none" }, invalid > 0 ? "No valid answers." : "No answers yet.") : body({ ...one, answered }, values),
     (one.texts.length > 0 || one.textsNote !== "") && texts(one, ui),
   );
 }
@@ -76,6 +76,11 @@ function rating(one, values) {
     (ends[0] || ends[1]) &&
       h("p", { class: "ends hint", key: "ends", "aria-hidden": "true" }, h("span", { dir: "auto" }, ends[0]), h("span", { dir: "auto" }, ends[1])),
   ];
+}
+
+/** A page with a link counts clicks on the link, and “Next” as skipped. A page without one counts its only button. */
+function clicks({ answered }) {
+  return h("p", { key: "clicks" }, `${exact(answered)} ${answered === 1 ? "click" : "clicks"} on the button.`);
 }
 
 function choices({ choices: all, answered }, values) {

@@ -31,7 +31,7 @@ export function own(record, key) {
 export const countsOf = (group, { id }) => own(group.questions, id) ?? NO_COUNTS;
 
 /**
- * Joins the questions with an ungrouped summary. An `info` page has progress, but no counts.
+ * Joins the questions with an ungrouped summary. The count of an `info` page is its number of clicks.
  * @param {Question[]} questions
  * @param {Summary} summary
  * @returns {QuestionResult[]}

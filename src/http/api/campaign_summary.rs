@@ -8,7 +8,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::campaigns::{Campaigns, Summary, SummaryRequest};
-use crate::ledger::responses::questions::{Question, QuestionKind};
+use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally};
 
 use super::campaigns::refused;
@@ -29,7 +29,7 @@ pub struct SummaryAnswer {
     pub groups: Vec<SummaryGroup>,
     /// The attribute names in the range, sorted. At most 100.
     pub attributes: Vec<String>,
-    /// Progress by question ID, including `info` pages. Covers the whole range.
+    /// Progress by question ID. Covers the whole range.
     pub progress: BTreeMap<String, QuestionProgress>,
 }
 
@@ -43,19 +43,19 @@ pub struct SummaryGroup {
     pub value: Option<String>,
     /// Number of responses.
     pub responses: u64,
-    /// Results by question ID, for the questions of the current payload except `info` pages. A banner, toast or modal
-    /// with buttons has the one question `button`.
+    /// Results by question ID, for the questions of the current payload. A banner, toast or modal with buttons has the
+    /// one question `button`.
     pub questions: BTreeMap<String, QuestionSummary>,
 }
 
 /// The answers to one question.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct QuestionSummary {
-    /// Number of valid answers.
+    /// Number of valid answers. For an `info` page, the number of clicks on its link or, without a link, on its button.
     pub count: u64,
     /// Number of answers that do not fit the question. They affect no other count and no score.
     pub invalid: u64,
-    /// The non-zero counts by rating, choice ID or button number. Empty for text.
+    /// The non-zero counts by rating, choice ID or button number. Empty for text and for `info` pages.
     pub counts: BTreeMap<String, u64>,
     /// NPS from -100 to 100, CSAT as the percentage of 4 and 5, or the mean of any other rating. `null` for other
     /// questions, and if `count` is 0.
@@ -138,8 +138,7 @@ impl SummaryAnswer {
 /// Pairs each question with its tally. The tallies of the last questions are missing if they have no answers.
 fn summarize(questions: &[Question], mut tallies: Vec<QuestionTally>) -> BTreeMap<String, QuestionSummary> {
     tallies.resize_with(questions.len(), QuestionTally::default);
-    let answerable = questions.iter().zip(tallies).filter(|(question, _)| question.kind != QuestionKind::Info);
-    let summaries = answerable.map(|(question, QuestionTally { count, invalid, counts })| {
+    let summaries = questions.iter().zip(tallies).map(|(question, QuestionTally { count, invalid, counts })| {
         let score = question.score(&counts);
         let counts = question.labels().into_iter().zip(counts).filter(|(_, count)| *count > 0).collect();
         (question.id.clone(), QuestionSummary { count, invalid, counts, score })
@@ -164,8 +163,8 @@ mod tests {
 
     #[test]
     fn empty_summary_has_one_group_unless_grouped() {
-        let nps = json!({"count": 0, "invalid": 0, "counts": {}, "score": null});
-        let only = json!([{"period": null, "value": null, "responses": 0, "questions": {"nps": nps}}]);
+        let empty = json!({"count": 0, "invalid": 0, "counts": {}, "score": null});
+        let only = json!([{"period": null, "value": null, "responses": 0, "questions": {"hi": empty, "nps": empty}}]);
         assert_eq!(groups(Tally::default(), &SummaryRequest::default()), only);
         assert_eq!(groups(Tally::default(), &SummaryRequest { by: Some("plan".to_owned()), ..SummaryRequest::default() }), json!([]));
     }
@@ -173,11 +172,13 @@ mod tests {
     #[test]
     fn group_has_period_score_and_non_zero_counts() {
         let nps = QuestionTally { count: 4, invalid: 1, counts: vec![1, 0, 0, 0, 0, 0, 0, 0, 0, 3] };
+        let hi = QuestionTally { count: 3, ..QuestionTally::default() };
         let mut tally = Tally::default();
         let key = GroupKey { period: Some(31), value: Some("pro".to_owned()) };
-        tally.groups.insert(key, GroupTally { responses: 5, questions: vec![QuestionTally::default(), nps] });
+        tally.groups.insert(key, GroupTally { responses: 5, questions: vec![hi, nps] });
         let options = SummaryRequest { interval: Some(Interval::Month), by: Some("plan".to_owned()), ..SummaryRequest::default() };
         let nps = json!({"count": 4, "invalid": 1, "counts": {"0": 1, "9": 3}, "score": 50.0});
-        assert_eq!(groups(tally, &options), json!([{"period": "1970-02", "value": "pro", "responses": 5, "questions": {"nps": nps}}]));
+        let questions = json!({"hi": {"count": 3, "invalid": 0, "counts": {}, "score": null}, "nps": nps});
+        assert_eq!(groups(tally, &options), json!([{"period": "1970-02", "value": "pro", "responses": 5, "questions": questions}]));
     }
 }
