@@ -29,13 +29,18 @@ const CAMPAIGN = {
   engagement: { payload: PAYLOAD, settle_on: "completed" },
 };
 const QUESTIONS = {
+  intro: { count: 1_200, invalid: 0, counts: {}, score: null },
   nps: { count: 1_990, invalid: 4, counts: { 10: 1_990 }, score: 100 },
   why: { count: 1_500, invalid: 0, counts: {}, score: null },
 };
 const SUMMARY = {
   groups: [{ period: "2027-01-15", value: null, responses: 2_000, questions: QUESTIONS }],
   attributes: [],
-  progress: { nps: { skipped: 6, left: 0, open: 0 }, why: { skipped: 0, left: 500, open: 0 } },
+  progress: {
+    intro: { skipped: 800, left: 0, open: 0 },
+    nps: { skipped: 6, left: 0, open: 0 },
+    why: { skipped: 0, left: 500, open: 0 },
+  },
 };
 
 const textOf = (node) => (typeof node === "object" ? node.children.map(textOf).join("") : String(node));
@@ -74,7 +79,25 @@ test("a date range covers whole UTC days and includes its last day", () => {
   assert.deepEqual(rangeQuery(daysOf({ preset: "all" }, 0)), {});
   assert.equal(rangeError({ from: "2027-01-03", to: "2027-01-03" }), "");
   assert.match(rangeError({ from: "2027-01-04", to: "2027-01-03" }), /is after the To date/);
-  for (const from of ["0002-01-01", "20277-01-01"]) assert.match(rangeError({ from, to: "" }), /four-digit year/);
+  for (const from of ["0002-01-01", "20277-01-01"]) assert.match(rangeError({ from, to: "" }), /^From: the year must have four digits/);
+});
+
+test("a date range accepts other spellings, times and zones", () => {
+  const typedAt = Date.UTC(2027, 0, 20, 12);
+  const daysFor = (from, to) => daysOf({ preset: "custom", from, to, typedAt }, 0);
+  const queryFor = (from, to) => Object.values(rangeQuery(daysFor(from, to))).map(Number);
+  assert.deepEqual(daysFor("15 Jan 2027", "yesterday"), { from: "2027-01-15", to: "2027-01-19" });
+  assert.deepEqual(queryFor("2 hours ago", "2027-01-21 0:00"), [Date.UTC(2027, 0, 20, 10), Date.UTC(2027, 0, 21)]);
+  const shortDay = "2027-03-28 Europe/Berlin";
+  assert.deepEqual(queryFor(shortDay, shortDay), [Date.UTC(2027, 2, 27, 23), Date.UTC(2027, 2, 28, 22)]);
+  assert.match(rangeError(daysFor("", "03/04/2027")), /^To: .*write 3 April 2027 or 4 March 2027/);
+});
+
+test("an info page shows its clicks", async () => {
+  const { results } = setUp();
+  await results.refresh(CAMPAIGN);
+  const page = resultsSection({ one: CAMPAIGN, results, saved: "" }, { tables: new Set() }, { texts: { get: () => ({ words: "" }) } });
+  assert.match(textOf(page), /HelloInfo page, 800 skipped1,200 clicks on the button\./);
 });
 
 test("periods are consecutive across years", () => {
@@ -158,7 +181,7 @@ test("the funnel lists questions only if the responses match the totals", async 
       .map(({ name, people, left }) => `${name}: ${people}, ${left} left`);
   };
   const questions = ["question 2: 2000, 0 left", "question 3: 1500, 500 left", "question 4: 0, 0 left"];
-  assert.deepEqual(await stages(CAMPAIGN), ["started: 2000, 0 left", ...questions]);
+  assert.deepEqual(await stages(CAMPAIGN), ["started: 2000, 0 left", "question 1: 2000, 0 left", ...questions]);
   const totals = { ...CAMPAIGN.totals, steps: [3_000, 0, 0, 0] };
   assert.deepEqual(await stages({ ...CAMPAIGN, totals }), ["started: 3000, 0 left"]);
 });

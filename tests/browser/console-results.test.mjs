@@ -155,7 +155,8 @@ test("a refresh keeps the selections and the focus", async () => {
 
 test("the date range filters the results and the CSV by UTC day", async () => {
   await field("From").fill("2020-01-01");
-  await field("To").fill("2020-01-31");
+  await field("To").fill("31 Jan 2020");
+  await page.getByText(/^Read as from .*1 Jan 2020.* until .*1 Feb 2020/).waitFor();
   await page.getByText("0 responses", { exact: true }).waitFor();
   assert.equal(await field("Date range").inputValue(), "custom");
   assert.match(await figure("Funnel").textContent(), /question 1 8 /, "the funnel ignores the range");

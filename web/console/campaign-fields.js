@@ -6,17 +6,15 @@ import { KINDS, wordsOf } from "./draft.js";
 import { editor } from "./editor.js";
 import { EXAMPLES } from "./examples.js";
 import { control, controlOf, select } from "./field.js";
-import { exact, list, people } from "./format.js";
 import { readJson } from "./json-text.js";
-import { chosen, pasted } from "./pasted-users.js";
 import { preview } from "./preview.js";
+import { LOCAL_ZONE } from "./time-zone.js";
+import { userListFields } from "./user-list-fields.js";
+import { datePicker, valueField } from "./value-field.js";
+import { DURATION, PRIORITY, REPEAT_INTERVAL, SCHEDULE_TIME, STEPS, USER_COUNT } from "./value-types.js";
 
-/** So many of the people that were pasted are named. */
-const NAMED_MAX = 5;
-/** The times that the node takes, in every zone. */
-const TIMES = { type: "datetime-local", min: "2001-01-02T00:00", max: "9999-12-30T23:59" };
 /** Where people type a time, it is that of their browser. */
-const ZONE = `${new Intl.DateTimeFormat().resolvedOptions().timeZone.replaceAll("_", " ")} time`;
+const ZONE = `${LOCAL_ZONE.replaceAll("_", " ")} time`;
 const AUDIENCES = [
   ["everyone", "everyone"],
   ["tags", "users with tags"],
@@ -81,6 +79,9 @@ function titleOf(draft) {
 export function campaignFields(typed, fill, fault, isNew) {
   const field = (name, label, props = {}) =>
     control(name, label, fault, { value: typed[name], oninput: (event) => fill({ [name]: event.target.value }), ...props });
+  const parsed = (name, label, type, props) => valueField(name, label, fault, { type, value: typed[name], change: (text) => fill({ [name]: text }), ...props });
+  const time = (name, label, props) =>
+    parsed(name, label, SCHEDULE_TIME, { ...props, beside: datePicker("datetime-local", typed[name], (text) => fill({ [name]: text })) });
   return h(
     "div",
     { class: "studio", key: "fields" },
@@ -99,9 +100,9 @@ export function campaignFields(typed, fill, fault, isNew) {
         { class: "columns" },
         h("h3", { class: "whole", key: "heading" }, "Audience and schedule"),
         audience(typed, fill, field),
-        typed.audience === "listed" && users(isNew ? "Users" : "Users to add", typed.users, (listed) => fill({ users: listed }), fault),
-        field("starts_at", "Start", { ...TIMES, hint: `${ZONE}. Leave empty to start now` }),
-        field("ends_at", "End", { ...TIMES, hint: "Leave empty for no end date" }),
+        typed.audience === "listed" && userListFields(isNew ? "Users" : "Users to add", typed.users, (listed) => fill({ users: listed }), fault),
+        time("starts_at", "Start", { placeholder: "tomorrow 9:00", hint: `${ZONE}. Leave empty to start now` }),
+        time("ends_at", "End", { placeholder: "in 2 weeks", hint: "Leave empty for no end date" }),
         isNew && field("id", "ID", { required: true, maxlength: 128, placeholder: "nps", hint: "Can't be changed later" }),
         !isNew && again(typed, fill),
       ),
@@ -113,12 +114,12 @@ export function campaignFields(typed, fill, fault, isNew) {
           "div",
           { class: "columns" },
           stops(typed, fill, fault),
-          field("window", "Repeat every", { placeholder: "30d", hint: "Leave empty to show it once" }),
-          field("snooze", "Snooze for", { placeholder: "1d", hint: "Leave empty to never show it again" }),
-          field("unseen_after", "Report users who have not seen it after", { placeholder: "1h", hint: "Records an “unseen” outcome" }),
-          field("priority", "Priority", { type: "number", min: -100, max: 100, required: true, hint: "Higher is shown first" }),
+          parsed("window", "Repeat every", REPEAT_INTERVAL, { placeholder: "90 days", hint: "Leave empty to show it once" }),
+          parsed("snooze", "Snooze for", DURATION, { placeholder: "1 day", hint: "Leave empty to never show it again" }),
+          parsed("unseen_after", "Report users who have not seen it after", DURATION, { placeholder: "1 hour", hint: "Records an “unseen” outcome" }),
+          parsed("priority", "Priority", PRIORITY, { required: true, hint: "Higher is shown first" }),
           field("group", "Group", { placeholder: "survey", hint: "Users see one per group at a time" }),
-          field("spacing", "Spacing", { placeholder: "7d", hint: "Minimum gap within the group" }),
+          parsed("spacing", "Spacing", DURATION, { placeholder: "1 week", hint: "Minimum gap within the group" }),
         ),
       ),
     ),
@@ -152,14 +153,12 @@ function what(typed, fill, fault, isNew) {
     // Of a kind that it knows, the node knows these.
     isNew &&
       isOwn && [
-        control("steps", "Steps", fault, {
-          type: "number",
-          min: 1,
-          max: 100,
+        valueField("steps", "Steps", fault, {
+          type: STEPS,
           required: true,
           hint: "For example, one per question",
           value: typed.steps,
-          oninput: (event) => fill({ steps: event.target.value }),
+          change: (steps) => fill({ steps }),
         }),
         settling(typed, fill, fault),
       ],
@@ -220,55 +219,12 @@ function audience(typed, fill, field) {
   ];
 }
 
-/** Those that were pasted, with what is made of them. */
-export function users(label, listed, change, fault) {
-  const { text, ids, columns, column, isHeader, repeated, shortened, rows } = listed;
-  const found = column === "" ? "Choose the column with the user IDs." : people(ids.length);
-  return [
-    control("users", label, fault, {
-      element: "textarea",
-      isWhole: true,
-      rows: 5,
-      hint: "User IDs: one per line, comma-separated, or pasted from a spreadsheet",
-      value: text,
-      oninput: (event) => change(pasted(event.target.value, listed)),
-    }),
-    columns.length > 0 &&
-      control("column", "User ID column", fault, {
-        element: "select",
-        value: column,
-        onchange: (event) => change(chosen(listed, { column: event.target.value })),
-        options: [["", "choose…"], ...columns.map(({ value, label }) => [value, label]), ["all", "all columns: each cell is an ID"]].map(([value, label]) =>
-          h("option", { value, key: value }, label),
-        ),
-      }),
-    (rows.length > 1 || isHeader) &&
-      h(
-        "label",
-        { class: "field", key: "header" },
-        h("input", { type: "checkbox", checked: isHeader, onchange: (event) => change(chosen(listed, { isHeader: event.target.checked })) }),
-        " The first line is a header",
-      ),
-    h(
-      "p",
-      { class: "hint whole found", key: "found" },
-      // Only the number is read out while somebody types.
-      h("span", { role: "status" }, text.trim() === "" ? "" : found),
-      ids.length > 0 && `: ${list(ids, NAMED_MAX)}.`,
-      repeated > 0 && ` Duplicates ignored: ${exact(repeated)}.`,
-      shortened &&
-        h("b", { class: "bad" }, ` A spreadsheet rounded some IDs, such as ${shortened}. Import that column as text and copy it again.`),
-    ),
-  ];
-}
-
 function stops(typed, fill, fault) {
   const one = (name) =>
-    control(`stop_after.${name}`, name === "offered" ? "reached" : name, fault, {
-      type: "number",
-      min: 1,
+    valueField(`stop_after.${name}`, name === "offered" ? "reached" : name, fault, {
+      type: USER_COUNT,
       value: typed.stop_after[name],
-      oninput: (event) => fill({ stop_after: { ...typed.stop_after, [name]: event.target.value } }),
+      change: (text) => fill({ stop_after: { ...typed.stop_after, [name]: text } }),
     });
   return h(
     "fieldset",

@@ -1,7 +1,7 @@
 // What is asked before a campaign is made, changed or given more people. Shown as `dialogs.js` shows all questions.
 
 import { Refused, mayBeDone } from "./api.js";
-import { campaignFields, examples, users as userFields } from "./campaign-fields.js";
+import { campaignFields, examples } from "./campaign-fields.js";
 import { WrongField, bodyOf, isAsSent, isWritten, usersOf, valuesOf, written } from "./campaign-values.js";
 import { PATIENCE_MS, addressOf, pathOf } from "./campaigns.js";
 import { h } from "./dom.js";
@@ -13,6 +13,7 @@ import { isLike, laidOver } from "./laid-over.js";
 import { tabOf } from "./languages.js";
 import { listUsers, listedWords } from "./listing.js";
 import { pasted } from "./pasted-users.js";
+import { userListFields } from "./user-list-fields.js";
 
 /** Said of a form that began with an earlier revision. */
 const CHANGED = "Someone else changed this campaign. Your edits were merged into the latest revision. Review them before you save.";
@@ -242,7 +243,7 @@ export function addUsers({ id }) {
       h(
         "div",
         { class: "columns", key: "fields" },
-        userFields("Users", typed.users, (users) => fill({ users }), fault),
+        userListFields("Users", typed.users, (users) => fill({ users }), fault),
       ),
     act: (api, typed, work) => {
       const users = usersOf(typed);

@@ -3,14 +3,15 @@
 import { KINDS, LANG, draftOf, payloadOf, unfinished } from "./draft.js";
 import { readJson } from "./json-text.js";
 import { isLike } from "./laid-over.js";
-import { pasted } from "./pasted-users.js";
+import { attempt } from "./parse-input.js";
+import { listProblem, pasted } from "./pasted-users.js";
+import { editableTime } from "./time-zone.js";
+import { DURATION, FOREVER, PRIORITY, REPEAT_INTERVAL, SCHEDULE_TIME, STEPS, USER_COUNT } from "./value-types.js";
 
 /** What people can do with it, after so many of whom it may stop. */
 export const COUNTS = ["offered", "shown", "completed", "dismissed"];
 /** Fields of an engagement that stand in the form as they are. */
 const TEXTS = ["group", "spacing", "snooze", "unseen_after"];
-/** The window of a campaign that asks each person once. The form has nothing there. */
-export const FOREVER = "forever";
 
 /** What stands for a payload that no editor is for. */
 export const JSON_KIND = "json";
@@ -75,12 +76,14 @@ const PLACES = ["lang", "item", "from", "round"];
 
 /** Whether somebody has written anything in a form that began with `values`. Pure. */
 export function isWritten(typed, values) {
-  return Object.keys(values).some((name) => !PLACES.includes(name) && !isLike(typed[name], values[name]));
+  // A list of users can be very large, and its text determines the rest.
+  const isSame = (name) => (name === "users" ? typed.users.text === values.users.text : isLike(typed[name], values[name]));
+  return Object.keys(values).some((name) => !PLACES.includes(name) && !isSame(name));
 }
 
 /** When one delivery is done, unless somebody says otherwise: as the node has it. */
 export function settlesOn({ steps, settle_on: settleOn }) {
-  return settleOn || (steps === "1" ? "shown" : "completed");
+  return settleOn || (attempt(() => STEPS(steps).value).value === 1 ? "shown" : "completed");
 }
 
 /** The payload that the preview shows: from the question or stop on that somebody is writing. Null while the JSON is none. */
@@ -117,12 +120,13 @@ export function bodyOf(values, campaign, isNew, ids) {
   const isDrawn = isNew && KINDS.includes(payload?.kind);
   const own = ["id", "window", ...TEXTS, ...(isDrawn ? ["steps", "settle_on"] : [])];
   const kept = Object.entries(campaign?.engagement ?? {}).filter(([name, value]) => value !== null && !own.includes(name));
-  const window = values.window.trim() || (campaign?.engagement.window && FOREVER) || "";
-  const texts = [["window", window], ...TEXTS.map((name) => [name, values[name].trim()])].filter(([, text]) => text !== "");
-  const fixed = !isNew ? {} : isDrawn ? stepsOf(payload) : { steps: Number(values.steps), settle_on: settlesOn(values) };
-  const stop = COUNTS.map((name) => [name, Number(values.stop_after[name])]).filter(([, number]) => number > 0);
+  const window = optional("window", REPEAT_INTERVAL, values.window) || (campaign?.engagement.window && FOREVER) || "";
+  const textOf = (name) => (name === "group" ? values.group.trim() : optional(name, DURATION, values[name]));
+  const texts = [["window", window], ...TEXTS.map((name) => [name, textOf(name)])].filter(([, text]) => text !== "");
+  const fixed = !isNew ? {} : isDrawn ? stepsOf(payload) : { steps: parsed("steps", STEPS, values.steps), settle_on: settlesOn(values) };
+  const stop = COUNTS.map((name) => [name, optional(`stop_after.${name}`, USER_COUNT, values.stop_after[name])]).filter(([, number]) => number !== "");
   const body = {
-    engagement: { ...Object.fromEntries(kept), ...fixed, payload, priority: Number(values.priority), ...Object.fromEntries(texts) },
+    engagement: { ...Object.fromEntries(kept), ...fixed, payload, priority: parsed("priority", PRIORITY, values.priority), ...Object.fromEntries(texts) },
     audience: values.audience === "tags" ? tagsOf(values.tags, campaign?.audience) : values.audience,
     starts_at: timeOf("starts_at", values, campaign),
     ends_at: timeOf("ends_at", values, campaign),
@@ -132,6 +136,15 @@ export function bodyOf(values, campaign, isNew, ids) {
   return Object.fromEntries(Object.entries(body).filter(([, value]) => value !== null));
 }
 
+/** Parses a field's text as one of the types in `value-types.js`. */
+function parsed(field, type, text) {
+  const { value, error } = attempt(() => type(text.trim()).value);
+  if (error) throw new WrongField(field, error);
+  return value;
+}
+
+const optional = (field, type, text) => (text.trim() === "" ? "" : parsed(field, type, text));
+
 /** What a payload of a known kind asks of its engagement. A node takes that from it by itself, unless it is of an earlier version: there, a survey would end once it was shown. */
 function stepsOf({ questions, stops }) {
   const steps = questions ?? stops;
@@ -140,9 +153,9 @@ function stepsOf({ questions, stops }) {
 
 /** The people to list with it. */
 export function usersOf({ audience, users }) {
-  if (audience !== "listed" || users.text.trim() === "") return [];
-  if (users.fault) throw new WrongField("users", users.fault);
-  if (users.column === "") throw new WrongField("column", "the list has several columns; choose the one with the user IDs");
+  if (audience !== "listed") return [];
+  const problem = listProblem(users);
+  if (problem) throw new WrongField(problem.field, problem.message);
   return users.ids;
 }
 
@@ -199,16 +212,12 @@ function tagsOf(text, known = "everyone") {
 
 /** As a field for day and time has it, in the time of this browser. */
 function localText(at) {
-  if (at === null || at === undefined) return "";
-  return new Date(at - new Date(at).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+  return at === null || at === undefined ? "" : editableTime(at);
 }
 
 /** A time that is none must not be left out: a campaign without a start begins at once. */
 function timeOf(name, { [name]: text }, campaign) {
   const known = campaign?.[name] ?? null;
   if (text === localText(known)) return known;
-  if (text === "") return null;
-  const at = new Date(text).getTime();
-  if (Number.isNaN(at)) throw new WrongField(name, "invalid date: the year must have four digits");
-  return at;
+  return text.trim() === "" ? null : parsed(name, SCHEDULE_TIME, text);
 }

@@ -1,7 +1,7 @@
 // Campaigns: all of them, or one; read again every few seconds while their view is open.
 
 import { Refused } from "./api.js";
-import { FOREVER } from "./campaign-values.js";
+import { FOREVER } from "./value-types.js";
 import { exact, list, people } from "./format.js";
 import { questionsOf } from "./payload-questions.js";
 import { readStore } from "./response-store.js";

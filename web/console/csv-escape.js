@@ -5,6 +5,7 @@ const SIGN = "[=+\\-@\uff1d\uff0b\uff0d\uff20\ufe66\ufe62\ufe63\ufe6b]";
 const PADDING = '[\\s"\\u200b-\\u200f\\u2060]*';
 const FIELD_START = new RegExp(`(?<=^|[;\\n])(?=${PADDING}${SIGN})|^(?=\\r)`, "g");
 const AFTER_COMMA = new RegExp(`,(${PADDING})(${SIGN})`, "g");
+const ESCAPE = new RegExp(`(?<=^|[,;\\n])'(?=${PADDING}${SIGN})|^'(?=\\t)`, "g");
 const CONTROL = /(?!\r?\n)[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
 const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 
@@ -17,6 +18,14 @@ const unicodeEscape = (character) => `\\u${character.charCodeAt(0).toString(16).
  */
 export function escapeText(text) {
   return text.replace(CONTROL, unicodeEscape).replace(FIELD_START, "'");
+}
+
+/**
+ * Removes the apostrophes that an export added, so that its user IDs can be read back.
+ * @param {string} text
+ */
+export function unescapeText(text) {
+  return text.includes("'") ? text.replace(ESCAPE, "") : text;
 }
 
 /**

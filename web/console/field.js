@@ -25,29 +25,33 @@ export function unfold(control) {
   for (let around = control?.closest("details:not([open])"); around; around = around.closest("details:not([open])")) around.open = true;
 }
 
-/** One field. `hint` helps to fill it in; `element`: what it is made of, with its `options`; `below`: what stands behind what is wrong. */
-export function control(name, label, fault, { hint, element = "input", options = [], isWhole, below, ...props }) {
+/** One field. `hint` helps to fill it in; `element`: what it is made of, with its `options`; `below`: what stands behind what is wrong. `beside` and `after` are shown next to and under the control. */
+export function control(name, label, fault, { hint, element = "input", options = [], isWhole, below, beside, after, ...props }) {
   const id = controlOf(name);
   const said = fault?.control === id ? fault.said : "";
+  const wrap = (input) => (beside ? h("div", { class: "with-picker" }, input, beside) : input);
   return h(
     "div",
     { class: isWhole ? "field whole" : "field", key: name },
     h("div", { class: "name" }, h("label", { for: id }, label), hint && h("span", { class: "hint", id: `${id}-hint` }, hint)),
-    h(
-      element,
-      {
-        id,
-        autocomplete: "off",
-        autocapitalize: "off",
-        spellcheck: "false",
-        "aria-invalid": said ? "true" : undefined,
-        "aria-describedby": [hint && `${id}-hint`, said && `${id}-said`].filter(Boolean).join(" ") || undefined,
-        // A browser points to what it finds wrong, if that can be seen.
-        oninvalid: shown,
-        ...props,
-      },
-      options,
+    wrap(
+      h(
+        element,
+        {
+          id,
+          autocomplete: "off",
+          autocapitalize: "off",
+          spellcheck: "false",
+          "aria-invalid": said ? "true" : undefined,
+          "aria-describedby": [hint && `${id}-hint`, after?.props.id, said && `${id}-said`].filter(Boolean).join(" ") || undefined,
+          // A browser points to what it finds wrong, if that can be seen.
+          oninvalid: shown,
+          ...props,
+        },
+        options,
+      ),
     ),
+    after,
     h("p", { class: "bad", id: `${id}-said`, key: "said" }, said, below),
   );
 }

@@ -6,6 +6,9 @@ import { h } from "./dom.js";
 import { count, date, plural } from "./format.js";
 import { pathOf } from "./hooks.js";
 import { OUTCOMES } from "./outcome-table.js";
+import { attempt } from "./parse-input.js";
+import { reading } from "./value-field.js";
+import { BATCH_SIZE } from "./value-types.js";
 
 const lines = (text) => [...new Set(text.split("\n").map((line) => line.trim()))].filter(Boolean);
 
@@ -38,9 +41,7 @@ export function put(hook, all) {
       ),
       field("Batch size", {
         name: "batch",
-        type: "number",
-        min: 1,
-        max: 1000,
+        after: reading("hook-batch", BATCH_SIZE, String(typed.batch)),
         value: String(typed.batch),
         oninput: (event) => fill({ batch: event.target.value }),
       }),
@@ -48,18 +49,21 @@ export function put(hook, all) {
     act: (api, { name, url, outcomes, campaigns, batch }) => {
       const isTaken = !hook && all.some((one) => one.name === name.trim());
       if (isTaken) throw new Error("a webhook with this name already exists");
-      return api.call("PUT", pathOf(name.trim()), { body: { url: url.trim(), outcomes, campaigns: lines(campaigns), batch: Number(batch) } });
+      const { value: size, error } = attempt(() => BATCH_SIZE(String(batch)).value);
+      if (error) throw new Error(`invalid batch size: ${error}`);
+      return api.call("PUT", pathOf(name.trim()), { body: { url: url.trim(), outcomes, campaigns: lines(campaigns), batch: size } });
     },
     done: ({ name, secret }) => (secret ? { said: `Created ${name}. Use this secret to verify the signatures of its requests:`, secret } : null),
   };
 }
 
-function field(label, props) {
+function field(label, { after, ...props }) {
   return h(
     "p",
     { key: props.name },
     h("label", { for: `hook-${props.name}` }, label),
-    h("input", { id: `hook-${props.name}`, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...props }),
+    h("input", { id: `hook-${props.name}`, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false", "aria-describedby": after?.props.id, ...props }),
+    after,
   );
 }
 

@@ -9,7 +9,7 @@ import { rangePath } from "./results.js";
  */
 export function csvName(id, { from, to }) {
   const name = id.replace(/[^\p{L}\p{N}._-]+/gu, "-").slice(0, 80);
-  return `responses-${name}${from && `-from-${from}`}${to && `-to-${to}`}.csv`;
+  return `responses-${name}${from && `-from-${from}`}${to && `-to-${to}`}.csv`.replaceAll(":", "");
 }
 
 /**

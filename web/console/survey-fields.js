@@ -4,10 +4,12 @@ import { h } from "./dom.js";
 import { changed, laterThan, leadsOn, retyped, without } from "./draft-change.js";
 import { SCORES, newChoice, newQuestion, newRule, scaleOf, wordsOf } from "./draft.js";
 import { act, adding, arranging, focusNext, folded } from "./editor-steps.js";
-import { check, complaint, control, controlOf, pointedTo, select } from "./field.js";
+import { check, complaint, controlOf, pointedTo, select } from "./field.js";
 import { list } from "./format.js";
 import { linkField } from "./link-field.js";
 import { textField } from "./text-field.js";
+import { valueField } from "./value-field.js";
+import { TEXT_LENGTH, selectionCount } from "./value-types.js";
 
 const QUESTIONS_MAX = 20;
 const CHOICES_MAX = 20;
@@ -158,14 +160,7 @@ function choiceFields({ at, one, path, change, set, skip }) {
     change((now) => ({ choices: [...now.choices, fresh] }));
     focusNext(controlOf(`${path}.choices[${choices.length}].text`));
   };
-  const number = (name, label) =>
-    control(`${path}.${name}`, label, fault, {
-      type: "number",
-      min: 0,
-      max: choices.length + Number(one.other),
-      value: one[name],
-      oninput: (event) => set(name)(event.target.value),
-    });
+  const number = (name, label) => valueField(`${path}.${name}`, label, fault, { type: selectionCount(one), value: one[name], change: set(name) });
   return [
     skip,
     h("ol", pointedTo(`${path}.choices`, fault, { class: "choices whole", key: "choices" }), choices.map(choice)),
@@ -201,14 +196,7 @@ function writingFields({ at: { fault }, one, path, set, skip }) {
       value: one.input,
       change: set("input"),
     }),
-    control(`${path}.max`, "Maximum length", fault, {
-      type: "number",
-      min: 1,
-      max: 1000,
-      placeholder: "500",
-      value: one.length,
-      oninput: (event) => set("length")(event.target.value),
-    }),
+    valueField(`${path}.max`, "Maximum length", fault, { type: TEXT_LENGTH, placeholder: "500", value: one.length, change: set("length") }),
     skip,
   ];
 }

@@ -1,7 +1,7 @@
 // What goes to many: every campaign with how far people came, or one of them with all that is known of it and what people answered.
 
 import { RETENTION } from "./campaign-removal.js";
-import { FOREVER } from "./campaign-values.js";
+import { FOREVER } from "./value-types.js";
 import { addressOf, audienceWords, mayRepeat, othersOf, stopWords } from "./campaigns.js";
 import { h } from "./dom.js";
 import { count, exact, list, moment } from "./format.js";

@@ -2,7 +2,7 @@
 
 import { answerCharts } from "./answer-charts.js";
 import { isUncounted } from "./campaigns.js";
-import { FIRST_DAY, LAST_DAY, PRESETS, rangeError } from "./date-range.js";
+import { describeRange, PRESETS, rangeError } from "./date-range.js";
 import { h } from "./dom.js";
 import { bytes, date, exact } from "./format.js";
 import { answers } from "./outcome-table.js";
@@ -14,6 +14,7 @@ import { selectField } from "./results-fields.js";
 import { splitTable } from "./split-table.js";
 import { own, questionResults } from "./summary.js";
 import { trendChart } from "./trend-chart.js";
+import { datePicker } from "./value-field.js";
 
 /**
  * @typedef {import("./results.js").Results} Results
@@ -92,29 +93,35 @@ export function resultsSection({ one: campaign, results, saving, saved }, ui, ac
  */
 function rangeFields(results, error, responses) {
   const { days } = results;
+  const { range } = results.selection;
+  const typed = range.preset === "custom" ? range : days;
+  const isReversed = error !== "" && !rangeError(days, ["from"]) && !rangeError(days, ["to"]);
   const presets = Object.entries(PRESETS).map(([key, { label }]) => [key, label]);
   /** @type {(name: "from" | "to", label: string) => unknown} */
-  const dayField = (name, label) =>
-    h(
+  const dayField = (name, label) => {
+    const change = (/** @type {string} */ text) =>
+      results.select({ range: { ...typed, preset: "custom", typedAt: Date.now(), [name]: text } });
+    const input = h("input", {
+      id: `range-${name}`,
+      autocomplete: "off",
+      spellcheck: "false",
+      placeholder: "YYYY-MM-DD",
+      value: typed[name],
+      "aria-invalid": isReversed || rangeError(days, [name]) ? "true" : undefined,
+      "aria-describedby": "range-hint range-reading range-error",
+      oninput: (/** @type {{target: HTMLInputElement}} */ event) => change(event.target.value),
+    });
+    return h(
       "div",
       { class: "field", key: name },
       h("label", { for: `range-${name}` }, label),
-      h("input", {
-        id: `range-${name}`,
-        type: "date",
-        min: FIRST_DAY,
-        max: LAST_DAY,
-        value: days[name],
-        "aria-invalid": error ? "true" : undefined,
-        "aria-describedby": "range-hint range-error",
-        oninput: (/** @type {{target: HTMLInputElement}} */ event) =>
-          results.select({ range: { preset: "custom", ...results.days, [name]: event.target.value } }),
-      }),
+      h("div", { class: "with-picker" }, input, datePicker("date", days[name], change)),
     );
+  };
   return h(
     "div",
     { class: "card result-fields range", role: "group", "aria-label": "Filter results by date", key: "range" },
-    selectField("range-preset", "Date range", presets, results.selection.range.preset, (preset) =>
+    selectField("range-preset", "Date range", presets, range.preset, (preset) =>
       results.select({ range: { preset, ...results.days } }),
     ),
     dayField("from", "From"),
@@ -122,6 +129,7 @@ function rangeFields(results, error, responses) {
     h("p", { class: "hint", id: "range-hint", key: "hint" }, "Days are in UTC. Both dates are included."),
     responses !== undefined &&
       h("p", { class: "total", key: "total" }, `${exact(responses)} ${responses === 1 ? "response" : "responses"}`),
+    h("p", { class: "reading", id: "range-reading", key: "reading" }, (!error && describeRange(days)) || null),
     h("p", { class: "bad", id: "range-error", role: "alert", key: "error" }, error || null),
   );
 }
@@ -196,5 +204,5 @@ export function funnelAnswers(campaign, results) {
   // Totals also count erased users, and rounds from before the response store existed. If more than 5 % of the
   // responses are missing, the questions would show a drop-off that did not happen.
   const isComparable = data.groups[0].responses >= counted.totals.steps[0] * 0.95;
-  return isComparable ? questionResults(questions, data).filter(({ type }) => type !== "info") : [];
+  return isComparable ? questionResults(questions, data) : [];
 }
