@@ -106,6 +106,7 @@ test("what is wrong with a field stands below it, and moves no other field of it
   const [one, other] = await places();
   assert.ok(Math.abs(one - other) <= 4, `${one} ${other}`);
   await dialog().getByLabel("Pages").fill("http://localhost/a");
+  await dialog().getByText("looks like a full URL").waitFor();
   await start();
   await dialog().getByText("must be a path").waitFor();
   const [left, right] = await places();

@@ -1,5 +1,6 @@
 /**
- * Builds dist/ where the package is installed from the git repository, by the package.json at its root. npm prepares such a package twice: the second time there is nothing to do.
+ * Builds dist/ if it is missing or stale. Runs before `npm pack` and `npm publish`, and when the package is installed
+ * from the git repository, which npm prepares twice.
  */
 import { execSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
@@ -12,5 +13,6 @@ const timeOf = (path) => statSync(`${cwd}/${path}`, { throwIfNoEntry: false })?.
 const built = timeOf("dist/engage-ui.js");
 if (!built || readdirSync(`${cwd}/src`, { recursive: true }).some((name) => timeOf(`src/${name}`) > built)) {
   // An app that is installed for production needs the tools of the build all the same.
-  execSync("npm ci --include=dev --no-audit --no-fund && npm run build -- --dist", { cwd, stdio: "inherit" });
+  // `npm pack` passes `--dry-run` on to this script, and its stdout is reserved for the tarball's name.
+  execSync("npm ci --include=dev --dry-run=false --no-audit --no-fund && npm run build -- --dist", { cwd, stdio: ["ignore", 2, 2] });
 }

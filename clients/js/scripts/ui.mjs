@@ -32,12 +32,26 @@ const styles = {
   },
 };
 
+/**
+ * Makes the kit valid both as a module and as a classic script, which is how tag managers load it. `export` and
+ * `import.meta` are syntax errors in a classic script, so the first line hides them there:
+ * - In a module, `await` is an operator and `/0/` is a regular expression, so the rest of the line is code.
+ * - In a classic script, `await` is a variable that is divided by 0, and the rest of the line is a comment.
+ * The second line runs only in a classic script, because `this` is undefined in a module. Choosing a file by request
+ * headers instead would fail behind a CDN, on plain HTTP and for self-hosted copies.
+ */
+const START = `if(0)await/0/*0;export const{connect,preview,show}=engageUi;engageUi.startScript(import.meta.url)//*/
+;this&&engageUi.startScript(document.currentScript?.src,document.currentScript);
+`;
+
 async function bundled(format, external) {
-  const options = { absWorkingDir: root, entryPoints: ["src/ui/index.ts"], bundle: true, target: "es2020", write: false, legalComments: "none", logLevel: "warning" };
+  // The script runs only in the supported browsers. The npm entries also pass through older bundlers.
+  const entry = format === "iife" ? { entryPoints: ["src/ui/script.ts"], target: "es2022" } : { entryPoints: ["src/ui/index.ts"], target: "es2020" };
+  const options = { absWorkingDir: root, ...entry, bundle: true, minifySyntax: true, write: false, legalComments: "none", logLevel: "warning" };
   // Modules of the other kind have no address; only a script of a page needs one.
   const define = format === "cjs" ? { "import.meta.url": "undefined" } : {};
   const { outputFiles } = await build({ ...options, format, define, charset: "utf8", plugins: [client(external), styles] });
-  const compress = { passes: 3, unsafe_arrows: true, unsafe_methods: true, pure_getters: true };
+  const compress = { passes: 3, sequences: false, unsafe_arrows: true, unsafe_methods: true, pure_getters: true };
   const { code } = await minify(outputFiles[0].text, { module: format === "esm", toplevel: true, ecma: 2020, compress });
   return `${code}\n`;
 }
@@ -47,7 +61,7 @@ export async function buildUi({ isDistOnly = false } = {}) {
   if (!existsSync(`${root}dist/index.js`)) throw new Error("dist/index.js is missing; hint: npm run build");
   writeFileSync(`${root}dist/ui.js`, await bundled("esm", "./index.js"));
   writeFileSync(`${root}dist/ui.cjs`, await bundled("cjs", "./index.cjs"));
-  const whole = HEADER + (await bundled("esm"));
+  const whole = `${HEADER}"use strict";var engageUi={};${await bundled("iife")}${START}`;
   writeFileSync(`${root}dist/engage-ui.js`, whole);
   if (!isDistOnly) writeFileSync(BUNDLE, whole);
   console.log(`the views are built; with the client they have ${gzipSync(whole, { level: 9 }).length} bytes gzipped`);

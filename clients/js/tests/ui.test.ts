@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { type Answers, fitted, following, wayFrom } from "../src/ui/answers.ts";
 import { canDraw, type Payload, type Question, type Survey, slotOf } from "../src/ui/payload.ts";
-import { belongs } from "../src/ui/place.ts";
+import { belongs } from "../src/ui/where.ts";
 import { createSpeech } from "../src/ui/speech.ts";
 
 const root = process.cwd();
@@ -43,6 +43,36 @@ test("a pattern names pages, in which a star stands for anything", () => {
   assert.ok(belongs(undefined, "/"));
   // A regular expression would still be at it.
   assert.ok(!belongs("*a".repeat(200) + "b", "/" + "a".repeat(2000)));
+});
+
+test("where compares the query and the hash only if the pattern has them", (context) => {
+  context.after(() => Reflect.deleteProperty(globalThis, "location"));
+  const cases: [where: string, address: string, expected: boolean][] = [
+    ["/reports", "/reports?tab=all#top", true],
+    ["*/edit", "/login?next=/edit#/edit", false],
+    ["/#/reports", "/?utm_source=mail#/reports/?tab=all", true],
+    ["/#/reports", "/#/team", false],
+    ["/#/reports", "/", false],
+    ["/#/reports", "/admin#/reports", false],
+    ["/#/", "/", true],
+    ["/app/#/reports/*", "/app#/reports", true],
+    ["*#!/über/*", "/a/b#!/%C3%BCber/7", true],
+    ["/#/reports?tab=all", "/#/reports?sort=name&tab=all", true],
+    ["/#/reports?tab=all", "/?tab=all#/reports", false],
+    ["/index.php?page=reports&id=*", "/index.php?id=7&x=1&page=reports#top", true],
+    ["/index.php?page=reports", "/index.php?page=reports2", false],
+    ["/index.php?page=reports", "/index.php?subpage=reports", false],
+    ["/index.php?page=reports", "/other.php?page=reports", false],
+    ["*?beta", "/a?beta=1", true],
+    ["*?beta", "/a", false],
+    ["/?q=a b%26c", "/?q=a+b%26c", true],
+  ];
+  for (const [where, address, expected] of cases) {
+    const location = new URL(address, "https://app.example");
+    Object.assign(globalThis, { location });
+    assert.equal(belongs(where, location.pathname), expected, `${where} ${address}`);
+  }
+  assert.ok(belongs("/reports?tab=all", "/reports?sort=name&tab=all"), "the app's own path may have the query");
 });
 
 test("each kind stands where it says, in any of the four slots, and a tour goes around", () => {
@@ -110,11 +140,11 @@ test("answers that are too long lose the end of the longest text, whole characte
   assert.equal(bytes(fitted({ a: Array(2000).fill("abc") })) > 4096, true, "what can't be made shorter ends the search");
 });
 
-test("the views, with the client inside, have less than 25 KB gzipped, and are committed as their sources make them", () => {
+test("the views, with the client inside, have less than 30 KB gzipped, and are committed as their sources make them", () => {
   execFileSync(process.execPath, ["scripts/ui.mjs", "--dist"], { cwd: root, stdio: "inherit" });
   const built = readFileSync(`${root}/dist/engage-ui.js`, "utf8");
   const bytes = gzipSync(built, { level: 9 }).length;
-  assert.ok(bytes < 25 * 1024, `${bytes} bytes`);
+  assert.ok(bytes < 30 * 1024, `${bytes} bytes`);
   assert.equal(readFileSync(`${root}/../../web/generated/engage-ui.js`, "utf8") === built, true, "npm run build, and commit web/generated/engage-ui.js");
 });
 

@@ -167,6 +167,9 @@ pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purp
     }
     warnings.extend(drawn.and_then(|drawn| drawn.loss(settle_on)));
     warnings.extend(kinds::misspelt(&meaning));
+    if drawn.is_some() {
+        warnings.extend(kinds::unmatchable(&meaning));
+    }
     let is_forever = match fields.text("window").ok().flatten() {
         Some(window) => window == FOREVER,
         None => purpose == Purpose::Campaign && !fields.given().any(|name| name == "window"),

@@ -8,6 +8,7 @@
 
 mod object;
 mod message;
+mod pages;
 mod survey;
 mod tour;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use serde_json::Value;
 
 use crate::ledger::model::engagement::SettleOn;
 use object::{Faults, PlacedObject};
+pub use pages::unmatchable;
 
 /// A problem that prevents the views from rendering a payload as intended.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -179,13 +179,13 @@ impl<'a> PlacedObject<'a> {
         self.page(faults);
     }
 
-    /// Validates `where`.
+    /// Validates `where`. [`super::unmatchable`] warns about valid patterns that cannot match.
     pub(super) fn page(&self, faults: &mut Faults) {
         let Some(path) = self.string("where", faults) else { return };
         if !path.starts_with(['/', '*']) || path.chars().count() > TARGET_MAX {
             self.refuse(
                 "where",
-                format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\""),
+                format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\", without a host"),
                 faults,
             );
         }

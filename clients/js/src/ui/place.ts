@@ -1,34 +1,44 @@
 /**
- * On which pages something belongs.
+ * Positions a tour's card and ring.
  */
+import { type Box, viewport } from "./sight.ts";
 
-/** As people read it: an address has `%C3%BC` for `ü`, and a pattern may have either. */
-const plain = (text: string): string =>
-  text.replace(/(%[\da-f]{2})+/gi, (part) => {
-    try {
-      return decodeURI(part);
-    } catch {
-      return part;
-    }
-  });
+/** Distances in pixels: from the card to the target, from the card to the viewport edge, and from ring to target. */
+const [GAP, EDGE, RING] = [14, 12, 6];
 
-/** Whether a path fits a pattern, in which `*` stands for anything. `/reports/*` is `/reports` and all below it. Takes no longer than both are long, whatever they say. */
-export function belongs(where: unknown, path: string): boolean {
-  if (typeof where !== "string") return true;
-  const [pattern, bare] = [plain(where), plain(path).replace(/\/+$/, "")];
-  return fits(pattern, bare) || fits(pattern, `${bare}/`);
-}
+/**
+ * Puts the card below `anchor`, or else above it, beside it or over its lower end. Without an anchor, centers the card.
+ * Puts the ring around `highlight`, or out of sight.
+ */
+export function place(card: HTMLElement, ring: HTMLElement, anchor?: Box, highlight?: Box): void {
+  const layer = card.parentElement as HTMLElement;
+  const origin = layer.getBoundingClientRect();
+  // Boxes are measured in viewport pixels, but the page's CSS `zoom` scales the lengths that are set here.
+  const scale = origin.width / layer.offsetWidth || 1;
+  const px = (length: number): string => `${length / scale}px`;
+  const view = viewport();
+  card.style.maxWidth = px(view.width - 2 * EDGE);
+  card.style.maxHeight = px(view.height - 2 * EDGE);
 
-function fits(where: string, path: string): boolean {
-  const [first, ...rest] = where.split("*") as [string, ...string[]];
-  const last = rest.pop();
-  if (last === undefined) return path === where;
-  if (!path.startsWith(first)) return false;
-  let at = first.length;
-  for (const part of rest) {
-    const found = path.indexOf(part, at);
-    if (found < 0) return false;
-    at = found + part.length;
+  const [width, height] = [card.offsetWidth * scale, card.offsetHeight * scale];
+  const [minLeft, minTop] = [view.left + EDGE, view.top + EDGE];
+  const [maxLeft, maxTop] = [view.right - EDGE - width, view.bottom - EDGE - height];
+  const center = anchor ?? view;
+  let [left, top] = [center.left + (center.width - width) / 2, center.top + (center.height - height) / 2];
+  if (anchor) {
+    if (anchor.bottom + GAP <= maxTop) top = anchor.bottom + GAP;
+    else if (anchor.top - GAP - height >= minTop) top = anchor.top - GAP - height;
+    else if (anchor.right + GAP <= maxLeft) left = anchor.right + GAP;
+    else if (anchor.left - GAP - width >= minLeft) left = anchor.left - GAP - width;
+    else top = maxTop;
   }
-  return path.length - last.length >= at && path.endsWith(last);
+  card.style.left = px(Math.max(minLeft, Math.min(left, maxLeft)) - origin.left);
+  card.style.top = px(Math.max(minTop, Math.min(top, maxTop)) - origin.top);
+
+  // The ring's shadow dims the page, so the ring is moved away instead of being hidden.
+  const box = highlight ?? new DOMRect(-99, -99, 0, 0);
+  ring.style.left = px(box.left - RING - origin.left);
+  ring.style.top = px(box.top - RING - origin.top);
+  ring.style.width = px(box.width + 2 * RING);
+  ring.style.height = px(box.height + 2 * RING);
 }

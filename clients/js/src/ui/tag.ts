@@ -5,6 +5,7 @@
 import { connect } from "../index.ts";
 import { isToken } from "../token.ts";
 import type { Engage } from "../types.ts";
+import { complain } from "./complain.ts";
 import { show } from "./show.ts";
 
 /** The first pause before a new client takes the place of one whose user is another one now. Each is twice as long as the last, until one of them has stood for a while. */
@@ -14,18 +15,24 @@ const STOOD_MS = 60_000;
 /** The name by which a node serves the kit. */
 const KIT = "/engage-ui.js";
 
-interface Tag extends HTMLScriptElement {
-  isStarted?: boolean;
+/** The settings that the script's query may carry. A token may not, because URLs end up in logs and caches. */
+const QUERY_SETTINGS = { "token-url": "tokenUrl", url: "url", lang: "lang", device: "device" };
+
+/** A client that a tag has started. */
+interface Running {
+  /** The tag's settings as JSON. */
+  readonly settings: string;
+  isClosed?: boolean;
+  stop?(): void;
 }
 
-const said = new Set<string>();
-
-/** Once: what is tried again and again fails again and again. */
-const complain = (error: unknown): void => {
-  const words = error instanceof Error ? error.message : `${error}`;
-  if (!said.has(words)) console.error(`engage: ${words}`);
-  said.add(words);
-};
+/** Returns the running clients by node URL. All copies of the script on a page share them. */
+function runningClients(): Map<string, Running> {
+  const shared = globalThis as unknown as Record<symbol, Map<string, Running> | undefined>;
+  const key = Symbol.for("engage.tags");
+  shared[key] ??= new Map();
+  return shared[key];
+}
 
 /** Asks the app's own server, which answers with text or with JSON that has a `token`. Empty: nobody is signed in. */
 async function tokenFrom(address: string): Promise<string> {
@@ -43,7 +50,7 @@ async function tokenFrom(address: string): Promise<string> {
   throw new Error(`${address} returned ${answer.status} without a token`);
 }
 
-function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLElement, pauseMs = PAUSE_MS): void {
+function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLElement | undefined, running: Running, pauseMs = PAUSE_MS): void {
   /** Where the page was when the token was asked for. */
   let { href } = location;
   let openedAt = 0;
@@ -59,10 +66,18 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
   const engage = connect({ url: url as string, device, maxInFlight: 256, ...(tokenUrl ? { getToken } : { token }) });
   const showing = show(engage, { lang });
 
-  const again = (nextMs?: number): void => {
+  running.isClosed = false;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  running.stop = () => {
+    stop();
+    clearTimeout(timer);
     showing.stop();
     void engage.close();
-    start({ tokenUrl, token, url, device, lang }, tag, nextMs);
+  };
+
+  const again = (nextMs?: number): void => {
+    running.stop?.();
+    start({ tokenUrl, token, url, device, lang }, tag, running, nextMs);
   };
 
   const stop = engage.on("state", (state) => {
@@ -73,39 +88,72 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
     }
     if (state.name !== "closed") return;
     stop();
+    running.isClosed = true;
     // The page has closed it itself.
     if (state.code === "closed") return;
     // Another tab may have asked for the token: only the client's words tell that there is none.
     if (tokenUrl && state.reason === "there is no token") {
       // Who signs in without a new page is taken to another address by that.
-      const timer = setInterval(() => {
-        if (location.href === href) return;
-        clearInterval(timer);
-        again();
-      }, PAUSE_MS);
+      timer = setInterval(() => location.href === href || again(), PAUSE_MS);
     } else if (tokenUrl && /^(merged|other_user)$/.test(state.code)) {
       const waitMs = openedAt && Date.now() - openedAt > STOOD_MS ? PAUSE_MS : pauseMs;
-      setTimeout(() => again(waitMs * 2), waitMs);
+      timer = setTimeout(() => again(waitMs * 2), waitMs);
     } else complain(`${url} rejected the connection: ${state.code}, ${state.reason}`);
   });
-  tag.dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
+  (tag?.isConnected ? tag : document).dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
 }
 
-/** Starts the tag whose module has this address, if there is one that says where a token is. */
-export function startTag(address: string | undefined): void {
-  if (typeof document === "undefined" || !address) return;
-  const tags = [...document.querySelectorAll<Tag>("script[type=module]")];
+/** Reads the settings from the query of the script's URL and from the tag's attributes, which take precedence. */
+function settingsOf(address: string, tag: HTMLScriptElement | undefined): DOMStringMap {
+  const query = new URL(address).searchParams;
+  const settings: DOMStringMap = {};
+  for (const [parameter, name] of Object.entries(QUERY_SETTINGS)) settings[name] = query.get(parameter) ?? query.get(`data-${parameter}`) ?? undefined;
+  return { ...settings, ...tag?.dataset };
+}
+
+const hasToken = ({ tokenUrl, token }: DOMStringMap): boolean => tokenUrl !== undefined || token !== undefined;
+
+/** Finds the tag that loaded the module at `address`, preferring the last tag with a token setting. */
+function findTag(address: string): HTMLScriptElement | undefined {
+  const tags = [...document.querySelectorAll<HTMLScriptElement>("script[type=module]")];
+  const exact = tags.filter(({ src }) => src === address);
   // After a redirect, if only to https, the module has another address than its tag.
-  const isMoved = ({ src, isStarted }: Tag): boolean => !isStarted && src.includes(KIT) && address.includes(KIT);
-  const tag = tags.find(({ src }) => src === address) ?? tags.find(isMoved);
-  const { tokenUrl, token } = tag?.dataset ?? {};
-  if (!tag || (tokenUrl === undefined && token === undefined)) return;
+  const matches = exact.length ? exact : tags.filter(({ src }) => src.includes(KIT) && address.includes(KIT));
+  return matches.filter(({ dataset }) => hasToken(dataset)).pop() ?? matches[0];
+}
+
+/** Starts one client per node. A second tag is ignored if its settings are the same, and otherwise takes over. */
+function startOnce(address: string, tag: HTMLScriptElement | undefined, given: DOMStringMap): void {
+  const { tokenUrl, token, url = new URL(address).origin, device, lang } = given;
+  if (!tokenUrl && !token) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
+  const running = { settings: JSON.stringify([tokenUrl, token, device, lang]) };
+  const previous = runningClients().get(url);
+  if (previous?.settings === running.settings && !previous.isClosed) return;
+  previous?.stop?.();
+  // An app changes its address without a new page: what is relative means the one where it began.
+  start({ token, url, device, lang, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag, running);
+  runningClients().set(url, running);
+}
+
+/** Starts the views for `engage-ui.js`, loaded from `address`. `classicTag` is its tag if it is a classic script. */
+export function startScript(address: string, classicTag?: HTMLScriptElement): void {
+  if (typeof document === "undefined") return;
   try {
-    if (!tokenUrl && !token) throw new Error("data-token-url is empty; hint: set it to your endpoint that returns the signed-in user's token");
-    tag.isStarted = true;
-    // An app changes its address without a new page: what is relative means the one where it began.
-    start({ url: new URL(address).origin, ...tag.dataset, tokenUrl: tokenUrl && new URL(tokenUrl, document.baseURI).href }, tag);
+    if (!address) throw new Error("engage-ui.js cannot run inline; hint: load it with <script src>");
+    const tag = classicTag ?? findTag(address);
+    // A redirect may drop the query.
+    const settings = settingsOf(tag?.src ?? address, tag);
+    if (hasToken(settings)) startOnce(address, tag, settings);
+    // Without a tag, the page has imported the module and calls it itself.
+    else if (tag && !runningClients().size) {
+      throw new Error("the script tag has no data-token-url; hint: if a tag manager removes attributes, add ?token-url=/your-endpoint to the script's URL");
+    }
   } catch (error) {
     complain(error);
   }
+}
+
+/** Starts the views for the npm entry, if a tag with a token setting loaded it. The tag may be the app's own bundle. */
+export function startTag(address: string | undefined): void {
+  if (typeof document !== "undefined" && address && hasToken(findTag(address)?.dataset ?? {})) startScript(address);
 }

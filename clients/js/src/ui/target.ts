@@ -1,6 +1,7 @@
 /**
  * Finds what a stop of a tour is about, wherever in the page it is.
  */
+import { complain } from "./complain.ts";
 
 /** The first that is found in the page, or else inside of its components, where their insides are open. The views are no part of the page. */
 function search(find: (root: ParentNode) => Element | undefined, root: ParentNode = document): Element | undefined {
@@ -42,19 +43,26 @@ export function focused({ activeElement }: DocumentOrShadowRoot = document): Ele
   return (activeElement?.shadowRoot && focused(activeElement.shadowRoot)) ?? activeElement;
 }
 
-const isVisible = (element: Element): boolean => {
+/** Whether an element has a box of its own. Text for screen readers is kept in a box of one pixel. */
+export const isRendered = (element: Element): boolean => {
   const { width, height } = element.getBoundingClientRect();
-  return width > 0 && height > 0 && getComputedStyle(element).visibility === "visible";
+  if (!width || !height || (width <= 1 && height <= 1) || element.checkVisibility?.() === false) return false;
+  // A modal dialog escapes the inertness of its ancestors.
+  return getComputedStyle(element).visibility === "visible" && !closest(element, (one) => one.matches("[inert],:modal"))?.matches("[inert]");
 };
 
-/** The first element that fits the selector and can be seen; also inside of components. */
-export function findTarget(selector: string): Element | undefined {
+/** Returns the elements that match a selector: first those of the page, then those in open shadow roots. */
+export function findAll(selector: string): Element[] {
+  const found: Element[] = [];
   try {
-    return search((root) => [...root.querySelectorAll(selector)].find(isVisible));
+    search((root) => {
+      for (const element of root.querySelectorAll(selector)) found.push(element);
+      return undefined;
+    });
   } catch {
-    // It is no selector: it fits nothing.
-    return undefined;
+    complain(`the tour target ${selector} is not a valid CSS selector`);
   }
+  return found;
 }
 
 /** The first of an element and all around it that fits, also through the borders of components, and through the slot in which it is shown. */

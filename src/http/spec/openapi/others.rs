@@ -69,7 +69,7 @@ pub fn console() {}
 /// Get the built-in views
 ///
 /// A JavaScript module that renders published engagements. Load it with `<script type="module" src="…/engage-ui.js"
-/// data-token-url="…"></script>`.
+/// data-token-url="…"></script>`. It also runs as a classic script, and accepts `?token-url=…` instead of the attribute.
 #[utoipa::path(
     get, path = "/engage-ui.js", tag = "node", operation_id = "views",
     responses((status = 200, description = "The module. Pages of any origin may load it.", body = String, content_type = "text/javascript")),

@@ -1,0 +1,26 @@
+/**
+ * Chooses the element that a tour stop points at, among all that match its selector.
+ */
+import { reachOf, visibleBox } from "./sight.ts";
+import { findAll, isRendered } from "./target.ts";
+
+/** The most matches that are compared. A selector may match every row of a long table. */
+const CANDIDATES_MAX = 50;
+
+/** After this many scrolls that revealed nothing, a stop waits for a visible target and leaves the page alone. */
+const FAILURES_MAX = 3;
+
+/**
+ * Returns the match that the user can see, or else the first that scrolling can reveal. `current` stays the target
+ * while it is as reachable as any other, so that scrolling through a list does not move the stop. `failed` lists the
+ * matches that scrolling did not reveal.
+ */
+export function chooseTarget(selector: string, current?: Element, failed: readonly Element[] = []): Element | undefined {
+  const matches = findAll(selector);
+  const kept = current && matches.includes(current) && isRendered(current) && !failed.includes(current) ? [current] : [];
+  if (kept[0] && reachOf(kept[0]) === 2) return current;
+  const candidates = [...kept];
+  for (const match of matches) if (candidates.length < CANDIDATES_MAX && isRendered(match)) candidates.push(match);
+  const untried = failed.length < FAILURES_MAX ? candidates.filter((one) => !failed.includes(one)) : kept;
+  return candidates.find(visibleBox) ?? untried.find((one) => reachOf(one) === 2) ?? untried.find(reachOf);
+}
