@@ -227,6 +227,30 @@ fn when_its_end_is_put_off_it_still_comes_but_once_in_each_window() {
 }
 
 #[test]
+fn repeat_interval_starts_at_the_answer() {
+    const DAY: u64 = 24 * HOUR;
+    let offers = |said: Vec<String>| said.into_iter().filter(|line| line.contains("offer")).count();
+    // The second case was answered before the upgrade.
+    for (version, is_dismissed) in [(Version::NEWEST, false), (Version::SIXTH, false), (Version::NEWEST, true)] {
+        let mut person = Person::under(version, Settings::default());
+        person.attach("phone");
+        put(
+            &mut person,
+            Wanted { engagement: Engagement { window: Some(Millis(90 * DAY)), is_forever: false, ..nps().engagement }, ..nps() },
+        );
+        person.pass(89 * DAY);
+        if is_dismissed {
+            person.dismiss("phone", "nps");
+        } else {
+            person.ack("phone", "nps", 3);
+        }
+        person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+        assert_eq!(offers(person.pass(90 * DAY - 1)), 0, "{version:?}");
+        assert_eq!(offers(person.pass(1)), 1, "{version:?}");
+    }
+}
+
+#[test]
 fn who_waited_for_another_of_its_group_when_it_ended_is_asked_when_it_goes_on() {
     let mut person = Person::new();
     let group = Some(GroupName::parse("survey").unwrap());

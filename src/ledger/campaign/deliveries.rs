@@ -145,7 +145,7 @@ impl User {
         let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.is_from_before(id, record, version);
         // A campaign delivery has its own window, so no carry applies.
         let is_over = |record: &Settled| {
-            let until = |turn: Turn| if turn.was_seen { campaigns.counts_until(record) } else { record.times.closes_at };
+            let until = |turn: Turn| if turn.was_seen { campaigns.counts_until(record, version) } else { record.times.closes_at };
             record.turn.is_some_and(|turn| until(turn) <= at)
         };
         let is_heeded =

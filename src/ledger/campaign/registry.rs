@@ -341,11 +341,12 @@ impl Campaigns {
     }
 
     /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
-    pub fn counts_until(&self, record: &Settled) -> LedgerTime {
+    pub fn counts_until(&self, record: &Settled, version: Version) -> LedgerTime {
+        let starts_at = if version.repeats_from_answer(record.state) { record.times.settled_at } else { record.window.opened_at() };
         let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_withdrawn()).map(|kept| &kept.content);
         match content {
             Some(content) if content.is_forever() => LedgerTime(u64::MAX),
-            Some(content) => content.window().map_or(record.times.closes_at, |window| record.window.opened_at().plus(window)),
+            Some(content) => content.window().map_or(record.times.closes_at, |window| starts_at.plus(window)),
             None => record.times.closes_at,
         }
     }
