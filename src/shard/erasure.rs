@@ -29,6 +29,7 @@ const CHECK_EVERY: Duration = Duration::from_millis(250);
 /// The part of `privacy.erase_within` that a scrub waits for more erasures. The rest is for the work and for retries.
 /// It is random, so that the nodes do not all pause their log writes at the same time.
 const DELAY_FRACTION: std::ops::Range<f64> = 0.125..0.25;
+const REPORT_EVERY: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(60);
 /// Time for the followers to receive the entries that are about to be purged. Otherwise they need a snapshot.
 const FOLLOWER_GRACE: Duration = Duration::from_millis(500);
@@ -90,17 +91,25 @@ impl Erasures {
     }
 }
 
+/// Exports the deadline and the age of the oldest pending erasure, until the node stops. This is a separate task, so
+/// that the age keeps growing while a scrub is stuck.
+pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration) {
+    gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
+    while let Some(pending) = erasures.upgrade().map(|erasures| *erasures.pending()) {
+        let age = pending.map_or(Duration::ZERO, |pending| clock::monotonic().saturating_duration_since(pending.since));
+        gauge!(names::ERASURE_PENDING_SECONDS).set(age.as_secs_f64());
+        tokio::time::sleep(REPORT_EVERY).await;
+    }
+}
+
 /// Scrubs the node's files whenever that is due, until the groups are dropped.
 pub(super) async fn scrub_when_due(groups: Weak<Groups>, common: Weak<Common>, (erase_within, spill_folder): (Duration, Option<PathBuf>)) {
-    gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
-    let age_gauge = gauge!(names::ERASURE_PENDING_SECONDS);
     let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
     let mut not_before = clock::monotonic();
     loop {
         let (Some(groups), Some(common)) = (groups.upgrade(), common.upgrade()) else { return };
         let (pending, started) = (*common.erasures.pending(), clock::monotonic());
         let age = pending.map_or(Duration::ZERO, |pending| started.saturating_duration_since(pending.since));
-        age_gauge.set(age.as_secs_f64());
         if let Some(Pending { count, .. }) = pending.filter(|pending| (pending.is_inherited || age >= delay) && started >= not_before) {
             let erasures = common.erasures.clone();
             let result = match scrub(&groups, &common, spill_folder.clone()).await {

@@ -287,7 +287,9 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         tokio::spawn(spill::spill_all(Arc::downgrade(&shards.groups), folder));
     }
     tokio::spawn(upkeep::tidy_all(Arc::downgrade(&shards.groups)));
-    let options = (Duration::from_millis(shards.common.config.tuning.erase_within_ms), shards.home.spill_folder());
+    let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
+    tokio::spawn(erasure::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
+    let options = (erase_within, shards.home.spill_folder());
     tokio::spawn(erasure::scrub_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), options));
     if shards.common.is_founding {
         tokio::spawn(record_bootstrap(Arc::downgrade(&shards)));

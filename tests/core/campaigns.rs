@@ -251,6 +251,20 @@ fn repeat_interval_starts_at_the_answer() {
 }
 
 #[test]
+fn snooze_lasts_into_the_next_round() {
+    const DAY: u64 = 24 * HOUR;
+    let offers = |said: Vec<String>| said.into_iter().filter(|line| line.contains("offer")).count();
+    let mut person = Person::new();
+    person.attach("phone");
+    let engagement = Engagement { window: Some(Millis(90 * DAY)), is_forever: false, snooze: Some(Millis(7 * DAY)), ..nps().engagement };
+    put(&mut person, Wanted { engagement, ..nps() });
+    person.pass(89 * DAY);
+    person.dismiss("phone", "nps");
+    assert_eq!(offers(person.pass(7 * DAY - 1)), 0);
+    assert_eq!(offers(person.pass(1)), 1);
+}
+
+#[test]
 fn who_waited_for_another_of_its_group_when_it_ended_is_asked_when_it_goes_on() {
     let mut person = Person::new();
     let group = Some(GroupName::parse("survey").unwrap());

@@ -63,7 +63,7 @@ pub fn merge_from(person: &mut Person, visitor: &str) -> Vec<String> {
 }
 
 /// Has `ann` on one shard take in `anon` on another, in one part.
-fn merge_between(here: &mut Person, there: &mut Person) {
+pub fn merge_between(here: &mut Person, there: &mut Person) {
     step(here, ("ann", "anon"), MergeStep::Begin);
     let MergeReply::Part(part) = step(there, ("anon", "ann"), MergeStep::Give { taken: 0 }).0 else { panic!("nothing is given") };
     step(here, ("ann", "anon"), MergeStep::Take(part));

@@ -16,7 +16,7 @@ use engage::ledger::version::Version;
 use engage::ledger::{Command, Reply};
 
 use crate::campaigns::{nps, put};
-use crate::merges::{step, user};
+use crate::merges::{merge, merge_between, step, user};
 use crate::person::*;
 use crate::snapshots::{bytes_of, restored};
 
@@ -225,4 +225,34 @@ fn upgrade_imports_every_round_once() {
     person.apply(upgrade);
     assert_eq!(stored(&person), ["u1 Completed 9", "u1 Completed 5"]);
     assert_eq!(person.response_changes.iter().filter(|change| matches!(change, ResponseChange::Import(_))).count(), 1);
+}
+
+#[test]
+fn upgrade_imports_a_merged_response_once() {
+    let mut person = Person::under(Version::SIXTH, Settings::default());
+    person.user = user("anon");
+    person.attach("phone");
+    put(&mut person, nps());
+    answer(&mut person, 1, "8");
+    merge(&mut person);
+    person.attach("phone");
+    answer(&mut person, 3, "9");
+    person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
+    assert_eq!(stored(&person), ["ann Completed 9"]);
+}
+
+#[test]
+fn merge_keeps_both_responses_if_two_shards_issued_the_same_window() {
+    let [mut here, mut there] = [("ann", 3, "9"), ("anon", 1, "2")].map(|(name, step, data)| {
+        let mut person = Person::new();
+        person.user = user(name);
+        person.attach("phone");
+        put(&mut person, nps());
+        answer(&mut person, step, data);
+        person
+    });
+    assert_eq!(here.key("nps"), there.key("nps"));
+    merge_between(&mut here, &mut there);
+    assert_eq!(stored(&here), ["ann Completed 9", "ann Withdrawn 2"]);
+    assert!(stored(&there).is_empty());
 }

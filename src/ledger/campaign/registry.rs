@@ -346,7 +346,11 @@ impl Campaigns {
         let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_withdrawn()).map(|kept| &kept.content);
         match content {
             Some(content) if content.is_forever() => LedgerTime(u64::MAX),
-            Some(content) => content.window().map_or(record.times.closes_at, |window| starts_at.plus(window)),
+            Some(content) => {
+                let snooze = content.snooze().filter(|_| record.state == State::Expired && version.snooze_delays_next_round());
+                let snoozed_until = snooze.map(|snooze| record.times.closes_at.min(record.times.settled_at.plus(snooze)));
+                content.window().map_or(record.times.closes_at, |window| starts_at.plus(window)).max(snoozed_until.unwrap_or_default())
+            }
             None => record.times.closes_at,
         }
     }

@@ -335,7 +335,8 @@ impl User {
     fn take(&mut self, context: &mut Context<'_>, thing: Moved) {
         match thing {
             Moved::Settled(record) => self.take_record(context, record),
-            Moved::Delivery(delivery) => {
+            Moved::Delivery(mut delivery) => {
+                self.separate_response(context, &mut delivery);
                 self.record_progress(context, &delivery, Cause::Server);
                 self.take_delivery(context, delivery);
             }
@@ -375,7 +376,13 @@ impl User {
             self.end(context, &own_copy, &gone());
             self.note_other_key(context, &id, (own, window));
         } else if let Some(own) = self.blocking_twin(context, &id, (record.scope, device_of(&record))) {
-            let lasts_longer = context.settings.version.merge_extends_records() && record.times.closes_at > own.times.closes_at;
+            let repeats = |record: &Settled| {
+                record.turn.is_some() && !record.times.is_forever() && context.settings.version.repeats_from_answer(record.state)
+            };
+            let lasts_longer = match repeats(&record) && repeats(&own) {
+                true => record.times.settled_at > own.times.settled_at,
+                false => context.settings.version.merge_extends_records() && record.times.closes_at > own.times.closes_at,
+            };
             if !is_done(record.state) || (is_done(own.state) && !lasts_longer) {
                 // The source's spread may be the one that continues, and must not reach this device again.
                 if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {

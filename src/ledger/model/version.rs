@@ -392,6 +392,11 @@ impl Version {
         self >= Version::DEFERRALS
     }
 
+    /// A snooze that lasts beyond a campaign delivery's window also delays the next round.
+    pub(crate) fn snooze_delays_next_round(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
     /// The sign-out of an erased user is stored under a hash of the ID.
     pub(crate) fn hashes_erased_sign_outs(self) -> bool {
         self >= Version::SEVENTH

@@ -1,10 +1,10 @@
 //! Derives responses from outcomes. Before rule version 7, the outcome log was the only place that held answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::record::Collector;
 use super::{Cause, Response, ResponseKey, ResponseRecord};
-use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
@@ -14,12 +14,24 @@ use crate::ledger::outcomes::outcome::{Outcome, OutcomeKind, Reason};
 pub struct Import {
     pub(super) outcomes: OutcomeLog,
     pub(super) campaigns: BTreeMap<EngagementId, Collector>,
+    /// The open deliveries of the users who have begun to answer.
+    pub(super) open: BTreeSet<(UserId, WindowId)>,
 }
 
 impl Import {
     /// Returns the updates to store, oldest first.
     pub fn responses(&self) -> impl Iterator<Item = (Response, Cause)> + '_ {
-        self.outcomes.iter().filter_map(|outcome| self.response_of(outcome))
+        let updates = || self.outcomes.iter().filter_map(|outcome| self.response_of(outcome));
+        // A delivery that is neither settled nor open was moved by a merge. Its response is stored under the new ID.
+        let mut moved = BTreeSet::new();
+        for (Response { key, record }, _) in updates() {
+            if record.state.is_settled() {
+                moved.remove(&key);
+            } else if !self.open.contains(&(key.user.clone(), key.window)) {
+                moved.insert(key);
+            }
+        }
+        updates().filter(move |(response, _)| !moved.contains(&response.key))
     }
 
     fn response_of(&self, outcome: Outcome) -> Option<(Response, Cause)> {

@@ -72,6 +72,16 @@ impl User {
         }
     }
 
+    /// Gives a delivery that a merge brings a new window if its response would replace this user's own. Two shards can
+    /// issue the same window ID.
+    pub(crate) fn separate_response(&self, context: &mut Context<'_>, incoming: &mut Delivery) {
+        let (id, window) = (incoming.id(), incoming.window);
+        let is_taken = || self.replay.of(&id).any(|own| own.window == window) || self.settled.of(&id).any(|own| own.window == window);
+        if context.settings.version.stores_responses() && incoming.is_of_campaign() && incoming.has_answers() && is_taken() {
+            incoming.window = context.next_window();
+        }
+    }
+
     /// Returns whether the user may still answer a campaign. The tags are then kept after the last device leaves,
     /// because the answer can arrive over HTTP or in the next hello.
     pub(crate) fn may_respond(&self) -> bool {
@@ -79,10 +89,16 @@ impl User {
     }
 }
 
+impl Delivery {
+    fn has_answers(&self) -> bool {
+        self.step > 0 || self.data().is_some()
+    }
+}
+
 impl Context<'_> {
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
     pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
-        let has_response = self.settings.version.stores_responses() && (delivery.step > 0 || delivery.data().is_some());
+        let has_response = self.settings.version.stores_responses() && delivery.has_answers();
         if let Some(Collector { number: campaign, .. }) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
             self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
         }
@@ -103,12 +119,13 @@ impl Ledger {
         if campaigns.is_empty() {
             return;
         }
-        self.storage_effects.responses.push(ResponseChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns })));
+        let is_answering = |user: &User| user.replay.iter().any(Delivery::has_answers);
+        let answering: Vec<(UserId, User)> =
+            self.users.iter_hot().filter(|(_, user)| is_answering(user)).map(|(id, user)| (id.clone(), user.clone())).collect();
+        let open = answering.iter().flat_map(|(id, user)| user.replay.iter().map(|delivery| (id.clone(), delivery.window))).collect();
+        self.storage_effects.responses.push(ResponseChange::Import(Box::new(Import { outcomes: self.outcomes.clone(), campaigns, open })));
         // The outcomes of an open delivery may have been evicted, and a snooze has none.
-        let has_data = |user: &User| user.replay.iter().any(|delivery| delivery.data().is_some());
-        let open: Vec<(UserId, User)> =
-            self.users.iter_hot().filter(|(_, user)| has_data(user)).map(|(id, user)| (id.clone(), user.clone())).collect();
-        for (id, user) in open {
+        for (id, user) in answering {
             self.with_context(&id, &mut Vec::new(), |context| {
                 user.replay.iter().for_each(|delivery| user.record_progress(context, delivery, Cause::Server));
             });

@@ -415,6 +415,9 @@ impl Delivery {
         let closes_at = match turn.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
             Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
+            Some(window) if self.was_put_off && context.settings.version.snooze_delays_next_round() => {
+                self.published_at.plus(window).max(self.waits_until)
+            }
             // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
             // first.
             Some(window) => self.published_at.plus(window),

@@ -20,6 +20,7 @@ const BATCH_LEN: usize = 64;
 impl ResponseStore {
     /// Runs a query. Blocks.
     pub fn query(&self, query: &ResponseQuery) -> io::Result<ResponseReply> {
+        self.check()?;
         match query {
             ResponseQuery::Usage => Ok(ResponseReply::Usage(self.usage())),
             ResponseQuery::Campaign { campaign, range, after } => page(self.responses(&campaign.to_be_bytes(), after.as_ref()), *range),

@@ -35,6 +35,8 @@ pub struct ResponseStore {
     totals: Mutex<Totals>,
     /// Locked for reading while files change. Once `true`, the folder may belong to another instance.
     is_closed: RwLock<bool>,
+    /// The first write error. The store may then lack changes or have stray files, and only a restart repairs that.
+    failure: OnceLock<String>,
 }
 
 /// The store's own state, written with each flush.
@@ -90,19 +92,29 @@ impl ResponseStore {
 
     /// Creates an empty store without looking at the folder.
     pub fn empty(ledger: Arc<LedgerCell>, folder: Option<PathBuf>) -> ResponseStore {
-        ResponseStore { ledger, folder, table: OnceLock::new(), totals: Mutex::default(), is_closed: RwLock::new(false) }
+        ResponseStore { ledger, folder, table: OnceLock::new(), totals: Mutex::default(), is_closed: RwLock::new(false), failure: OnceLock::new() }
     }
 
     /// Applies all changes that the ledger has emitted so far.
     pub fn catch_up(&self) -> io::Result<()> {
         let mut totals = self.totals();
+        self.check()?;
         for (sequence, change) in self.ledger.take_response_changes() {
             if sequence > totals.sequence {
-                self.apply(&mut totals, change)?;
+                self.apply(&mut totals, change).inspect_err(|error| self.fail(error))?;
                 (totals.sequence, totals.is_dirty) = (sequence, true);
             }
         }
         Ok(())
+    }
+
+    /// Fails if an earlier write has failed.
+    pub fn check(&self) -> io::Result<()> {
+        self.failure.get().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())))
+    }
+
+    fn fail(&self, error: &io::Error) {
+        self.failure.get_or_init(|| error.to_string());
     }
 
     fn apply(&self, totals: &mut Totals, change: ResponseChange) -> io::Result<()> {
@@ -174,6 +186,7 @@ impl ResponseStore {
     }
 
     fn seal(&self, totals: &mut Totals) -> io::Result<()> {
+        self.check()?;
         if totals.is_dirty {
             let table = self.table_for_writing()?;
             table.set(TOTALS_KEY, Some(&encode(totals)));
@@ -192,9 +205,9 @@ impl ResponseStore {
         self.change_files(Table::compact)
     }
 
-    /// Returns whether the store has ever been written to. If not, [`ResponseStore::tidy`] has nothing to do.
+    /// Returns whether a write was ever attempted. If not, [`ResponseStore::tidy`] has nothing to do.
     pub fn is_used(&self) -> bool {
-        self.table.get().is_some()
+        self.table.get().is_some() || self.failure.get().is_some()
     }
 
     fn remove_dropped(&self) -> io::Result<()> {
@@ -245,7 +258,8 @@ impl ResponseStore {
         if *is_closed {
             return Err(stopped());
         }
-        self.table.get().map_or(Ok(()), change)
+        self.check()?;
+        self.table.get().map_or(Ok(()), change).inspect_err(|error| self.fail(error))
     }
 
     /// Returns the table, creating it if necessary. The caller holds the lock on the totals, or is the only user.

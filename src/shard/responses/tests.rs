@@ -162,6 +162,20 @@ fn copy_newer_than_its_snapshot_converges() {
 }
 
 #[test]
+fn store_that_missed_a_change_stays_failed() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("responses");
+    let mut source = Replica::with_survey(None);
+    source.answer("ann", "1");
+    let replica = Replica::open(Ledger::default(), Some(&path)).unwrap();
+    replica.cell.apply(Data::Commands(Batch { at: LedgerTime(1_000), commands: Arc::new(source.log) }), Proposed::Elsewhere).unwrap();
+    std::fs::write(&path, "not a folder").unwrap();
+    assert!(replica.store.catch_up().is_err());
+    std::fs::remove_file(&path).unwrap();
+    assert!(replica.store.catch_up().is_err() && replica.store.flush().is_err() && replica.store.query(&ResponseQuery::Usage).is_err());
+}
+
+#[test]
 fn dropped_campaign_is_removed_in_the_background() {
     let mut replica = Replica::with_survey(None);
     replica.answer("ann", "1");
