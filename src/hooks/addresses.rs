@@ -86,11 +86,11 @@ impl Addresses {
 
     /// Checks the addresses of a host name before a request goes to the proxy. The proxy may choose any of them, so all
     /// must be allowed. A name that this node cannot resolve passes, because often only the proxy can resolve it.
-    pub(super) async fn check_for_proxy(&self, url: &Url, is_proxy_local: bool) -> Result<(), String> {
+    pub(super) async fn check_for_proxy(&self, url: &Url, proxy: &Url) -> Result<(), String> {
         let Some(name) = url.domain() else { return Ok(()) };
         let Ok(Ok(found)) = tokio::time::timeout(PROXIED_LOOKUP_TIMEOUT, self.lookup.addresses(name)).await else { return Ok(()) };
         // For a remote proxy, a loopback address is the proxy's machine.
-        let guard = Addresses { is_local: self.is_local && is_proxy_local, ..self.clone() };
+        let guard = Addresses { is_local: self.is_local && is_loopback(proxy), ..self.clone() };
         found.into_iter().try_for_each(|address| guard.judge(address)).map_err(|reason| format!("{name} {reason}"))
     }
 
@@ -215,7 +215,8 @@ mod tests {
             [("8.8.8.8 10.1.0.1", false, true), ("8.8.8.8 10.2.0.1", true, false), ("127.0.0.1", true, true), ("127.0.0.1", false, false)]
         {
             let addresses = Addresses { lookup: Arc::new(Changing(Mutex::new(vec![found]))), ..addresses(true) };
-            assert_eq!(addresses.check_for_proxy(&url, is_proxy_local).await.is_ok(), is_allowed, "{found}");
+            let proxy = Url::parse(if is_proxy_local { "http://localhost:3128" } else { "http://proxy.example:3128" }).unwrap();
+            assert_eq!(addresses.check_for_proxy(&url, &proxy).await.is_ok(), is_allowed, "{found}");
         }
     }
 

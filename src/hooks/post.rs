@@ -146,7 +146,7 @@ impl Post for HttpPost {
         let url = self.addresses.check(&url).map_err(|must| format!("the URL {must}"))?;
         let proxy = self.proxy_for(&url);
         if let Some(proxy) = proxy {
-            self.addresses.check_for_proxy(&url, is_loopback(proxy.with_credentials())).await?;
+            self.addresses.check_for_proxy(&url, proxy.with_credentials()).await?;
         }
         let client = self.client(&url, proxy).map_err(|error| self.describe(error, proxy))?;
         let request = client.post(url).header(CONTENT_TYPE, "application/json").header("webhook-id", id);
@@ -187,7 +187,7 @@ mod tests {
             assert!(error.contains("resolves to 127.0.0.1, which is private"), "{error}");
         }
         let unknown = Url::parse("https://app.example/").unwrap();
-        assert_eq!(addresses.check_for_proxy(&unknown, true).await, Ok(()), "only the proxy may be able to resolve a name");
+        assert_eq!(addresses.check_for_proxy(&unknown, &Url::parse("http://localhost:3128").unwrap()).await, Ok(()), "only the proxy may be able to resolve a name");
     }
 
     #[test]

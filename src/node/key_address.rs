@@ -60,7 +60,7 @@ impl KeyAddress {
     pub(super) async fn follow(self, edge: Arc<Edge>) {
         let (mut known, mut last_error) = (String::new(), None::<String>);
         let url = shown_address(&self.url);
-        record_state(&edge, false);
+        record_state(&edge, None);
         loop {
             let age = match self.refresh(&edge, &mut known).await {
                 Ok(age) => {
@@ -77,7 +77,7 @@ impl KeyAddress {
                     ASK_EVERY
                 }
             };
-            record_state(&edge, last_error.is_some());
+            record_state(&edge, last_error.as_deref());
             edge.keys.answered();
             tokio::select! {
                 () = tokio::time::sleep(age) => {}
@@ -153,9 +153,9 @@ impl KeyAddress {
     }
 }
 
-fn record_state(edge: &Edge, is_stale: bool) {
+fn record_state(edge: &Edge, last_error: Option<&str>) {
     gauge!(names::JWKS_KEYS).set(edge.keys.now().key_count() as f64);
-    gauge!(names::JWKS_STALE).set(f64::from(u8::from(is_stale)));
+    gauge!(names::JWKS_STALE).set(f64::from(u8::from(last_error.is_some())));
 }
 
 /// Follows redirects as usual, unless they drop TLS. Anyone on the network path could then substitute the keys.

@@ -292,7 +292,9 @@ fn signing_keys(document: &str) -> impl Iterator<Item = Jwk> {
     }
     let keys = serde_json::from_str(document).map_or_else(|_| Vec::new(), |set: KeySet| set.keys);
     keys.into_iter().filter_map(|key| serde_json::from_value::<Jwk>(key).ok()).filter(|jwk| {
-        let may_verify = jwk.common.key_operations.as_ref().is_none_or(|operations| operations.contains(&KeyOperations::Verify));
+        // A public key that was derived from an exported private key often still lists `sign`.
+        let is_for_signatures = |operation: &KeyOperations| matches!(operation, KeyOperations::Verify | KeyOperations::Sign);
+        let may_verify = jwk.common.key_operations.as_ref().is_none_or(|operations| operations.iter().any(is_for_signatures));
         may_verify && jwk.common.public_key_use != Some(PublicKeyUse::Encryption)
     })
 }

@@ -606,10 +606,10 @@ fn with_a_window_of_its_own_it_comes_again_in_the_next() {
     let offers = |said: Vec<String>| said.into_iter().filter(|line| line.contains("offer")).collect::<Vec<_>>();
     assert!(offers(person.pass(7 * 24 * HOUR - 1)).is_empty());
     assert_eq!(offers(person.pass(1)), ["phone: offer nps #1 step 1/3"]);
-    // However late in its window it is done.
+    // A late answer is followed by a whole interval too.
     person.pass(7 * 24 * HOUR - 2);
     person.ack("phone", "nps", 3);
-    assert!(offers(person.pass(1)).is_empty());
+    assert!(offers(person.pass(7 * 24 * HOUR - 1)).is_empty());
     assert_eq!(offers(person.pass(1)), ["phone: offer nps #1 step 1/3"]);
 }
 

@@ -306,7 +306,7 @@ fn jwks_skips_encryption_keys_and_malformed_keys() {
     };
     let skipped = [key("a", "use", json!("enc")), key("b", "key_ops", json!(["encrypt"])), key("c", "x5c", json!(7)), Value::Null];
     assert_eq!(Verifier::from_jwks(&json!({"keys": skipped}).to_string()).err(), Some(KeyError::NoKey));
-    let used = [key("d", "use", json!("sig")), key("e", "key_ops", json!(["verify"]))];
+    let used = [key("d", "key_ops", json!(["sign"])), key("e", "key_ops", json!(["verify"]))];
     let keys: Vec<&Value> = skipped.iter().chain(&used).collect();
     assert_eq!(Verifier::from_jwks(&json!({"keys": keys}).to_string()).unwrap().key_count(), 2);
 }

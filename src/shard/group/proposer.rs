@@ -359,12 +359,10 @@ impl Proposer {
         self.jumps.seen += u64::from(self.stamper.take_jump());
         let ahead_ms = self.stamper.ahead_ms();
         self.is_ahead &= ahead_ms > 0;
-        if !self.is_ahead
-            && let Some(warning) = clock::ledger_ahead_warning(ahead_ms)
-        {
+        if !self.is_ahead && ahead_ms >= clock::AHEAD_REPORTED_MS {
             self.is_ahead = true;
             if AHEAD_WARNINGS.is_due() {
-                warn!(shard = self.parts.shard.0, ahead_ms, "{warning}");
+                warn!(shard = self.parts.shard.0, ahead_ms, "ledger time is ahead of the cluster's clock, so campaigns start and end early until it catches up; hint: check NTP, and see `engage status`");
             }
         }
         at

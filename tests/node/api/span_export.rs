@@ -54,7 +54,7 @@ async fn exporter_obeys_retry_after_and_counts_rejected_spans() {
     let partial = ExportTracePartialSuccess { rejected_spans: 1, error_message: "span is too old".to_owned() };
     second.answer_with(200, "", &ExportTraceServiceResponse { partial_success: Some(partial) }.encode_to_vec()).await;
     until_logged(&member, "span is too old").await;
-    assert_eq!(member.admin().metric(LOST).await, 1.0);
+    wait::until("the rejected span counts as lost", || async { (member.admin().metric(LOST).await == 1.0).then_some(()) }).await;
 
     // A long delay holds back all batches, including the flush at shutdown, but does not keep the node from stopping.
     member.publisher().queue_plain("ann", "second").await;
@@ -75,7 +75,7 @@ async fn tls_failure_is_logged_with_its_cause() {
         }
     });
     until_logged(&member, "invalid peer certificate").await;
-    assert!(member.admin().metric(LOST).await >= 1.0);
+    wait::until("the spans count as lost", || async { (member.admin().metric(LOST).await >= 1.0).then_some(()) }).await;
     assert!(!member.log().contains("hunter2"), "{}", member.log());
 }
 

@@ -198,7 +198,7 @@ fn offer() -> Value {
         "expires_in_ms": {"type": "integer", "minimum": 0, "description": "Time until the delivery expires, measured by the server."},
         "at": time(),
         "revision": revision(),
-        "resume": {"type": "string", "enum": ["immediately", "after_grant"], "description": "When the client may show the delivery after deferring it. If absent, the client must not send `defer`."},
+        "resume": reference("Resume"),
     });
     message(
         "offer",

@@ -34,6 +34,10 @@ pub fn of_messages() -> Vec<(&'static str, Object)> {
         ("State", one_of("The state of a delivery.", &STATES)),
         ("Scope", one_of("Whether an engagement is delivered once per user or once per device.", &[Scope::User, Scope::Device])),
         ("SettleOn", one_of("The ack that settles a delivery.", &[SettleOn::Shown, SettleOn::Completed])),
+        (
+            "Resume",
+            one_of("When the client may show a delivery after deferring it. If an offer has none, the client must not send `defer`.", &["immediately", "after_grant"]),
+        ),
     ]
 }
 
