@@ -51,6 +51,23 @@ export function shapeOf(value) {
 }
 
 /**
+ * Whether the value is a number, an email address or a code such as `u1`.
+ * @param {string} value
+ */
+export function looksLikeId(value) {
+  return ["number", "email", "uuid", "code"].includes(shapeOf(value));
+}
+
+/**
+ * Whether all cells have the same shape, as in `u1, u2` but not in `u1,Ann Lee,pro`.
+ * @param {string[]} row
+ */
+export function isUniform(row) {
+  const shapes = row.filter(Boolean).map((cell) => (ROUNDED.test(cell) ? "number" : shapeOf(cell)));
+  return new Set(shapes.map((shape) => (shape === "uuid" ? "code" : shape))).size === 1;
+}
+
+/**
  * Returns the most common shape. A tie goes to the shape that is most typical of IDs.
  * @param {string[]} values
  */

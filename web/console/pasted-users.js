@@ -1,7 +1,7 @@
 // Finds the user IDs in a pasted or uploaded list: its header, its ID column, and the rows that are not users.
 
 import { isLike } from "./laid-over.js";
-import { doubtReason, ROUNDED, shapeOf, skipReason, usualShape } from "./list-checks.js";
+import { doubtReason, isUniform, looksLikeId, ROUNDED, shapeOf, skipReason, usualShape } from "./list-checks.js";
 import { readTable } from "./list-table.js";
 
 /**
@@ -21,6 +21,8 @@ import { readTable } from "./list-table.js";
  * @property {number} top The index of the row that is, or could be, the header.
  * @property {number[]} filled The indexes of the columns that are not empty.
  * @property {{value: string, label: string}[]} columns The columns to choose from. Empty for a plain list.
+ * @property {{rival?: number} | null} guess Set if the first column is used for lack of a header. `rival` is the index
+ *   of another column that looks like IDs.
  * @property {Partial<Choices>} picked The choices that the user has made.
  *
  * @typedef {object} Result
@@ -129,6 +131,8 @@ const COMMON_WORDS = new Set(
   `user users benutzer nutzer utilisateur usuario utente gebruiker utilizador usuário id login email mail customer kunde
   client cliente klant member person`.split(/\s+/),
 );
+/** The end of a header like `distinct_id` or `account_ref`. */
+const ID_SUFFIX = /((?<!pa|val)id|ref|key)$/;
 /** The number of rows in which a header is looked for. */
 const HEADER_ROWS_MAX = 30;
 const EXAMPLES_MAX = 3;
@@ -141,13 +145,18 @@ const widthOf = (row) => row.filter(Boolean).length;
 const isOurs = (header) => OURS.every((name) => header.includes(name));
 
 /**
- * Returns the best ID header of a row and the columns that have it, or null.
+ * Returns the best ID header of a row and the columns that have it, or null. A weak header such as `email` competes
+ * with headers such as `distinct_id`, whose columns follow its own.
  * @param {string[]} row
  */
 function idHeader(row) {
   const names = row.map(nameOf);
   const name = (isOurs(names) ? OURS : NAMES).find((one) => names.includes(one));
-  return name ? { name, indexes: [...names.keys()].filter((index) => names[index] === name) } : null;
+  if (!name) return null;
+  const all = [...names.keys()];
+  const isWeak = NAMES.indexOf(name) > NAMES.indexOf("ids");
+  const rivals = isWeak ? all.filter((index) => ID_SUFFIX.test(names[index])) : [];
+  return { name, indexes: [...all.filter((index) => names[index] === name), ...rivals] };
 }
 
 /**
@@ -155,8 +164,8 @@ function idHeader(row) {
  * @param {import("./list-table.js").Table} table
  */
 function findHeader({ rows, numbers }) {
-  // One word alone may be a user's ID.
-  if (rows.length === 1 && rows[0].length === 1) return undefined;
+  // A single word may be a user's ID, and a single row that starts with an ID is data.
+  if (rows.length === 1 && (rows[0].length === 1 || looksLikeId(rows[0][0]))) return undefined;
   const sample = rows.slice(0, HEADER_ROWS_MAX);
   const candidates = sample.flatMap((row, top) => {
     const header = idHeader(row);
@@ -175,6 +184,24 @@ function findHeader({ rows, numbers }) {
 }
 
 /**
+ * Accepts the first column of a table without a header if it looks like IDs. It may repeat a value, unless another
+ * column has distinct IDs.
+ * @param {string[][]} rows
+ * @param {number[]} filled
+ * @returns {Source["guess"]}
+ */
+function guessFirstColumn(rows, [first, ...others]) {
+  const valuesOf = (/** @type {number} */ column) => rows.map((row) => row[column]).filter(Boolean);
+  const hasDistinctIds = (/** @type {number} */ column) => {
+    const values = valuesOf(column);
+    return values.every(looksLikeId) && new Set(values).size === values.length;
+  };
+  if (first !== 0 || !valuesOf(0).every(looksLikeId)) return null;
+  const rival = others.find(hasDistinctIds);
+  return rival === undefined || hasDistinctIds(0) ? { rival } : null;
+}
+
+/**
  * Reads a list. The user's choices for `before` stay as long as the first row does.
  * @param {string} text
  * @param {Pick<UserList, "rows" | "picked">} before
@@ -188,17 +215,19 @@ export function pasted(text, before = { rows: [], picked: {} }) {
   const firstWide = rows.slice(0, HEADER_ROWS_MAX).findIndex((row) => widthOf(row) > 1);
   const top = header?.top ?? Math.max(0, firstWide);
   const filled = filledColumns(rows, header?.top ?? 0);
-  const isTable = filled.length > 1 && (rows.length > 1 || header !== undefined);
+  const isTable = filled.length > 1 && (rows.length > 1 || header !== undefined || !isUniform(rows[0]));
   const columnOf = (/** @type {number} */ index) => ({
     value: String(index),
     label: `column ${index + 1}: ${rows[top][index] ?? ""}`,
   });
   const columns = isTable ? filled.map(columnOf) : [];
   const known = header?.indexes.length === 1 ? String(header.indexes[0]) : "";
-  const choices = { column: isTable ? known : "all", isHeader: header !== undefined, decisions: {} };
+  const guess = isTable && !header ? guessFirstColumn(rows, filled) : null;
+  const found = guess ? "0" : known;
+  const choices = { column: isTable ? found : "all", isHeader: header !== undefined, decisions: {} };
   const { column, ...others } = isLike(before.rows[0], rows[0]) ? before.picked : {};
   const isOffered = column === "all" || columns.some(({ value }) => value === column);
-  const input = { ...table, text, file: null, top, filled, columns, picked: {}, ...choices };
+  const input = { ...table, text, file: null, top, filled, columns, guess, picked: {}, ...choices };
   return chosen(input, isOffered ? { column, ...others } : others);
 }
 

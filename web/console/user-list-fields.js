@@ -154,6 +154,14 @@ function previewTable({ rows, numbers, columns, column, isHeader, top, filled })
   );
 }
 
+/** @param {UserList} users */
+function guessNote({ guess, picked, isHeader }) {
+  if (!guess || picked.column !== undefined || isHeader) return null;
+  const note = " The table has no header, so column 1 is used";
+  if (guess.rival === undefined) return `${note}.`;
+  return h("b", { class: "bad" }, `${note}, but column ${guess.rival + 1} also looks like IDs.`);
+}
+
 /** @param {Finding} finding */
 function examplesOf({ examples, count }) {
   const named = examples.map(({ number, text }) => `row ${number} “${shorten(text)}”`);
@@ -203,6 +211,7 @@ function summary(users, fault) {
     isCounted && `: ${list(ids, NAMED_MAX)}.`,
     isCounted && repeated > 0 && ` Duplicates ignored: ${exact(repeated)}.`,
     users.fault && fault?.said !== users.fault && h("span", { class: "bad" }, users.fault),
+    isCounted && guessNote(users),
     shortened && h("b", { class: "bad" }, rounded),
     leftOut.length > 0 && h("span", { class: "left-out" }, `Left out: ${leftOut.join("; ")}.`),
   );

@@ -93,6 +93,42 @@ pub(super) fn is_coded(cell: &str) -> bool {
     cell.contains(|c: char| c.is_ascii_digit() || c == '@')
 }
 
+/// The kind of value in a cell, as in `shapeOf` of the console.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Shape {
+    Number,
+    Phrase,
+    Email,
+    Date,
+    Code,
+    Word,
+}
+
+pub(super) fn shape(cell: &str) -> Shape {
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    match cell {
+        _ if is_digits(cell.strip_prefix('+').unwrap_or(cell)) || is_shortened(cell) => Shape::Number,
+        _ if is_phrase(cell) => Shape::Phrase,
+        _ if cell.contains('@') => Shape::Email,
+        _ if is_date(cell) => Shape::Date,
+        _ if is_coded(cell) => Shape::Code,
+        _ => Shape::Word,
+    }
+}
+
+/// Whether the cell is a number, an email address or a code such as `u1`.
+pub(super) fn looks_like_id(cell: &str) -> bool {
+    matches!(shape(cell), Shape::Number | Shape::Email | Shape::Code)
+}
+
+/// Whether the cell is like `2027-01-15`, `2027-01-15T09:00Z` or `15.01.2027`.
+fn is_date(cell: &str) -> bool {
+    let date = cell.split_once('T').map_or(cell, |(date, _)| date);
+    let lengths = |separators: &[char]| date.split(separators).map(str::len).collect::<Vec<_>>();
+    date.chars().all(|c| c.is_ascii_digit() || "-./".contains(c))
+        && (lengths(&['-']) == [4, 2, 2] || matches!(lengths(&['.', '/']).as_slice(), [1 | 2, 1 | 2, 4]))
+}
+
 /// Whether the cell has several words or ends with a colon.
 pub(super) fn is_phrase(cell: &str) -> bool {
     cell.contains(' ') || cell.ends_with(':')

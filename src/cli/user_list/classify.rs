@@ -123,7 +123,8 @@ impl Body<'_> {
         let lacks_code = |column: usize| !cells::is_coded(row.cell(column)) && cells::is_coded(middle.cell(column));
         if self.width > 1 {
             let is_title = row.filled().count() == 1;
-            return is_title || row.filled().any(cells::has_label_word) || (0..row.cells.len()).any(lacks_code);
+            let has_id = cells::looks_like_id(id) && cells::shape(id) == cells::shape(middle.cell(self.column));
+            return !has_id && (is_title || row.filled().any(cells::has_label_word) || (0..row.cells.len()).any(lacks_code));
         }
         let is_long_phrase = id.split(' ').count() > 2 || id.ends_with(':');
         let is_set_off = self.rows.get(index + 1).is_some_and(|next| next.line > row.line + 1);

@@ -96,6 +96,18 @@ pub(super) fn rank(cell: &str) -> Option<usize> {
     HEADINGS.iter().position(|heading| *heading == plain)
 }
 
+/// Whether the cell is a known header like `email` or `login`, which holds the IDs only if no other column does.
+pub(super) fn is_weak(cell: &str) -> bool {
+    rank(cell) > rank("ids")
+}
+
+/// Whether the cell is a header like `distinct_id` or `account_ref`.
+pub(super) fn has_id_suffix(cell: &str) -> bool {
+    let plain = plain(cell);
+    let ends_with = |ends: &[&str]| ends.iter().any(|end| plain.ends_with(end));
+    ends_with(&["id", "ref", "key"]) && !ends_with(&["paid", "valid"])
+}
+
 /// Whether the cell is a header like `user_id`, as opposed to one like `member` that could also be a value.
 pub(super) fn is_unmistakable(cell: &str) -> bool {
     let plain = plain(cell);

@@ -1,5 +1,7 @@
 //! Finds the header of a list and the column that holds the user IDs.
 
+use std::collections::HashSet;
+
 use super::rows::Row;
 use super::{ListError, cells, headings};
 
@@ -22,11 +24,14 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
                 let row = &rows[index];
                 let is_own = is_own_export(row);
                 let best = if is_own { headings::rank("user") } else { row.trimmed().filter_map(headings::rank).min() };
+                let is_best = |cell: &str| headings::rank(cell) == best;
+                let is_weak = row.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
+                let columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
                 // In our own exports, the user comes before the questions, which can have any name.
-                let columns = columns_where(row, |cell| headings::rank(cell) == best);
                 only_column(rows, index, if is_own { &columns[..1] } else { &columns })
             }
             (None, [column]) => Ok(Layout { header, column: *column }),
+            (None, [0, ..]) if starts_with_ids(rows) => Ok(Layout { header, column: 0 }),
             (None, columns) => Err(ListError::Column(describe(rows, None, columns))),
         };
     };
@@ -45,6 +50,36 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
         named.min_by_key(|index| (Some(*index) != header, rows[*index].filled().count() < typical_width(rows))).ok_or_else(missing)?;
     let exact = columns_where(&rows[index], is_exact);
     only_column(rows, index, &if exact.is_empty() { columns_where(&rows[index], is_similar) } else { exact })
+}
+
+/// Explains why the first column of a table without a header was used. Returns `None` for a plain list.
+pub(super) fn first_column_note(rows: &[Row]) -> Option<String> {
+    if filled_columns(rows, None).len() < 2 {
+        return None;
+    }
+    let note = "the table has no header, so column 1 is used";
+    Some(match other_id_column(rows) {
+        Some(other) => format!("warning: {note}, but column {} also looks like IDs; hint: pass --column to choose", other + 1),
+        None => note.to_owned(),
+    })
+}
+
+/// Whether the first column looks like IDs. It may repeat a value, unless another column has distinct IDs.
+fn starts_with_ids(rows: &[Row]) -> bool {
+    values(rows, 0).all(cells::looks_like_id) && (has_distinct_ids(rows, 0) || other_id_column(rows).is_none())
+}
+
+fn other_id_column(rows: &[Row]) -> Option<usize> {
+    filled_columns(rows, None).into_iter().find(|column| *column > 0 && has_distinct_ids(rows, *column))
+}
+
+fn has_distinct_ids(rows: &[Row], column: usize) -> bool {
+    let mut seen = HashSet::new();
+    values(rows, column).all(|cell| cells::looks_like_id(cell) && seen.insert(cell))
+}
+
+fn values(rows: &[Row], column: usize) -> impl Iterator<Item = &str> {
+    rows.iter().map(move |row| row.cell(column)).filter(|cell| !cell.is_empty())
 }
 
 /// Returns the number of filled cells in the middle row, which is unlikely to be a title or a total.
@@ -68,8 +103,8 @@ pub(super) fn is_own_export(row: &Row) -> bool {
 
 fn may_be_header(rows: &[Row], index: usize) -> bool {
     let row = &rows[index];
-    // A single word may be a user's ID.
-    if (rows.len() == 1 && row.filled().count() == 1) || !row.trimmed().any(is_known) {
+    // A single word may be a user's ID, and a single row that starts with an ID is data.
+    if (rows.len() == 1 && (row.filled().count() == 1 || cells::looks_like_id(row.cell(0)))) || !row.trimmed().any(is_known) {
         return false;
     }
     if is_own_export(row) || row.trimmed().any(headings::is_unmistakable) {
@@ -129,7 +164,7 @@ fn describe(rows: &[Row], header: Option<usize>, columns: &[usize]) -> String {
     let width = typical_width(rows);
     let start = header.or_else(|| rows.iter().position(|row| row.filled().count() >= width)).unwrap_or(0);
     let line = |column: &usize| {
-        let values = rows[start..].iter().map(|row| row.cell(*column)).filter(|cell| !cell.is_empty()).take(3);
+        let values = values(&rows[start..], *column).take(3);
         let values: Vec<String> = values.map(|cell| format!("{:?}", cell.chars().take(40).collect::<String>())).collect();
         format!("  {}: {}", column + 1, values.join(", "))
     };

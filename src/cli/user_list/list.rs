@@ -23,7 +23,7 @@ pub(super) struct UserList {
 /// Reads a list. `column` and `unclear` are the user's answers to [`ListError::Column`] and [`ListError::Rows`].
 pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows>) -> Result<UserList, ListError> {
     let mut rows = rows::parse(text)?;
-    let is_one_line = rows.len() == 1 && column.is_none() && layout::known_header(&rows).is_none();
+    let is_one_line = rows.len() == 1 && column.is_none() && layout::known_header(&rows).is_none() && is_uniform(&rows[0]);
     if is_one_line {
         rows = rows[0].filled().map(|cell| Row { line: rows[0].line, cells: vec![cell.to_owned()] }).collect();
     }
@@ -54,6 +54,9 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
     }
     let source = if is_one_line { "a single line".to_owned() } else { column_name(&rows, layout) };
     let mut report = vec![summary(&ids, &source)];
+    if column.is_none() && layout.header.is_none() {
+        report.extend(layout::first_column_note(&rows));
+    }
     if users.len() > ids.len() {
         report.push(format!("ignored {}", count(users.len() - ids.len(), "duplicate")));
     }
@@ -62,6 +65,12 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
     }
     report.extend(warnings(&ids, layout));
     Ok(UserList { ids, report })
+}
+
+/// Whether all cells have the same shape, as in `u1, u2` but not in `u1,Ann Lee,pro`.
+fn is_uniform(row: &Row) -> bool {
+    let first = row.filled().next().map(cells::shape);
+    row.filled().all(|cell| Some(cells::shape(cell)) == first)
 }
 
 fn check(id: &str, row: &Row) -> Result<(), ListError> {

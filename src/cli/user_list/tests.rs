@@ -63,6 +63,14 @@ fn first_id_unlike_the_others_gets_a_warning() {
 }
 
 #[test]
+fn first_column_without_a_header_is_reported() {
+    let note = |text: &str| list::read(text, None, None).unwrap().report.remove(1);
+    assert_eq!(note("u1,pro\nu2,free"), "the table has no header, so column 1 is used");
+    let warning = note("u1,ann@acme.example\nu2,bob@acme.example");
+    assert!(warning.starts_with("warning:") && warning.contains("column 2 also"), "{warning}");
+}
+
+#[test]
 fn rounded_numbers_get_a_warning() {
     for text in ["1,23457E+12\n1,23458E+12", "user;name\n1,23457E+12;Ann", "user,name\n\"1,23457E+12\",Ann\n17,Bo"] {
         let list = list::read(text, None, None).unwrap();

@@ -43,6 +43,14 @@ fn id_column_is_found_and_reported() {
 }
 
 #[test]
+fn table_without_a_header_uses_the_first_column() {
+    let (id, user) = (listed_campaign(), fresh("user"));
+    let ran = add_file(&id, &format!("{user},Ann Lee,pro\n"), &[]);
+    assert!(ran.stdout.starts_with("1 user added") && ran.stderr.contains("column 1 is used"), "{}{}", ran.stdout, ran.stderr);
+    assert_listed(&id, &user);
+}
+
+#[test]
 fn ambiguous_list_adds_nobody() {
     let (id, user) = (listed_campaign(), fresh("user"));
     let table = format!("name,ref\nAnn,{user}\n");
