@@ -220,7 +220,7 @@ impl Ledger {
         for delivery in user.replay.iter() {
             let waits = places.iter().any(|place| user.fits(place, delivery, &context));
             hold(!waits || delivery.is_offered_out(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
-            hold(user.next_grant(delivery, self.now).is_none(), || format!("{} is not granted although its group is free", delivery.id()))?;
+            hold(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
         }
         let Some(active) = user.devices.active() else { return Ok(()) };
         let may_move = |delivery: &&Delivery| delivery.is_for_active() && !delivery.is_past_its_time(self.now);

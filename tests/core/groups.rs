@@ -1,7 +1,10 @@
 //! CONTRACT §4, not too much of it: groups, spacing, `unseen`; and edits of single publishes.
 
+use crate::campaigns::{id, nps, put};
 use crate::person::*;
 use bytes::Bytes;
+use engage::ledger::Command;
+use engage::ledger::campaign::{Audience, Change, Wanted};
 use engage::ledger::command::Attach;
 use engage::ledger::engagement::{Engagement, Payload, Scope, Targets};
 use engage::ledger::ids::GroupName;
@@ -204,6 +207,54 @@ fn reattach_does_not_resend_a_deferred_offer() {
     person.take_over();
     assert!(person.attach_with(person.again_with("phone", &[("other", 0)])).1.is_empty());
     assert_eq!(waits(&person, "page"), Some(Waits::Group));
+}
+
+#[test]
+fn revision_that_adds_a_group_sends_an_update_and_delays_the_grant() {
+    let mut person = Person::new();
+    person.attach("phone");
+    person.publish(Engagement { group: None, spacing: None, ..survey("page") });
+    person.defer("phone", "page", 1);
+    person.publish(survey("other"));
+    let (_, sent) = person.publish_told(Engagement { revision: 1, fingerprint: 99, spacing: None, ..survey("page") });
+    assert!(matches!(&sent[..], [update] if update.starts_with("phone: update page to 1")), "{sent:?}");
+    assert!(person.resume("phone", "page", 2).is_empty());
+    assert_eq!(person.ack("phone", "other", 2).1, ["phone: grant page 2"]);
+}
+
+/// Returns a user whose phone has deferred the campaign `nps` without showing it.
+fn with_deferred_campaign() -> Person {
+    let mut person = Person::new();
+    person.attach("phone");
+    put(&mut person, nps());
+    person.defer("phone", "nps", 1);
+    person
+}
+
+fn set_paused(person: &mut Person, is_paused: bool) -> Vec<String> {
+    person.apply(Command::ChangeCampaign { id: id(), change: Change::Pause(is_paused) });
+    person.pass(0)
+}
+
+#[test]
+fn paused_campaign_delays_the_grant_only_while_unseen() {
+    let mut person = with_deferred_campaign();
+    set_paused(&mut person, true);
+    assert!(person.resume("phone", "nps", 2).is_empty());
+    assert_eq!(set_paused(&mut person, false), ["phone: grant nps 2"]);
+    person.ack("phone", "nps", 1);
+    person.defer("phone", "nps", 3);
+    set_paused(&mut person, true);
+    assert_eq!(person.resume("phone", "nps", 4), ["phone: grant nps 4"]);
+}
+
+#[test]
+fn grant_waits_while_the_audience_excludes_the_user() {
+    let mut person = with_deferred_campaign();
+    let audience = Audience::Tags([("plan".to_owned(), ["pro".to_owned()].into())].into());
+    put(&mut person, Wanted { audience, ..nps() });
+    assert!(person.resume("phone", "nps", 2).is_empty());
+    assert!(put(&mut person, nps()).contains(&"phone: grant nps 2".to_owned()));
 }
 
 #[test]

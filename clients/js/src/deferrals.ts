@@ -7,12 +7,14 @@ import { type DeferMessage, type GrantMessage, type Key, keyOf, type OfferMessag
 
 /** The delay before a request is repeated. It doubles each time, because a grant can take days. */
 const REPEAT_FIRST_MS = 2_000;
-const REPEAT_MAX_MS = 60_000;
+const REPEAT_MAX_MS = 15 * 60_000;
 /** The delay before another attempt to send a request that had to wait. */
 const BLOCKED_MS = 100;
 
 interface Schedule {
   readonly request: number;
+  /** An update can change the mode, and the request then starts to be repeated. */
+  readonly resume: OfferMessage["resume"];
   dueAt: number;
   delayMs: number;
 }
@@ -42,13 +44,13 @@ export function createDeferrals({ now, setTimeout, clearTimeout }: Found, wake: 
       const previous = schedules;
       schedules = new Map();
       let nextAt = Infinity;
-      for (const [message, offer] of requests) {
+      for (const [message, { resume }] of requests) {
         const { request } = message;
         const known = previous.get(keyOf(message));
-        const schedule = known?.request === request ? known : { request, dueAt: 0, delayMs: REPEAT_FIRST_MS };
+        const schedule = known?.request === request && known.resume === resume ? known : { request, resume, dueAt: 0, delayMs: REPEAT_FIRST_MS };
         schedules.set(keyOf(message), schedule);
         if (schedule.dueAt <= now() && send(message)) {
-          schedule.dueAt = offer.resume === "after_grant" ? now() + schedule.delayMs : Infinity;
+          schedule.dueAt = resume === "after_grant" ? now() + schedule.delayMs : Infinity;
           schedule.delayMs = Math.min(schedule.delayMs * 2, REPEAT_MAX_MS);
         }
         nextAt = Math.min(nextAt, schedule.dueAt);

@@ -142,7 +142,7 @@ export const connect: Connect = (options) => {
         say,
         stands,
         defer: () => void (screen.get(key) === shown && setDeferred(message, true)),
-        resume: () => screen.get(key) === shown && resume(message),
+        resume: () => screen.get(key) === shown && resume(shown.offer() || message),
         left(isForNow) {
           const offer = isForNow && shown.offer();
           // What was released, and is dismissed all the same, does not come back.
@@ -172,18 +172,22 @@ export const connect: Connect = (options) => {
     return undefined;
   };
 
+  const canShow = (): boolean => has("offer") && isVisible() && screen.size < (options.show ?? Infinity);
+
   /**
    * Shows what waits, while there is room and somebody listens and looks. Not without a connection, nor before all that it has to say was said: another device may have shown it
    * meanwhile.
    */
   const show = (): void => {
-    while (engage.state.name === "open" && !isResting && has("offer") && isVisible() && screen.size < (options.show ?? Infinity)) {
+    while (engage.state.name === "open" && !isResting && canShow()) {
       const shown = next();
       if (!shown) return;
       refresh();
       emit("offer", shown.delivery);
       stands();
     }
+    // An offer that waits in a hidden or full page must not block its group.
+    if (!canShow()) for (const offer of queue.values()) if (offer.resume === "after_grant") setDeferred(offer, true);
   };
 
   const withdraw = (key: string, reason: WithdrawReason): void => {

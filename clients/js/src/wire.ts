@@ -162,7 +162,8 @@ export const changed = (offer: OfferMessage, message: ProgressMessage | UpdateMe
   message.type === "progress"
     ? advanced(offer, message.step, message.data)
     : (message.revision ?? 0) > (offer.revision ?? 0)
-      ? { ...offer, payload: message.payload, revision: message.revision }
+      ? // The new revision may have a group.
+        { ...offer, payload: message.payload, revision: message.revision, resume: offer.resume && "after_grant" }
       : offer;
 
 /** The messages of a frame: one, or a list of them. */

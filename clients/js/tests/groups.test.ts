@@ -31,6 +31,46 @@ for (const transport of ["websocket", "stream"] as const) {
   });
 }
 
+test("a hidden device does not block the group, and shows the delivery when it has its turn", async () => {
+  const world = new World();
+  const hidden = await world.connect({ device: "laptop", visible: false }).open();
+  const client = await world.connect({ when: ({ id }) => id !== "page" }).open();
+  world.server.publish("ann", { id: "page", steps: 2, group: "survey", targets: "all" });
+  world.server.publish("ann", { id: "other", steps: 2, group: "survey" });
+  await client.offered("other");
+  hidden.engage.setVisible(true);
+  await world.clock.pass(10_000);
+  assert.deepEqual(hidden.ids, []);
+  void client.offers[0]?.complete();
+  await hidden.offered("page");
+  await world.end();
+});
+
+test("a full screen defers grouped offers until it has room", async () => {
+  const world = new World();
+  world.server.publish("ann", { id: "banner", steps: 2 });
+  const client = world.connect({ show: 1 });
+  const banner = await client.offered("banner");
+  world.server.publish("ann", { id: "page", steps: 2, group: "survey" });
+  await world.until(() => world.heard("defer").some(({ id, deferred }) => id === "page" && deferred));
+  void banner.complete();
+  await client.offered("page");
+  await world.end();
+});
+
+test("an updated delivery waits for its grant, because the revision may have added a group", async () => {
+  const world = new World();
+  world.server.publish("ann", { id: "page", steps: 2 });
+  const page = await world.connect().offered("page");
+  page.defer();
+  await world.until(() => world.heard("defer").length);
+  world.server.update("ann", "page", {});
+  await world.until(() => page.revision === 1);
+  assert.equal(page.resume(), false);
+  await world.until(() => page.resume());
+  await world.end();
+});
+
 test("a released delivery frees its group after its ack is confirmed", async () => {
   const world = worldWithGroup();
   const client = world.connect();
@@ -125,7 +165,7 @@ test("a delivery without a group resumes immediately", async () => {
   await world.end();
 });
 
-test("a request is repeated with a growing delay until its grant arrives", async () => {
+test("a request is repeated with a delay that grows to 15 minutes, until its grant arrives", async () => {
   const clock = new Clock();
   const request: DeferMessage = { type: "defer", id: "page", window: "w", deferred: true, request: 7 };
   const sentAt: number[] = [];
@@ -133,8 +173,8 @@ test("a request is repeated with a growing delay until its grant arrives", async
   const send = (): void => deferrals.sendDue([[request, { resume: "after_grant" } as OfferMessage]], () => !!sentAt.push(clock.now - start));
   const deferrals = createDeferrals(clock.environment as never, send);
   send();
-  await clock.pass(7_000);
+  await clock.pass(3_000_000);
   deferrals.granted({ ...request, type: "grant" });
-  await clock.pass(120_000);
-  assert.deepEqual(sentAt, [0, 2_000, 6_000]);
+  await clock.pass(3_000_000);
+  assert.deepEqual(sentAt.map((ms) => ms / 1_000), [0, 2, 6, 14, 30, 62, 126, 254, 510, 1_022, 1_922, 2_822]);
 });

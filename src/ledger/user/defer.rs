@@ -1,7 +1,7 @@
 //! Deferred deliveries: a device holds the delivery but does not show it, for example until the user reaches its page.
 //!
 //! A deferred holder does not block the delivery's group. In return, it shows the delivery only after a grant, which
-//! follows the same group and spacing rules as an offer.
+//! follows the same group, spacing and campaign rules as an offer.
 
 use super::context::Context;
 use super::delivery::{Deferral, Delivery};
@@ -9,7 +9,6 @@ use super::state::User;
 use crate::ledger::model::command::Defer;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
-use crate::ledger::model::time::LedgerTime;
 
 impl User {
     /// Applies a request to defer or resume. Ignored unless the device is a holder and attached through `connection`.
@@ -23,7 +22,7 @@ impl User {
         let deferral = match holder.deferral {
             _ if defer.is_deferred => Some(Deferral::Waiting),
             // An earlier grant may be in flight, so the delivery keeps its turn.
-            None if self.group_wait(delivery, context.at).is_none() => None,
+            None if self.may_resume(context, delivery) => None,
             _ => Some(Deferral::Ready(defer.request)),
         };
         if !matches!(deferral, Some(Deferral::Ready(_))) {
@@ -32,21 +31,28 @@ impl User {
         self.replay.get_mut(index).set_deferral(device, deferral);
     }
 
-    /// Grants the delivery's pending requests to resume, if its group allows it.
+    /// Grants the delivery's pending requests to resume, if it may resume.
     pub fn grant(&mut self, context: &mut Context<'_>, index: usize) {
-        while let Some((device, connection, request)) = self.next_grant(self.replay.get(index), context.at) {
+        while let Some((device, connection, request)) = self.next_grant(context, self.replay.get(index)) {
             let delivery = self.replay.get_mut(index);
             delivery.set_deferral(&device, None);
             context.tell(connection, Action::Grant { id: delivery.id(), window: delivery.window, request });
         }
     }
 
-    /// Returns an attached holder that may resume the delivery at `at`, with its connection and request number.
-    pub fn next_grant(&self, delivery: &Delivery, at: LedgerTime) -> Option<(DeviceId, ConnectionId, u32)> {
+    /// Returns an attached holder that may resume the delivery now, with its connection and request number.
+    pub fn next_grant(&self, context: &Context<'_>, delivery: &Delivery) -> Option<(DeviceId, ConnectionId, u32)> {
         let ready = delivery.holders().iter().find_map(|holder| {
             let request = holder.pending_request()?;
             Some((holder.device.clone(), self.devices.connection_of(&holder.device)?, request))
         });
-        ready.filter(|_| self.group_wait(delivery, at).is_none())
+        ready.filter(|_| self.may_resume(context, delivery))
+    }
+
+    /// Returns whether the delivery's group and campaign allow a grant. A user who has seen the delivery may finish it
+    /// even if its campaign is paused or no longer targets the user.
+    fn may_resume(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        let may_start = || context.campaigns.may_offer(&delivery.content, delivery.state) && self.is_still_meant(context, delivery);
+        self.group_wait(delivery, context.at).is_none() && (delivery.is_seen() || may_start())
     }
 }
