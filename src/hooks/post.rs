@@ -187,7 +187,11 @@ mod tests {
             assert!(error.contains("resolves to 127.0.0.1, which is private"), "{error}");
         }
         let unknown = Url::parse("https://app.example/").unwrap();
-        assert_eq!(addresses.check_for_proxy(&unknown, &Url::parse("http://localhost:3128").unwrap()).await, Ok(()), "only the proxy may be able to resolve a name");
+        assert_eq!(
+            addresses.check_for_proxy(&unknown, &Url::parse("http://localhost:3128").unwrap()).await,
+            Ok(()),
+            "only the proxy may be able to resolve a name"
+        );
     }
 
     #[test]

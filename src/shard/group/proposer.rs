@@ -362,7 +362,11 @@ impl Proposer {
         if !self.is_ahead && ahead_ms >= clock::AHEAD_REPORTED_MS {
             self.is_ahead = true;
             if AHEAD_WARNINGS.is_due() {
-                warn!(shard = self.parts.shard.0, ahead_ms, "ledger time is ahead of the cluster's clock, so campaigns start and end early until it catches up; hint: check NTP, and see `engage status`");
+                warn!(
+                    shard = self.parts.shard.0,
+                    ahead_ms,
+                    "ledger time is ahead of the cluster's clock, so campaigns start and end early until it catches up; hint: check NTP, and see `engage status`"
+                );
             }
         }
         at

@@ -92,7 +92,14 @@ impl ResponseStore {
 
     /// Creates an empty store without looking at the folder.
     pub fn empty(ledger: Arc<LedgerCell>, folder: Option<PathBuf>) -> ResponseStore {
-        ResponseStore { ledger, folder, table: OnceLock::new(), totals: Mutex::default(), is_closed: RwLock::new(false), failure: OnceLock::new() }
+        ResponseStore {
+            ledger,
+            folder,
+            table: OnceLock::new(),
+            totals: Mutex::default(),
+            is_closed: RwLock::new(false),
+            failure: OnceLock::new(),
+        }
     }
 
     /// Applies all changes that the ledger has emitted so far.

@@ -34,7 +34,8 @@ async fn a_token_of_the_command_line_is_good_for_its_user() {
 #[test]
 fn a_token_that_no_node_would_take_is_not_given_out() {
     let (long_tag, long_id) = (format!("k={}", "x".repeat(2_000)), "u".repeat(129));
-    for (arguments, why) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")] {
+    for (arguments, why) in [(&["--user", "ann", "--tag", &long_tag][..], "tags exceed 1 KiB"), (&["--user", &long_id], "sub is not valid")]
+    {
         let ran = run(&[&["token"][..], arguments].concat(), &[("ENGAGE_AUTH__JWT_SECRET", SECRET)]);
         assert!(ran.code == 1 && ran.stdout.is_empty() && ran.stderr.contains(why), "{}: {}{}", ran.code, ran.stdout, ran.stderr);
     }

@@ -36,7 +36,10 @@ pub fn of_messages() -> Vec<(&'static str, Object)> {
         ("SettleOn", one_of("The ack that settles a delivery.", &[SettleOn::Shown, SettleOn::Completed])),
         (
             "Resume",
-            one_of("When the client may show a delivery after deferring it. If an offer has none, the client must not send `defer`.", &["immediately", "after_grant"]),
+            one_of(
+                "When the client may show a delivery after deferring it. If an offer has none, the client must not send `defer`.",
+                &["immediately", "after_grant"],
+            ),
         ),
     ]
 }
