@@ -17,7 +17,7 @@ use super::target::{Need, Target};
 use super::user_list::ListOptions;
 use super::waiting::{WaitLimit, is_transient};
 use super::{encoding, output, pasted};
-use crate::client::{Api, ApiError, Campaign, ManyItem, ResponseStorage};
+use crate::client::{Api, ApiError, Campaign, CampaignStatus, ManyItem, ResponseStorage};
 use crate::config::Span;
 
 /// The maximum number of users per request.
@@ -181,7 +181,7 @@ impl Campaigns {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         match &self.verb {
             CampaignVerb::Put(put) => {
-                let campaign = put.options.target.api(Need::Publish)?.put_campaign(&put.id, &put.body()?).await?;
+                let campaign = put.options.target.api(Need::Publish)?.put_campaign_with_status(&put.id, &put.body()?).await?;
                 put.options.show(&campaign)
             }
             CampaignVerb::List(options) => {
@@ -190,9 +190,11 @@ impl Campaigns {
                 output::warnings(list.storage.and_then(storage_warning).as_slice());
                 if options.json { output::json(&list.campaigns) } else { output::data(output::table(&rows(&list.campaigns))) }
             }
-            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::SeeCampaigns)?.campaign(&one.id).await?),
-            CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": true})).await?),
-            CampaignVerb::Resume(one) => one.options.show(&one.api()?.patch_campaign(&one.id, &json!({"paused": false})).await?),
+            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::SeeCampaigns)?.campaign_status(&one.id).await?),
+            CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": true})).await?),
+            CampaignVerb::Resume(one) => {
+                one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": false})).await?)
+            }
             CampaignVerb::End(End { keep_results: true, campaign: one }) => one.options.show(&one.api()?.stop_campaign(&one.id).await?),
             // Scripts rely on `end` to free the ID for the next `put`.
             CampaignVerb::End(End { keep_results: false, campaign: one }) | CampaignVerb::Delete(one) => one.delete().await,
@@ -210,22 +212,22 @@ impl CampaignArgs {
     }
 
     async fn delete(&self) -> anyhow::Result<()> {
-        let campaign = self.api()?.delete_campaign(&self.id).await?;
+        let status = self.api()?.delete_campaign(&self.id).await?;
         // The totals show whether there may be results if the node does not report the number of responses.
-        if campaign.responses.map_or(campaign.totals.shown > 0, |count| count > 0) {
+        if status.responses.map_or(status.campaign.totals.shown > 0, |count| count > 0) {
             output::note(format_args!(
                 "warning: the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: save them with `engage campaign responses {} --csv`; `end --keep-results` ends a campaign without deleting it",
                 self.id
             ));
         }
-        self.options.show(&campaign)
+        self.options.show(&status)
     }
 }
 
 impl OutputOptions {
-    fn show(&self, campaign: &Campaign) -> anyhow::Result<()> {
-        output::warnings(&campaign.warnings);
-        if self.json { output::json(campaign) } else { output::data(sentences(campaign)) }
+    fn show(&self, status: &CampaignStatus) -> anyhow::Result<()> {
+        output::warnings(&status.campaign.warnings);
+        if self.json { output::json(status) } else { output::data(sentences(status)) }
     }
 }
 
@@ -358,20 +360,22 @@ fn storage_warning(storage: ResponseStorage) -> Option<String> {
     Some(format!("the response store is {state}; hint: export and delete old campaigns, or raise responses.max_bytes"))
 }
 
-fn rows(all: &[Campaign]) -> Vec<Vec<String>> {
+fn rows(all: &[CampaignStatus]) -> Vec<Vec<String>> {
     let head = ["CAMPAIGN", "STATE", "AUDIENCE", "OFFERED", "SHOWN", "COMPLETED", "OPEN", "RESPONSES", "NOTE"].map(str::to_owned).to_vec();
-    let row = |campaign: &Campaign| {
+    let row = |status: &CampaignStatus| {
+        let campaign = &status.campaign;
         let totals = &campaign.totals;
         let counts = [totals.offered, totals.shown, totals.completed, totals.open].map(|count| count.to_string());
-        let responses = campaign.responses.map_or_else(|| "-".to_owned(), |count| count.to_string());
-        let deleted = campaign.deleted_at.map(|_| "deleted".to_owned());
-        let note = deleted.or_else(|| campaign.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
+        let responses = status.responses.map_or_else(|| "-".to_owned(), |count| count.to_string());
+        let deleted = status.deleted_at.map(|_| "deleted".to_owned());
+        let note = deleted.or_else(|| status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
         [campaign.id.clone(), campaign.state.clone(), audience(campaign)].into_iter().chain(counts).chain([responses]).chain(note).collect()
     };
     std::iter::once(head).chain(all.iter().map(row)).collect()
 }
 
-fn sentences(campaign: &Campaign) -> String {
+fn sentences(status: &CampaignStatus) -> String {
+    let campaign = &status.campaign;
     let Campaign { id, state, revision, totals, .. } = campaign;
     let ended_by = campaign.ended_by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
     let steps: Vec<String> = totals.steps.iter().map(ToString::to_string).collect();
@@ -389,9 +393,9 @@ fn sentences(campaign: &Campaign) -> String {
         totals.withdrawn,
         totals.dropped,
     );
-    text.extend(campaign.responses.map(|count| format!("\nresponses {count}")));
-    text.extend(campaign.blocked_by.as_ref().map(|cause| format!("\nblocked by {cause}: not offered to more users")));
-    text.extend(campaign.deleted_at.map(|at| format!("\ndeleted at {}", output::time(at))));
+    text.extend(status.responses.map(|count| format!("\nresponses {count}")));
+    text.extend(status.blocked_by.as_ref().map(|cause| format!("\nblocked by {cause}: not offered to more users")));
+    text.extend(status.deleted_at.map(|at| format!("\ndeleted at {}", output::time(at))));
     text
 }
 

@@ -25,17 +25,18 @@ pub(super) struct Status {
 impl Status {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let mut cluster = api.cluster().await?;
+        let mut status = api.cluster_status().await?;
         if self.json {
-            return output::json(&cluster);
+            return output::json(&status);
         }
         for _ in 0..POLLS_MAX {
-            if !may_settle(&cluster) {
+            if !may_settle(&status.cluster) {
                 break;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
-            cluster = api.cluster().await?;
+            status = api.cluster_status().await?;
         }
+        let cluster = status.cluster;
         output::data(nodes(&cluster))?;
         output::data("")?;
         output::data(shards(&cluster))?;
@@ -43,7 +44,7 @@ impl Status {
         let has_leaders = cluster.shards.iter().all(|shard| shard.leader.is_some());
         let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
         output::note(format_args!("{}", verdict(&cluster, troubles)));
-        for advice in &cluster.advice {
+        for advice in &status.advice {
             output::note(format_args!("advice: {advice}"));
         }
         Ok(())

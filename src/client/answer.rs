@@ -162,7 +162,16 @@ pub struct Cluster {
     pub cluster_id: String,
     pub nodes: Vec<ClusterNode>,
     pub shards: Vec<Shard>,
-    /// Warnings from the responding node.
+}
+
+/// A [`Cluster`] and the responding node's warnings.
+///
+/// New fields go here, because adding one to [`Cluster`] would break programs that construct or destructure it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClusterStatus {
+    #[serde(flatten)]
+    pub cluster: Cluster,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub advice: Vec<String>,
 }

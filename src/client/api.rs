@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::answer::{Cluster, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
+use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
 use super::pieces::{Pieces, WHOLE_TIMEOUT};
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
@@ -186,6 +186,14 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the request fails.
     pub async fn cluster(&self) -> Result<Cluster, ApiError> {
+        self.cluster_status().await.map(|status| status.cluster)
+    }
+
+    /// Like [`Api::cluster`], with the responding node's warnings.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if the request fails.
+    pub async fn cluster_status(&self) -> Result<ClusterStatus, ApiError> {
         self.json(self.request(Method::GET, "/v1/cluster")).await
     }
 

@@ -2,7 +2,7 @@
 
 use reqwest::header::ACCEPT;
 use reqwest::{Method, RequestBuilder};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
@@ -31,15 +31,6 @@ pub struct Campaign {
     pub ended_by: Option<String>,
     pub created_at: u64,
     pub totals: CampaignTotals,
-    /// The number of stored responses. `None` until the cluster has been upgraded to store them.
-    #[serde(default)]
-    pub responses: Option<u64>,
-    /// `storage` if the campaign is not offered to more users because the response store is full.
-    #[serde(default)]
-    pub blocked_by: Option<String>,
-    /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
-    #[serde(default)]
-    pub deleted_at: Option<u64>,
     /// Warnings about settings that may be mistakes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -61,12 +52,44 @@ pub struct CampaignTotals {
     pub steps: Vec<i64>,
 }
 
+/// A campaign and the state of its results.
+///
+/// New fields go here, because adding one to [`Campaign`] would break programs that construct or destructure it.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct CampaignStatus {
+    #[serde(flatten)]
+    pub campaign: Campaign,
+    /// The number of stored responses. `None` until the cluster has been upgraded to store them.
+    pub responses: Option<u64>,
+    /// `storage` if the campaign is not offered to more users because the response store is full.
+    pub blocked_by: Option<String>,
+    /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
+    pub deleted_at: Option<u64>,
+}
+
+/// Parses the JSON twice, because `#[serde(flatten)]` cannot deserialise the raw `engagement`.
+impl<'de> Deserialize<'de> for CampaignStatus {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        struct Results {
+            responses: Option<u64>,
+            blocked_by: Option<String>,
+            deleted_at: Option<u64>,
+        }
+        let json = Box::<RawValue>::deserialize(deserializer)?;
+        let campaign = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
+        let Results { responses, blocked_by, deleted_at } = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
+        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at })
+    }
+}
+
 /// All campaigns, and the size of their responses.
 #[derive(Clone, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct CampaignList {
     /// Newest first.
-    pub campaigns: Vec<Campaign>,
+    pub campaigns: Vec<CampaignStatus>,
     /// `None` if the node is too old to store responses.
     #[serde(default)]
     pub storage: Option<ResponseStorage>,
@@ -94,7 +117,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `different_engagement`.
     pub async fn put_campaign(&self, id: &str, wanted: &RawValue) -> Result<Campaign, ApiError> {
-        self.one_campaign(self.request(Method::PUT, &path(id)).json(wanted)).await
+        self.put_campaign_with_status(id, wanted).await.map(|status| status.campaign)
     }
 
     /// Pauses or resumes a campaign: `PATCH /v1/campaigns/{id}` with a body such as `{"paused":true}`.
@@ -102,15 +125,15 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found` and `campaign_ended`.
     pub async fn patch_campaign(&self, id: &str, change: &Value) -> Result<Campaign, ApiError> {
-        self.one_campaign(self.request(Method::PATCH, &path(id)).json(change)).await
+        self.patch_campaign_with_status(id, change).await.map(|status| status.campaign)
     }
 
     /// Ends a campaign permanently and keeps its results: `PATCH /v1/campaigns/{id}` with `{"ended":true}`.
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
-    pub async fn stop_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
-        self.patch_campaign(id, &json!({"ended": true})).await
+    pub async fn stop_campaign(&self, id: &str) -> Result<CampaignStatus, ApiError> {
+        self.patch_campaign_with_status(id, &json!({"ended": true})).await
     }
 
     /// Deletes a campaign and withdraws its open deliveries: `DELETE /v1/campaigns/{id}`.
@@ -119,7 +142,7 @@ impl Api {
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
-    pub async fn delete_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
+    pub async fn delete_campaign(&self, id: &str) -> Result<CampaignStatus, ApiError> {
         self.one_campaign(self.request(Method::DELETE, &path(id))).await
     }
 
@@ -128,7 +151,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn end_campaign(&self, id: &str) -> Result<Campaign, ApiError> {
-        self.delete_campaign(id).await
+        self.delete_campaign(id).await.map(|status| status.campaign)
     }
 
     /// Returns one campaign: `GET /v1/campaigns/{id}`.
@@ -136,6 +159,14 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign(&self, id: &str) -> Result<Campaign, ApiError> {
+        self.campaign_status(id).await.map(|status| status.campaign)
+    }
+
+    /// Like [`Api::campaign`], with the state of its results.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn campaign_status(&self, id: &str) -> Result<CampaignStatus, ApiError> {
         self.one_campaign(self.request(Method::GET, &path(id))).await
     }
 
@@ -144,7 +175,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`] if the request fails.
     pub async fn campaigns(&self) -> Result<Vec<Campaign>, ApiError> {
-        self.campaign_list().await.map(|list| list.campaigns)
+        self.campaign_list().await.map(|list| list.campaigns.into_iter().map(|status| status.campaign).collect())
     }
 
     /// Like [`Api::campaigns`], with the size of the response store.
@@ -178,8 +209,16 @@ impl Api {
         self.pieces(self.ask_for_answers(id, form)).await
     }
 
-    async fn one_campaign(&self, request: RequestBuilder) -> Result<Campaign, ApiError> {
-        self.json_with_warnings(request, |campaign: &mut Campaign| &mut campaign.warnings).await
+    pub(crate) async fn put_campaign_with_status(&self, id: &str, wanted: &RawValue) -> Result<CampaignStatus, ApiError> {
+        self.one_campaign(self.request(Method::PUT, &path(id)).json(wanted)).await
+    }
+
+    pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {
+        self.one_campaign(self.request(Method::PATCH, &path(id)).json(change)).await
+    }
+
+    async fn one_campaign(&self, request: RequestBuilder) -> Result<CampaignStatus, ApiError> {
+        self.json_with_warnings(request, |status: &mut CampaignStatus| &mut status.campaign.warnings).await
     }
 
     fn ask_for_answers(&self, id: &str, form: &str) -> RequestBuilder {

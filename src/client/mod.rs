@@ -43,11 +43,12 @@ mod address;
 
 pub use address::AddressError;
 pub use answer::{
-    Cluster, ClusterNode, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook, WithdrawnEnd,
+    Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook,
+    WithdrawnEnd,
 };
 pub use api::{Api, OutcomesQuery};
 pub use backoff::Backoff;
-pub use campaign::{Campaign, CampaignList, CampaignTotals, ResponseStorage};
+pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTotals, ResponseStorage};
 pub use claims::{Claims, Credential};
 pub use connection::{Connection, Dial, Left};
 pub use error::{ApiError, ConnectError, NOBODY_THERE, Problem};

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use engage::client::{Backoff, Publish};
+use engage::client::{Backoff, Campaign, CampaignStatus, CampaignTotals, Cluster, ClusterStatus, Publish};
 use serde_json::json;
 use serde_json::value::to_raw_value;
 
@@ -24,6 +24,30 @@ fn publish_accepts_the_payload_types_of_both_releases() {
     let raw = to_raw_value(&payload).unwrap();
     assert_eq!(Publish::new("greeting", payload), Publish::new("greeting", raw.clone()));
     assert_ne!(Publish::new("greeting", json!({})), Publish::new("greeting", raw));
+}
+
+#[test]
+fn released_structs_can_still_be_constructed() {
+    let cluster = Cluster { cluster_id: "c1".to_owned(), nodes: Vec::new(), shards: Vec::new() };
+    let status: ClusterStatus = serde_json::from_value(json!(cluster)).unwrap();
+    assert_eq!(status.cluster, cluster);
+
+    let campaign = Campaign {
+        id: "nps".to_owned(),
+        state: "running".to_owned(),
+        revision: 1,
+        audience: json!("everyone"),
+        engagement: Some(to_raw_value(&json!({"payload": {"title": "Hello"}})).unwrap()),
+        starts_at: None,
+        ends_at: None,
+        stop_after: None,
+        ended_by: None,
+        created_at: 1,
+        totals: CampaignTotals::default(),
+        warnings: Vec::new(),
+    };
+    let status: CampaignStatus = serde_json::from_str(&serde_json::to_string(&campaign).unwrap()).unwrap();
+    assert_eq!((json!(status.campaign), status.responses), (json!(campaign), None));
 }
 
 #[test]
