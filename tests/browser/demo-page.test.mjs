@@ -7,7 +7,7 @@ import { Ajv2020 as Ajv } from "ajv/dist/2020.js";
 import { Judge } from "../../web/demo/kept.js";
 import { KINDS } from "../../web/demo/kinds.js";
 import { openBrowser, shot } from "./lib/browser.mjs";
-import { DemoPage, startDemo } from "./lib/demo.mjs";
+import { DemoPage, press, startDemo } from "./lib/demo.mjs";
 import { barriers } from "./lib/ui-axe.mjs";
 import { until } from "./lib/wait.mjs";
 
@@ -146,8 +146,8 @@ test("at 1280 × 800 the whole survey is answered on either device without scrol
       const question = it.question(device, number);
       await question.waitFor();
       await until(`question ${number} is whole on the ${device}`, () => areSeen(it, question.locator("h2, input, textarea, button")));
-      if (number < 3) await question.getByRole("radio").nth(2).check();
-      await question.getByRole("button", { name: /Next|Send/ }).click();
+      if (number < 3) await press(question.getByRole("radio").nth(2));
+      await press(question.getByRole("button", { name: /Next|Send/ }));
     }
     assert.equal(await it.page.evaluate(() => scrollY), 0);
   }
@@ -245,6 +245,7 @@ test("what happens is said to those who listen", async () => {
   await said("Ann switched to the laptop");
   await it.button("phone", "network").click();
   await said("The phone is offline");
+  await it.button("phone", "network").getByText("Go online").waitFor();
   await it.button("phone", "network").click();
   await said("The phone is online");
   await it.publish("survey");

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { complaints, openBrowser } from "./lib/browser.mjs";
-import { DemoPage, startDemo } from "./lib/demo.mjs";
+import { DemoPage, press, startDemo } from "./lib/demo.mjs";
 import { until } from "./lib/wait.mjs";
 
 let browser, demo, context;
@@ -104,24 +104,24 @@ test("each kind is published with one click, and shown where the person looks", 
   await it.publish("tour");
   for (const stop of ["Find your roast", "Keep favourites", "Freshly roasted"]) {
     await phone.getByRole("heading", { name: stop }).waitFor();
-    await phone.getByRole("button", { name: "Next" }).click();
+    await press(phone.getByRole("button", { name: "Next" }));
   }
   await phone.getByRole("heading", { name: "Your bag" }).waitFor();
-  await phone.getByRole("button", { name: "Done" }).click();
+  await press(phone.getByRole("button", { name: "Done" }));
   await it.ends("tour-1", "step 3 phone", "step 4 phone", "completed phone");
 
   await it.publish("banner");
   const banner = phone.getByRole("region", { name: "Free shipping this weekend" });
   await banner.waitFor();
   await it.ends("banner-1", "shown phone", "completed phone");
-  await banner.getByRole("button", { name: "Close" }).click();
+  await press(banner.getByRole("button", { name: "Close" }));
   await banner.waitFor({ state: "detached" });
 
   await it.publish("modal");
-  await phone.getByRole("dialog").getByRole("button", { name: "Yes, please" }).click();
+  await press(phone.getByRole("dialog").getByRole("button", { name: "Yes, please" }));
   await it.ends("modal-1", "completed phone");
   await it.publish("toast");
-  await phone.getByRole("button", { name: "Keep one for me" }).click();
+  await press(phone.getByRole("button", { name: "Keep one for me" }));
   await it.ends("toast-1", "completed phone");
 
   // It is there for some seconds only.
@@ -130,7 +130,7 @@ test("each kind is published with one click, and shown where the person looks", 
   await it.ends("notice-1", "sent phone", "seen phone");
 
   await it.publish("survey");
-  await it.question("phone", 1).getByRole("button", { name: "Close" }).click();
+  await press(it.question("phone", 1).getByRole("button", { name: "Close" }));
   await it.ends("survey-1", "dismissed phone");
   assert.equal(await it.screen("laptop").getByText("Free shipping").count(), 0, "the hidden one was offered nothing");
 });
@@ -169,10 +169,10 @@ test("the form says everything a publish can say, and what is wrong with it is s
   const tour = phone.getByRole("dialog", { name: "Find your roast" });
   // The handle stays detached when the tour returns, so a slow test cannot miss the gap.
   const snoozed = await tour.elementHandle();
-  await tour.getByRole("button", { name: "Close" }).click();
+  await press(tour.getByRole("button", { name: "Close" }));
   await until("the snoozed tour is removed", () => snoozed.evaluate((element) => !element.isConnected));
   // It is back after a second.
-  await tour.getByRole("button", { name: "Close" }).click();
+  await press(tour.getByRole("button", { name: "Close" }));
 
   await it.fill({ Kind: "Banner", "Time to live": "soon" });
   const refused = await it.answer();
@@ -194,7 +194,7 @@ test("one thing wants an answer at a time: the page says what waits, the most im
   await Promise.all([phone.getByText("Withdrawn by the publisher").waitFor(), it.page.getByRole("button", { name: "Withdraw survey-1" }).click()]);
   await it.page.getByText("tour-1 is queued behind urgent").waitFor();
   await it.see("phone");
-  await it.question("phone", 1).getByRole("button", { name: "Close" }).click();
+  await press(it.question("phone", 1).getByRole("button", { name: "Close" }));
   await phone.getByRole("heading", { name: "Find your roast" }).waitFor();
   await until("nothing waits any more", async () => (await it.page.getByText("is queued behind").count()) === 0);
 });

@@ -9,6 +9,15 @@ import { until } from "./wait.mjs";
 /** What the survey asks, one after the other. */
 const QUESTIONS = KINDS.survey.make().payload.questions.map(({ title }) => title);
 
+/**
+ * Clicks a control of a built-in view once the view accepts clicks. Playwright normally waits for that by hit testing,
+ * but skips the test inside the demo's scaled frames.
+ */
+export async function press(control) {
+  await until("the view accepts clicks", () => control.evaluate((element) => !element.closest(".arriving, .shielded")));
+  await control.click();
+}
+
 export class Demo {
   #home;
   #process;
@@ -91,8 +100,8 @@ export class DemoPage {
     await this.see(device);
     for (const number of numbers) {
       const question = this.question(device, number);
-      if (number < QUESTIONS.length) await question.getByRole("radio").nth(2).check();
-      await question.getByRole("button", { name: /Next|Send/ }).click();
+      if (number < QUESTIONS.length) await press(question.getByRole("radio").nth(2));
+      await press(question.getByRole("button", { name: /Next|Send/ }));
     }
   }
 
