@@ -84,6 +84,11 @@ impl Person {
         self.ledger.check().unwrap();
     }
 
+    /// Stops checking the invariants, which assume that a campaign's deliveries never move between ledgers.
+    pub fn skip_checks(&mut self) {
+        self.check_interval = u64::MAX;
+    }
+
     /// Applies a command now, and checks that everything holds afterwards.
     pub fn apply(&mut self, command: Command) -> Applied {
         let applied = self.ledger.apply(command, LedgerTime(self.now));

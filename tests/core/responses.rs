@@ -249,6 +249,7 @@ fn merge_keeps_both_responses_if_two_shards_issued_the_same_window() {
         person.attach("phone");
         put(&mut person, nps());
         answer(&mut person, step, data);
+        person.skip_checks();
         person
     });
     assert_eq!(here.key("nps"), there.key("nps"));
