@@ -26,6 +26,7 @@ pub mod ports;
 pub mod telemetry {
     pub mod names {
         pub const OUTCOMES_TOTAL: &str = "engage_outcomes_total";
+        pub const OUTCOMES_EVICTED_TOTAL: &str = "engage_outcomes_evicted_total";
         pub const LINK_REFUSED_TOTAL: &str = "engage_link_refused_total";
     }
 }
