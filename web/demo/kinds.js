@@ -63,7 +63,7 @@ const TOUR = {
   ],
 };
 
-const BANNER = { kind: "banner", title: "Free shipping this weekend", text: "On all orders, with no minimum." };
+const BANNER = { kind: "banner", title: "Free shipping this weekend", text: "On all orders, with no minimum.", push: true };
 
 const MODAL = {
   kind: "modal",
