@@ -275,6 +275,12 @@ impl Stamper {
         }
     }
 
+    /// Returns how far ledger time has advanced during the last `real` milliseconds.
+    #[must_use]
+    pub fn ledger_span(&self, real: Millis) -> Millis {
+        if self.ahead_ms() > 0 { slowed(Duration::from_millis(real.0)).into() } else { real }
+    }
+
     fn stamp_with(&mut self, wall_ms: u64, now: Instant) -> LedgerTime {
         let passed_by_wall_ms = wall_ms.saturating_sub(self.read.0);
         let passed_ms = u64::try_from(now.saturating_duration_since(self.read.1).as_millis()).unwrap_or(u64::MAX);
@@ -339,6 +345,15 @@ mod tests {
         let stamper = Stamper { last: LedgerTime(11_000), last_at: start, read: (10_000, start), has_jumped: false };
         for (time, expected) in [(0, 0), (10_000, 10_000), (10_500, 11_450), (15_000, 15_500), (20_000, 20_000), (30_000, 30_000)] {
             assert_eq!(stamper.ledger_time_at(LedgerTime(time)), LedgerTime(expected), "{time}");
+        }
+    }
+
+    #[test]
+    fn past_span_is_shorter_while_ledger_time_is_ahead() {
+        let start = monotonic();
+        for (last, expected) in [(10_000, 2_000), (11_000, 1_800)] {
+            let stamper = Stamper { last: LedgerTime(last), last_at: start, read: (10_000, start), has_jumped: false };
+            assert_eq!(stamper.ledger_span(Millis(2_000)), Millis(expected));
         }
     }
 

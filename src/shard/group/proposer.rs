@@ -311,7 +311,7 @@ impl Proposer {
             return self.serve(Leadership { term, proposed_ms: clock::monotonic_ms() }, Vec::new());
         }
         self.stage = Stage::TakingOver { term, delay, proposed_ms: clock::monotonic_ms() };
-        self.stamper.go_on_from(self.parts.ledger.time());
+        self.resume_ledger_time();
         // The takeover gives every connection, including local ones, a lease within which to attach again. A new shard
         // starts at the newest rule version that all members support. An existing shard keeps its version and is
         // upgraded while serving.
@@ -321,6 +321,15 @@ impl Proposer {
         let takeover = Command::take_over(Settings { outcomes_behind, ..self.settings_for(version) });
         let at = self.stamp();
         self.propose((term, at), vec![takeover], vec![Waiter::Takeover { term }]).await;
+    }
+
+    /// Continues from the ledger's last timestamp, counting the time since this node received it. A failed leader's
+    /// last entry is applied only after the election, so the time of the apply would leave out the whole failover.
+    fn resume_ledger_time(&mut self) {
+        // Read the ledger first, so that a concurrent entry or snapshot can only make `received_ms` later.
+        let (time, applied_ms) = self.parts.ledger.time();
+        let received_ms = self.parts.log.commands_appended_ms().max(self.parts.ledger.restored_ms());
+        self.stamper.go_on_from((time, applied_ms.min(received_ms)));
     }
 
     /// Returns the settings to propose. The ledger ignores the hash key if it already has one.
@@ -372,14 +381,19 @@ impl Proposer {
         at
     }
 
-    /// Converts the `not_before` of a publish to ledger time, so that it is not offered early while that time is ahead.
-    /// The fingerprint stays the same, so a retry is still a duplicate.
+    /// Converts a command's times to ledger time, which matters only while that is ahead of the clock. Otherwise a
+    /// publish would be offered early, and a delayed hello could seem older than the connection that it replaces.
     fn in_ledger_time(&self, mut command: Command) -> Command {
-        if let Command::Publish { engagement, .. } = &mut command {
-            let not_before = engagement.not_before.map(|time| self.stamper.ledger_time_at(time));
-            if not_before != engagement.not_before {
-                *engagement = Arc::new(Engagement { not_before, ..Engagement::clone(engagement) });
+        match &mut command {
+            Command::Publish { engagement, .. } => {
+                let not_before = engagement.not_before.map(|time| self.stamper.ledger_time_at(time));
+                // The fingerprint stays the same, so a retry is still a duplicate.
+                if not_before != engagement.not_before {
+                    *engagement = Arc::new(Engagement { not_before, ..Engagement::clone(engagement) });
+                }
             }
+            Command::Attach { attach, .. } => attach.waited = self.stamper.ledger_span(attach.waited),
+            _ => {}
         }
         command
     }
@@ -560,7 +574,7 @@ impl Proposer {
         // A takeover renews all leases, and nothing has been timestamped since.
         self.jumps.renewed = self.jumps.seen;
         // All entries from earlier leaders are now applied.
-        self.stamper.go_on_from(self.parts.ledger.time());
+        self.resume_ledger_time();
         self.parts.effects.owned(shard, term);
         self.carry_out(effects);
         self.parts.serving.send_replace(Some(leadership));

@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
@@ -18,10 +19,10 @@ use tracing::debug;
 use super::committer::{Committer, Request};
 use super::store::{Loaded, LogStore};
 use super::tail::{Found, Tail};
-use crate::blocking;
 use crate::ledger::model::ids::ShardId;
 use crate::shard::error::ShardError;
 use crate::shard::types::{Entry, LogId, TypeConfig, Vote, group_name};
+use crate::{blocking, clock};
 
 /// Approximate size of an entry without its commands.
 const ENTRY_BYTES: u64 = 32;
@@ -49,6 +50,7 @@ pub struct LogShared {
     /// Memory limit for synced entries. `None` without a disk.
     tail_bytes_max: Option<u64>,
     tail: Mutex<Tail>,
+    commands_appended_ms: AtomicU64,
     /// `None` with `storage = "memory"`.
     store: Option<Arc<dyn LogStore>>,
 }
@@ -108,6 +110,11 @@ impl LogShared {
     /// The last log ID, even if that entry is purged.
     pub fn last(&self) -> Option<LogId> {
         self.tail().last()
+    }
+
+    /// The monotonic time at which the last commands were appended, or at which the log was opened.
+    pub fn commands_appended_ms(&self) -> u64 {
+        self.commands_appended_ms.load(Ordering::Acquire)
     }
 
     /// The indexes of the retained entries.
@@ -179,7 +186,7 @@ impl GroupLog {
 
 impl LogShared {
     fn new(shard: ShardId, tail_bytes_max: Option<u64>, (tail, store): (Tail, Option<Arc<dyn LogStore>>)) -> LogShared {
-        LogShared { shard, tail_bytes_max, tail: Mutex::new(tail), store }
+        LogShared { shard, tail_bytes_max, tail: Mutex::new(tail), commands_appended_ms: AtomicU64::new(clock::monotonic_ms()), store }
     }
 }
 
@@ -275,6 +282,9 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<Entry> = entries.into_iter().collect();
+        if entries.iter().any(|entry| matches!(entry.payload, EntryPayload::Normal(_))) {
+            self.shared.commands_appended_ms.store(clock::monotonic_ms(), Ordering::Release);
+        }
         let mut bytes = 0;
         {
             let mut tail = self.shared.tail();

@@ -34,6 +34,8 @@ pub struct LedgerCell {
     next_due: AtomicU64,
     /// Monotonic time at which the ledger's time was last updated on this node.
     known_ms: AtomicU64,
+    /// Monotonic time at which a snapshot last replaced the ledger.
+    restored_ms: AtomicU64,
     /// The last outcome signalled through `outcomes_changed`.
     told_outcome: AtomicU64,
     /// Changes whenever any shard has new outcomes.
@@ -56,6 +58,7 @@ impl LedgerCell {
             ledger: Mutex::new(Ledger::default()),
             next_due: AtomicU64::new(NEVER),
             known_ms: AtomicU64::new(clock::monotonic_ms()),
+            restored_ms: AtomicU64::new(0),
             told_outcome: AtomicU64::new(0),
             outcomes_changed,
             outcomes_made: OutcomeKind::ALL.map(|what| counter!(names::OUTCOMES_TOTAL, "outcome" => what.as_str())),
@@ -127,6 +130,11 @@ impl LedgerCell {
         (ledger.now(), self.known_ms.load(Ordering::Acquire))
     }
 
+    /// The monotonic time in ms at which a snapshot last replaced the ledger, or 0.
+    pub fn restored_ms(&self) -> u64 {
+        self.restored_ms.load(Ordering::Acquire)
+    }
+
     fn ledger(&self) -> MutexGuard<'_, Ledger> {
         self.ledger.lock().expect("ledger lock poisoned by a panic during apply")
     }
@@ -196,6 +204,7 @@ impl Content for LedgerCell {
             return Err(io::Error::other("expected a shard snapshot, found a metadata group snapshot"));
         };
         let mut ledger = self.ledger();
+        self.restored_ms.store(clock::monotonic_ms(), Ordering::Release);
         self.note(&new);
         Ok(DetachedState::Ledger(Box::new(mem::replace(&mut ledger, *new))))
     }
