@@ -10,7 +10,7 @@ const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
   { title: "@engage/client", files: ["types.ts"] },
   { title: "@engage/client/react", files: ["react.ts"] },
-  { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/ledger.ts"] },
+  { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts"] },
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */
 const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Stored", "Connection"];

@@ -1,41 +1,22 @@
 /**
  * This device, as the server knows it: one line, one outbox, whatever is on the screens of its tabs. Where tabs act as one device, one of them runs it; each tab talks to it
- * by {@link FromTab} and hears {@link ToTab}.
+ * by `FromTab` and hears `ToTab`.
  */
 import { createDeferrals } from "./deferrals.ts";
+import type { Device, DeviceEvents } from "./device-types.ts";
 import type { Found } from "./environment.ts";
-import { ALL, type FromTab, type ToTab } from "./hub.ts";
+import { ALL } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
 import { type Answer, createOutbox, fitting, KEPT, messageOf, type Word, wordOf } from "./outbox.ts";
 import { createScreen } from "./screen.ts";
-import { type Kept, openStore } from "./storage.ts";
+import { openStore } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
 import { addressOf } from "./websocket.ts";
 import { type ClientMessage, CLIENT, type Key, KEYS_MAX, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
 import { windowOf } from "./words.ts";
 
-export interface DeviceEvents {
-  /** The id to take, where neither the app nor the token says one. */
-  ownId(store: Kept): Promise<string>;
-  /** Resolves when this device may speak for the user and device that the name stands for, with what is to be done before it connects. That tells whether another one led before. */
-  lead(name: string): Promise<(() => Promise<boolean>) | undefined>;
-  tell(tab: string, message: ToTab): void;
-  /** This tab's token is gone, or no good. That says nothing of the others': they go on without it. */
-  resign(): void;
-}
-
-export interface Device {
-  readonly line: Line;
-  /** A tab says something. */
-  receive(from: string, message: FromTab): void;
-  /** The page goes: says what has no confirm in the one way that outlives it. No answer will be heard, so all of it stays in the outbox. */
-  farewell(): void;
-  /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
-  forget(): void;
-  /** Ends it; resolves when what is kept is kept. */
-  close(): Promise<void>;
-}
+export type { Device };
 
 /** How fast messages may leave: under what a node takes from one connection (50 a second, 256 at once), so that it never refuses one for that. */
 const BURST = 200;

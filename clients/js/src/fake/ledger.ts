@@ -6,64 +6,9 @@ import type { DeliveryState } from "../types.ts";
 import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../wire.ts";
 import { lifeOf } from "./life.ts";
 import { grantOf, offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";
+import type { Attached, Engagement, Stored } from "./records.ts";
 
-/** An engagement to publish. The fields match the HTTP API. */
-export interface Engagement {
-  readonly id: string;
-  readonly payload?: unknown;
-  readonly steps?: number;
-  readonly settle_on?: "shown" | "completed";
-  readonly scope?: "user" | "device";
-  readonly targets?: "active" | "all";
-  readonly priority?: number;
-  /** A user sees one delivery of a group at a time. */
-  readonly group?: string;
-  /** If set, a dismissal snoozes the delivery until {@link FakeServer.wake}. */
-  readonly snooze?: string;
-  /** Delivery window, such as `"2m"` (1 s to 366 days, default 24 h). `"forever"` reserves the ID until a reset. */
-  readonly window?: string;
-  /** Expires the engagement earlier, even if it is on screen. */
-  readonly ttl?: string;
-}
-
-/** A connection that has said hello. */
-export interface Attached {
-  readonly device: string;
-  visible: boolean;
-  /** Grows: when it became visible. */
-  order: number;
-  readonly maxInFlight: number;
-  /** Whether the hello announced support for `defer`. */
-  readonly canDefer: boolean;
-  send(message: ServerMessage): void;
-  /** Replaced by a later connection of the same device. */
-  replace(): void;
-}
-
-/** The fake server's record of a delivery. */
-export interface Stored extends Key {
-  /** The engagement, with its current payload. */
-  engagement: Engagement;
-  /** Number of payload edits. */
-  revision: number;
-  readonly steps: number;
-  readonly settleOn: "shown" | "completed";
-  /** The device ID, if the delivery is device-scoped. */
-  readonly device?: string;
-  state: DeliveryState;
-  step: number;
-  data: unknown;
-  offers: number;
-  snoozed: boolean;
-  /** Whether a device has acked or dismissed the delivery. */
-  seen: boolean;
-  /** Whether the delivery is still on screen after its window ended. */
-  late: boolean;
-  settledBy?: string;
-  readonly holders: Set<string>;
-  /** The latest request of each holder that has deferred the delivery. */
-  readonly deferrals: Map<string, DeferMessage>;
-}
+export type { Attached, Engagement, Stored };
 
 /** What is for each device, also for those that come later. */
 interface Spread {

@@ -1,0 +1,28 @@
+/**
+ * The interface between a device and the tab that runs it.
+ */
+import type { FromTab, ToTab } from "./hub.ts";
+import type { Line } from "./line.ts";
+import type { Kept } from "./storage.ts";
+
+export interface DeviceEvents {
+  /** The id to take, where neither the app nor the token says one. */
+  ownId(store: Kept): Promise<string>;
+  /** Resolves when this device may speak for the user and device that the name stands for, with what is to be done before it connects. That tells whether another one led before. */
+  lead(name: string): Promise<(() => Promise<boolean>) | undefined>;
+  tell(tab: string, message: ToTab): void;
+  /** This tab's token is gone, or no good. That says nothing of the others': they go on without it. */
+  resign(): void;
+}
+
+export interface Device {
+  readonly line: Line;
+  /** A tab says something. */
+  receive(from: string, message: FromTab): void;
+  /** The page goes: says what has no confirm in the one way that outlives it. No answer will be heard, so all of it stays in the outbox. */
+  farewell(): void;
+  /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
+  forget(): void;
+  /** Ends it; resolves when what is kept is kept. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,63 @@
+/**
+ * The records that the fake ledger keeps.
+ */
+import type { DeliveryState } from "../types.ts";
+import type { DeferMessage, Key, ServerMessage } from "../wire.ts";
+
+/** An engagement to publish. The fields match the HTTP API. */
+export interface Engagement {
+  readonly id: string;
+  readonly payload?: unknown;
+  readonly steps?: number;
+  readonly settle_on?: "shown" | "completed";
+  readonly scope?: "user" | "device";
+  readonly targets?: "active" | "all";
+  readonly priority?: number;
+  /** A user sees one delivery of a group at a time. */
+  readonly group?: string;
+  /** If set, a dismissal snoozes the delivery until {@link FakeServer.wake}. */
+  readonly snooze?: string;
+  /** Delivery window, such as `"2m"` (1 s to 366 days, default 24 h). `"forever"` reserves the ID until a reset. */
+  readonly window?: string;
+  /** Expires the engagement earlier, even if it is on screen. */
+  readonly ttl?: string;
+}
+
+/** A connection that has said hello. */
+export interface Attached {
+  readonly device: string;
+  visible: boolean;
+  /** Grows: when it became visible. */
+  order: number;
+  readonly maxInFlight: number;
+  /** Whether the hello announced support for `defer`. */
+  readonly canDefer: boolean;
+  send(message: ServerMessage): void;
+  /** Replaced by a later connection of the same device. */
+  replace(): void;
+}
+
+/** The fake server's record of a delivery. */
+export interface Stored extends Key {
+  /** The engagement, with its current payload. */
+  engagement: Engagement;
+  /** Number of payload edits. */
+  revision: number;
+  readonly steps: number;
+  readonly settleOn: "shown" | "completed";
+  /** The device ID, if the delivery is device-scoped. */
+  readonly device?: string;
+  state: DeliveryState;
+  step: number;
+  data: unknown;
+  offers: number;
+  snoozed: boolean;
+  /** Whether a device has acked or dismissed the delivery. */
+  seen: boolean;
+  /** Whether the delivery is still on screen after its window ended. */
+  late: boolean;
+  settledBy?: string;
+  readonly holders: Set<string>;
+  /** The latest request of each holder that has deferred the delivery. */
+  readonly deferrals: Map<string, DeferMessage>;
+}
