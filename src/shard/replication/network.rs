@@ -19,7 +19,7 @@ use tracing::warn;
 
 use super::deferred_follower::{Deferral, FollowerRole};
 use super::postpone::postponed;
-use super::wire::{self, GroupRefusal, Kind};
+use super::wire::{self, GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::shard::snapshot::data::SnapshotData;
@@ -126,11 +126,11 @@ impl RaftNetworkV2<TypeConfig> for Client {
             return Err(RPCError::Unreachable(Unreachable::new(&TooFarBehind)));
         }
         let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
-        let answer = self.ask(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
-        if let (AppendEntriesResponse::Success, Some(role), Some(last)) = (&answer, &self.role, rpc.entries.last()) {
+        let answer: WireAppendResponse = self.ask(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
+        if let (WireAppendResponse::Success, Some(role), Some(last)) = (&answer, &self.role, rpc.entries.last()) {
             role.answered(last.log_id);
         }
-        Ok(answer)
+        Ok(answer.into())
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, option: RPCOption) -> BoxFuture<'s, Result<Answers<'s>, RPCError<TypeConfig>>>
@@ -146,7 +146,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, option: RPCOption) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(Kind::Vote, &rpc, option.hard_ttl()).await
+        self.ask(Kind::Vote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -154,7 +154,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.ask(Kind::PreVote, &rpc, option.hard_ttl()).await
+        self.ask(Kind::PreVote, &WireVoteRequest::from(rpc), option.hard_ttl()).await
     }
 
     async fn transfer_leader(

@@ -15,7 +15,7 @@ use tracing::warn;
 
 use super::rejoin_guard::RejoinGuard;
 use super::wire;
-use super::wire::{GroupRefusal, Kind};
+use super::wire::{GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 use crate::shard::group::groups::Groups;
@@ -102,16 +102,19 @@ impl ServiceParts {
         let GroupEndpoint { raft, guard, .. } = &endpoint;
         match kind {
             Kind::Append => {
-                let request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
-                finish(raft.append_entries(request).await)
+                let mut request: AppendEntriesRequest<TypeConfig> = wire::message(message)?;
+                // A stale stream of a re-elected leader can pair its old vote with a commit from its new term. openraft
+                // would then apply entries of the old term that may have been replaced.
+                request.leader_commit = request.leader_commit.filter(|commit| *commit.leader_id <= request.vote.leader_id.term);
+                finish(raft.append_entries(request).await.map(WireAppendResponse::from))
             }
             Kind::Vote => {
-                let request: VoteRequest<TypeConfig> = wire::message(message)?;
+                let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
                 may_be_voted_for(&request, guard)?;
                 finish(raft.vote(request).await)
             }
             Kind::PreVote => {
-                let request: VoteRequest<TypeConfig> = wire::message(message)?;
+                let request: VoteRequest<TypeConfig> = wire::message::<WireVoteRequest>(message)?.into();
                 may_be_voted_for(&request, guard)?;
                 finish(raft.pre_vote(request).await)
             }

@@ -2,14 +2,18 @@
 //!
 //! A request contains the version, group, kind and message. A response contains the version, a status byte and the
 //! value. Both sides reject any other version.
+//!
+//! postcard encodes fields by position, so a change to an openraft type would change the protocol. The messages that
+//! differ between openraft releases have their own types here. `tests/formats.rs` pins the bytes of every message.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use openraft::raft::{AppendEntriesResponse, VoteRequest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::ledger::model::ids::ShardId;
-use crate::shard::types::{SnapshotMeta, Vote};
+use crate::shard::types::{LogId, SnapshotMeta, TypeConfig, Vote};
 
 const VERSION: u8 = 1;
 const HEAD_BYTES: usize = 4;
@@ -68,6 +72,61 @@ impl GroupRefusal {
         GroupRefusal::Busy,
         GroupRefusal::Damaged,
     ];
+}
+
+/// A vote or pre-vote request.
+#[derive(Serialize, serde::Deserialize)]
+pub struct WireVoteRequest {
+    vote: Vote,
+    last_log_id: Option<LogId>,
+    /// The candidate succeeds the leader of the previous term, so voters ignore that leader's lease.
+    leadership_transfer: bool,
+}
+
+impl From<VoteRequest<TypeConfig>> for WireVoteRequest {
+    fn from(VoteRequest { vote, last_log_id, leadership_transfer }: VoteRequest<TypeConfig>) -> Self {
+        WireVoteRequest { vote, last_log_id, leadership_transfer }
+    }
+}
+
+impl From<WireVoteRequest> for VoteRequest<TypeConfig> {
+    fn from(WireVoteRequest { vote, last_log_id, leadership_transfer }: WireVoteRequest) -> Self {
+        VoteRequest { vote, last_log_id, leadership_transfer }
+    }
+}
+
+/// The response to an append.
+#[derive(Serialize, serde::Deserialize)]
+pub enum WireAppendResponse {
+    /// The log is synced through the last entry of the request.
+    Success,
+    /// The log is synced through this entry only.
+    PartialSuccess(Option<LogId>),
+    /// The log does not contain the entry that precedes those in the request.
+    Conflict,
+    HigherVote(Vote),
+}
+
+impl From<AppendEntriesResponse<TypeConfig>> for WireAppendResponse {
+    fn from(response: AppendEntriesResponse<TypeConfig>) -> Self {
+        match response {
+            AppendEntriesResponse::Success => Self::Success,
+            AppendEntriesResponse::PartialSuccess(last) => Self::PartialSuccess(last),
+            AppendEntriesResponse::Conflict => Self::Conflict,
+            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(vote),
+        }
+    }
+}
+
+impl From<WireAppendResponse> for AppendEntriesResponse<TypeConfig> {
+    fn from(response: WireAppendResponse) -> Self {
+        match response {
+            WireAppendResponse::Success => Self::Success,
+            WireAppendResponse::PartialSuccess(last) => Self::PartialSuccess(last),
+            WireAppendResponse::Conflict => Self::Conflict,
+            WireAppendResponse::HigherVote(vote) => Self::HigherVote(vote),
+        }
+    }
 }
 
 /// Announces a snapshot.

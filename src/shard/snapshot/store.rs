@@ -34,6 +34,8 @@ pub struct SnapshotStore {
     writing: Mutex<bool>,
     /// `None` for the metadata group.
     user_data: Option<UserData>,
+    /// Held while openraft installs a received snapshot.
+    pub(super) installing: tokio::sync::Mutex<()>,
 }
 
 /// The parts of a shard's storage that the metadata group does not have.
@@ -51,7 +53,15 @@ struct Current {
 
 impl SnapshotStore {
     pub fn in_memory(shard: ShardId) -> SnapshotStore {
-        SnapshotStore { shard, path: None, current: Mutex::new(None), file: Mutex::new(()), writing: Mutex::new(false), user_data: None }
+        SnapshotStore {
+            shard,
+            path: None,
+            current: Mutex::new(None),
+            file: Mutex::new(()),
+            writing: Mutex::new(false),
+            user_data: None,
+            installing: Default::default(),
+        }
     }
 
     /// Opens or creates a group's snapshot folder, and loads any snapshot in it into `content`.
@@ -74,7 +84,7 @@ impl SnapshotStore {
         };
         let current = restored.clone().map(|meta| Current { meta, bytes: None });
         let (current, file, writing) = (Mutex::new(current), Mutex::new(()), Mutex::new(false));
-        Ok((SnapshotStore { shard, path: Some(path), current, file, writing, user_data: None }, restored))
+        Ok((SnapshotStore { shard, path: Some(path), current, file, writing, user_data: None, installing: Default::default() }, restored))
     }
 
     /// Opens a shard's response store, which must match the snapshot that `ledger` was loaded from.

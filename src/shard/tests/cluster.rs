@@ -120,9 +120,14 @@ impl Cluster {
         Cluster::empty(folder, &[], tune).with_nodes(count).await
     }
 
+    /// Like `start`, with one node per disk.
+    pub async fn start_on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
+        Cluster::empty(Some(folder), disks, |_| ()).with_nodes(disks.len() as u64).await
+    }
+
     /// Starts one node per disk. All nodes are voters of all shards.
     pub async fn on_disks(folder: &Path, disks: &[RamDisk]) -> Cluster {
-        Cluster::empty(Some(folder), disks, |_| ()).with_nodes(disks.len() as u64).await.widened().await
+        Cluster::start_on_disks(folder, disks).await.widened().await
     }
 
     /// Starts in-memory nodes that support only `Version::RELEASED`. All nodes are voters of all shards.

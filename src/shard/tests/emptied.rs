@@ -11,7 +11,7 @@ use super::support::*;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{Lane, NodeId, Peers, Service};
 use crate::shard::replication::wipe::Leave;
-use crate::shard::replication::wire::{self, Kind};
+use crate::shard::replication::wire::{self, Kind, WireVoteRequest};
 use crate::shard::types::{CommittedLeader, LogId, TypeConfig, Vote};
 
 const SHARD: ShardId = ShardId(0);
@@ -27,7 +27,7 @@ fn last(cluster: &Cluster, node: NodeId) -> Option<LogId> {
 async fn is_elected(cluster: &Cluster, kind: Kind, last: Option<LogId>) -> bool {
     let vote = Vote::new(cluster.node(1).shards.newest_term(SHARD) + 100, BEHIND.0);
     let port = Port { net: cluster.net.clone(), me: BEHIND };
-    let request = wire::question(SHARD, kind, &VoteRequest::<TypeConfig>::new(vote, last));
+    let request = wire::question(SHARD, kind, &WireVoteRequest::from(VoteRequest::<TypeConfig>::new(vote, last)));
     let answer = port.ask(EMPTIED, Lane::Raft, Service::Raft, request, Duration::from_secs(5)).await.unwrap();
     wire::parse_answer::<VoteResponse<TypeConfig>>(&answer).is_ok_and(|response| response.vote_granted)
 }

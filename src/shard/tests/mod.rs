@@ -24,5 +24,7 @@ mod failover;
 mod transfers;
 mod leaving;
 mod emptied;
+mod races;
+mod formats;
 mod meta;
 mod backups;

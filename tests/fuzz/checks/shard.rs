@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteResponse};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
@@ -17,7 +17,7 @@ use super::log::record::{self, HEAD_BYTES};
 use super::log::recovery::{MarkKind, Records, Recovery, entry_key, is_behind};
 use super::log::store::Loaded;
 use super::log::tail::Found;
-use super::replication::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
+use super::replication::wire::{self, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd, WireAppendResponse, WireVoteRequest};
 use super::snapshot::format::{self, Header, ReadError};
 use super::state::content::{Content, DetachedState};
 use super::state::ledger_cell::LedgerCell;
@@ -29,7 +29,7 @@ use crate::ledger::storage::snapshot::Restore;
 /// A question between replicas, or, behind a first byte of 255, an answer.
 pub fn raft_message(data: &[u8]) {
     if let Some((255, answer)) = data.split_first() {
-        again::<AppendEntriesResponse<TypeConfig>>(answer);
+        again::<WireAppendResponse>(answer);
         again::<VoteResponse<TypeConfig>>(answer);
         again::<Vote>(answer);
         return;
@@ -37,7 +37,7 @@ pub fn raft_message(data: &[u8]) {
     let Ok((group, kind, message)) = wire::parse(&Bytes::copy_from_slice(data)) else { return };
     match kind {
         Kind::Append => asked::<AppendEntriesRequest<TypeConfig>>(group, kind, &message),
-        Kind::Vote | Kind::PreVote => asked::<VoteRequest<TypeConfig>>(group, kind, &message),
+        Kind::Vote | Kind::PreVote => asked::<WireVoteRequest>(group, kind, &message),
         Kind::TransferLeader => asked::<TransferLeaderRequest<TypeConfig>>(group, kind, &message),
         Kind::SnapshotBegin => asked::<SnapshotBegin>(group, kind, &message),
         Kind::SnapshotEnd | Kind::SnapshotAbort => asked::<SnapshotEnd>(group, kind, &message),

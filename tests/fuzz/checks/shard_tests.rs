@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry;
+use openraft::raft::VoteRequest;
 
 use super::*;
 use crate::fuzz_corpus::walk;
@@ -86,7 +87,7 @@ fn raft_messages_of_the_corpus_are_read_or_refused() {
     let vote = Vote::new_committed(2, 1);
     let entries = vec![entry(7, vec![publish("a", 1), attach()]), Entry::new_blank(id(8)), membership(9)];
     let append = AppendEntriesRequest::<TypeConfig> { vote, prev_log_id: Some(id(6)), entries, leader_commit: Some(id(6)) };
-    let asks = VoteRequest::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)));
+    let asks = WireVoteRequest::from(VoteRequest::<TypeConfig>::new(Vote::new(3, 2), Some(id(6))));
     let begin = SnapshotBegin { id: 5, vote, meta: meta(), length_bytes: 1_000 };
     let answer = |bytes: Bytes| [&[255], &bytes[..]].concat();
     let samples = vec![
@@ -97,7 +98,7 @@ fn raft_messages_of_the_corpus_are_read_or_refused() {
         ("snapshot_begin", wire::question(SHARD, Kind::SnapshotBegin, &begin).to_vec()),
         ("snapshot_chunk", SnapshotChunk::encode(SHARD, 5, 100, b"some bytes").to_vec()),
         ("snapshot_end", wire::question(SHARD, Kind::SnapshotEnd, &SnapshotEnd { id: 5 }).to_vec()),
-        ("appended", answer(wire::answer(&AppendEntriesResponse::<TypeConfig>::Conflict))),
+        ("appended", answer(wire::answer(&WireAppendResponse::Conflict))),
         ("voted", answer(wire::answer(&VoteResponse::<TypeConfig>::new(Vote::new(3, 2), Some(id(6)), true)))),
         ("refused", answer(wire::refuse(wire::GroupRefusal::Busy))),
     ];
