@@ -231,6 +231,20 @@ impl Connections {
         late.len()
     }
 
+    /// Returns the IDs of the connections that are not closing.
+    pub(super) fn open_ids(&self) -> Vec<ConnectionId> {
+        self.queues.iter().filter(|queue| !queue.is_closing()).map(|queue| queue.id).collect()
+    }
+
+    /// Closes one connection as a drain does, so that its client reconnects immediately and keeps its deliveries.
+    /// Returns `false` if the connection is gone or already closing.
+    pub(super) fn ask_to_reconnect(&self, id: ConnectionId) -> bool {
+        let queue = self.queues.get(&id).map(|queue| Arc::clone(&queue));
+        let Some(queue) = queue.filter(|queue| !queue.is_closing()) else { return false };
+        queue.close(Ending::bye(Bye { code: Code::Draining, reason: "the cluster is rebalancing connections", after_ms: 0 }));
+        true
+    }
+
     /// Returns a copy, so that callers do not hold the table's locks.
     fn all(&self) -> Vec<Arc<ClientQueue>> {
         self.queues.iter().map(|queue| Arc::clone(&queue)).collect()
