@@ -331,6 +331,13 @@ export class App {
   #show({ question, values = question.values, said = null }) {
     this.asked = { question, typed: "", values, isBusy: false, said, fault: null, isDone: false, abort: new AbortController() };
     this.#render();
+    if (question.dryRun) this.#dryRun(question);
+  }
+
+  async #dryRun(question) {
+    this.#change("asked", { isChecking: true });
+    const warnings = await question.dryRun(this.#api);
+    if (this.asked?.question === question) this.#change("asked", { isChecking: false, warnings });
   }
 
   /** The forms that were closed and resume this, the newest last. */
@@ -363,7 +370,7 @@ export class App {
     event.preventDefault();
     const { asked } = this;
     const { question, abort } = asked;
-    if (asked.isBusy || (question.typed && asked.typed !== question.typed)) return;
+    if (asked.isBusy || asked.isChecking || (question.typed && asked.typed !== question.typed)) return;
     this.#change("asked", { isBusy: true, progress: null, said: null, fault: null });
     const progress = (words) => this.asked?.question === question && this.#change("asked", { progress: words });
     let result;
@@ -424,8 +431,8 @@ export class App {
       texts: { get: (id) => ui.texts.get(id), set: (id, change) => (ui.texts.set(id, { ...ui.texts.get(id), ...change }), redraw()) },
       setMatrix: (matrix) => setUi({ matrix }),
       setShards: (change) => setUi({ shards: { ...ui.shards, ...change } }),
-      askDrain: (node) => this.#ask(dialogs.drain(node)),
-      askRemove: (node) => this.#ask(dialogs.remove(node, this.cluster)),
+      askDrain: (node) => this.#ask(dialogs.drain(node, this.cluster, this.figures)),
+      askRemove: (node) => this.#ask(dialogs.remove(node, this.cluster, this.figures)),
       askWithdraw: (delivery) => this.#ask(dialogs.withdraw(this.search.id, delivery)),
       askForget: (user) => this.#ask(eraseUser(user)),
       exportUser: (id) => this.#exportUser(id),

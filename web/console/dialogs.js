@@ -1,27 +1,33 @@
 // Questions before something is done that can't be taken back at once, and the answer to it.
 
 import { h } from "./dom.js";
+import { dryRun } from "./dry-run.js";
 import { plural } from "./format.js";
 
 const path = (...parts) => parts.map(encodeURIComponent).join("/");
 
-/** Drains a node. */
-export function drain(node) {
+/** Drains a node. `cluster` and `figures` are the latest responses of the two routes. */
+export function drain(node, cluster, figures) {
+  const route = `v1/cluster/nodes/${path(node.name)}/drain`;
+  const reconnect = `asks ${plural(node.connections ?? 0, "client")} to reconnect elsewhere`;
   return {
     title: `Drain ${node.name}?`,
     verb: `Drain ${node.name}`,
     text: [
-      `The node hands ${plural(node.leaders, "shard")} over to new leaders and asks ${plural(node.connections ?? 0, "client")} to reconnect elsewhere. It keeps its replicas.`,
+      node.edge ? `The node ${reconnect}.` : `The node hands ${plural(node.leaders, "shard")} over to new leaders and ${reconnect}. It keeps its replicas.`,
       "Restart the node to end the drain.",
     ],
-    act: (api) => api.call("POST", `v1/cluster/nodes/${path(node.name)}/drain`),
-    done: () => null,
+    dryRun: dryRun({ cluster, figures }, "POST", route),
+    act: (api) => api.call("POST", route),
+    done: ({ warnings }) => (warnings?.length ? { said: `Draining ${node.name}.`, warnings } : null),
   };
 }
 
 /** Takes a node out for good. `cluster`: with its other nodes and its shards. */
-export function remove(node, { nodes, shards }) {
-  const others = nodes.filter(({ name, state }) => name !== node.name && state !== "leaving").length;
+export function remove(node, cluster, figures) {
+  const { nodes, shards } = cluster;
+  const route = `v1/cluster/nodes/${path(node.name)}`;
+  const others = nodes.filter(({ name, state, edge, replaced }) => name !== node.name && state !== "leaving" && !edge && !replaced).length;
   const isTakenOver = shards.every(({ voters }) => !voters.includes(node.name) || voters.length <= others);
   const replicas = plural(node.replicas, "replica");
   const rest = isTakenOver ? `Other nodes take over its ${replicas}.` : `No other node can take over its ${replicas}, so each shard will have ${plural(others, "replica")}.`;
@@ -30,9 +36,10 @@ export function remove(node, { nodes, shards }) {
     verb: `Remove ${node.name}`,
     typed: node.name,
     isDanger: true,
-    text: [`${rest} Its node ID is never reused. To rejoin, the node needs an empty data directory.`],
-    act: (api) => api.call("DELETE", `v1/cluster/nodes/${path(node.name)}`),
-    done: () => `Removing ${node.name}. It leaves the list when it no longer holds any replicas.`,
+    text: [`${node.replicas === 0 ? "The node holds no replicas." : rest} Its node ID is never reused. To rejoin, the node needs an empty data directory.`],
+    dryRun: dryRun({ cluster, figures }, "DELETE", route),
+    act: (api) => api.call("DELETE", route),
+    done: ({ warnings }) => ({ said: `Removing ${node.name}. It leaves the list when it no longer holds any replicas.`, warnings }),
   };
 }
 
@@ -57,12 +64,13 @@ export function withdraw(user, delivery) {
  * it `isNew`, by Cancel, unless that `isTaken`: done by then, at least in part. `closed` hears of that, and gives what is to be said then, or null. `resumed` says what of that holds by now, and
  * `isWritten` whether somebody would miss it. An error with an `instead` leads to another question. `size`: "wide" or "studio" for a large form; `isReady`: whether it has come so far that it can be
  * done; `back`: `{label, isThere, go}`, a way to an earlier choice, or to what it began with.
+ * A question with a `dryRun` cannot be confirmed until that has returned its `warnings`.
  */
 export function dialog(state, actions) {
-  const { question, typed, values, isBusy, progress, said, fault, secret, isDone } = state;
+  const { question, typed, values, isBusy, progress, said, fault, secret, isDone, isChecking, warnings = [] } = state;
   const { title, text, verb, typed: wanted, isDanger, size, form, back } = question;
   const isBegun = question.isReady?.(values) ?? true;
-  const isReady = !isBusy && (!wanted || typed === wanted);
+  const isReady = !isBusy && !isChecking && (!wanted || typed === wanted);
   return h(
     "form",
     { onsubmit: actions.confirm, key: title, class: isDone ? undefined : size },
@@ -70,6 +78,13 @@ export function dialog(state, actions) {
     size === "studio" && !isDone && h("button", { disabled: true, hidden: true, key: "enter" }),
     h("h2", { id: "question" }, title),
     h("div", { id: "consequences" }, !isDone && text.map((line, index) => h("p", { key: index }, line))),
+    (question.dryRun || warnings.length > 0) &&
+      h(
+        "div",
+        { class: "warnings", role: "status", key: "warnings" },
+        isChecking && h("p", { class: "hint" }, "Checking the effect on zones…"),
+        warnings.map((warning) => h("p", { class: "warning" }, warning)),
+      ),
     wanted &&
       !isDone &&
       h(

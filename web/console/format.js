@@ -106,10 +106,10 @@ export function percent(part) {
 }
 
 /** `a`, `a and b`, `a, b and c`; beyond `most`, `a, b and 5 more`. */
-export function list(words, most = 6) {
+export function list(words, most = 6, conjunction = "and") {
   const shown = words.length > most ? [...words.slice(0, most - 1), `${words.length - most + 1} more`] : words;
   if (shown.length < 2) return shown.join("");
-  return `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`;
+  return `${shown.slice(0, -1).join(", ")} ${conjunction} ${shown.at(-1)}`;
 }
 
 /** `1 node`, `3 nodes`. */

@@ -3,6 +3,7 @@
 import * as words from "./format.js";
 import { BEHIND_ENTRIES, isDrained } from "./track.js";
 import { act, measured, watch } from "./trouble.js";
+import { zoneLoss } from "./zones.js";
 
 /** A shard is between two leaders for less than that. */
 const LEADERLESS_MS = 2_000;
@@ -21,7 +22,7 @@ const TERMS_MAX = 3;
 const TERMS_MS = 600_000;
 
 /** All of them. */
-export const CLUSTER_RULES = [promises, unreachable, leaderless, failed, notReady, stuck, drained, cut, quorums, behind, fewNodes, elections, versions, silent, advised];
+export const CLUSTER_RULES = [promises, unreachable, leaderless, failed, notReady, stuck, drained, cut, quorums, behind, fewNodes, zoneLoss, elections, versions, silent, advised];
 
 function promises(look) {
   const breakers = measured(look).filter(({ figures }) => figures.counts.redelivered > 0);
@@ -53,8 +54,10 @@ function unreachable({ cluster, memory, now }) {
       return act(
         `unreachable ${node.name}`,
         `${node.name} is unreachable`,
-        `No response since ${words.time(since)}, at ${node.cluster}.`,
-        "Restart the node; it catches up automatically. If its disk is lost, remove it and add a new node.",
+        `No response since ${words.time(since)}, at ${node.cluster}.${node.replaced ? " Its replicas are assigned to other nodes." : ""}`,
+        node.edge || node.replaced
+          ? "Restart the node, or remove it if it will not return."
+          : "Restart the node; it catches up automatically. If its disk is lost, remove it and add a new node.",
       );
     });
 }
@@ -187,10 +190,11 @@ function behind({ memory, nodes, figures, now }) {
 
 function fewNodes(look) {
   const wanted = measured(look)[0]?.figures.bounds.replication;
-  const holding = look.cluster.nodes.filter((node) => !["leaving", "joining"].includes(node.state)).length;
+  const holding = look.cluster.nodes.filter((node) => !node.edge && !["leaving", "joining"].includes(node.state)).length;
   if (!wanted || holding >= wanted) return [];
   const todo = `Add ${words.plural(wanted - holding, "more node", "more nodes")} with engage join. See docs/operating/cluster.md.`;
-  const what = holding === 1 ? "The cluster has only one node" : `The cluster has ${holding} nodes, but the replication factor is ${wanted}`;
+  const besides = look.cluster.nodes.some((node) => node.edge) ? " besides its edge nodes" : "";
+  const what = holding === 1 ? `The cluster has only one node${besides}` : `The cluster has ${holding} nodes${besides}, but the replication factor is ${wanted}`;
   return watch(
     "few nodes",
     what,

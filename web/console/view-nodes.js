@@ -5,6 +5,7 @@ import { NONE, bytes, count, rate, span, time, took } from "./format.js";
 import { badge, drainProgress, heading, meter } from "./parts.js";
 import { table } from "./table.js";
 import { isDrained } from "./track.js";
+import { zonesSection } from "./zones.js";
 
 const CELLS = [
   ["trip50", "round trip"],
@@ -16,6 +17,7 @@ export function nodes(app, actions) {
   return [
     ...app.cluster.nodes.filter((node) => node.state === "draining").map((node) => drain(app, node, actions)),
     h("section", { key: "nodes" }, heading("Nodes"), h("div", { class: "card" }, list(app, actions))),
+    zonesSection(app.cluster),
     app.cluster.nodes.length > 1 && h("section", { key: "links" }, heading("Links", choice(app, actions)), h("div", { class: "card" }, matrix(app))),
   ];
 }
@@ -35,18 +37,28 @@ function rowsOf({ cluster, figures, history, memory }) {
 function list(app, actions) {
   const figure = (get) => (node) => (node.figures ? get(node.figures) : null);
   const number = (key, label, value, show, title) => ({ key, label, title, number: true, sort: value, cell: (node) => show(value(node)) });
+  const hasZones = app.cluster.nodes.some((node) => node.zone);
   const columns = [
     {
       key: "name",
       label: "Node",
       sort: (node) => node.name,
-      cell: (node) => [h("b", {}, node.name), node.name === app.figures?.node && h("div", { class: "hint" }, "serves this page")],
+      cell: (node) => [
+        h("b", {}, node.name),
+        node.edge && [" ", h("span", { class: "badge plain", title: "Serves clients and holds no replicas" }, "edge")],
+        node.name === app.figures?.node && h("div", { class: "hint" }, "serves this page"),
+      ],
     },
+    ...(hasZones ? [{ key: "zone", label: "Zone", sort: (node) => node.zone, cell: (node) => node.zone ?? NONE }] : []),
     {
       key: "state",
       label: "State",
       sort: (node) => node.state,
-      cell: (node) => [badge(isDrained(node) ? "drained" : node.state), node.state !== "ready" && h("div", { class: "hint" }, `since ${time(node.since)}`)],
+      cell: (node) => [
+        badge(isDrained(node) ? "drained" : node.state),
+        node.replaced && h("div", {}, h("span", { class: "badge plain", title: "Its replicas are assigned to other nodes" }, "replaced")),
+        node.state !== "ready" && h("div", { class: "hint" }, `since ${time(node.since)}`),
+      ],
     },
     number("leaders", "Leaders", (node) => node.leaders, count, "Shards that this node leads"),
     number("replicas", "Replicas", (node) => node.replicas, count, "Shard replicas on this node"),

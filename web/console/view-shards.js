@@ -151,7 +151,7 @@ function map({ cluster }) {
         { class: "cells" },
         cluster.shards.map((shard) => h("i", { class: `dot ${kind(shard, node.name)}`, title: `shard ${shard.shard} on ${node.name}`, key: shard.shard })),
       ),
-      h("span", { class: "hint" }, `leads ${node.leaders}, holds ${node.replicas}`),
+      h("span", { class: "hint" }, node.edge ? "edge node" : `leads ${node.leaders}, holds ${node.replicas}`),
     ),
   );
   const step = cluster.shards.length <= 20 ? 1 : cluster.shards.length <= 40 ? 4 : 8;

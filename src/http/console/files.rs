@@ -31,6 +31,7 @@ pub static PARTS: &[Asset] = files![
     "dom.js",
     "draft-change.js",
     "draft.js",
+    "dry-run.js",
     "editor-steps.js",
     "editor.css",
     "editor.js",
@@ -107,4 +108,5 @@ pub static PARTS: &[Asset] = files![
     "views.css",
     "where-field.js",
     "wider-table.js",
+    "zones.js",
 ];
