@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build, transform } from "esbuild";
 import { minify } from "terser";
+import uglify from "uglify-js";
 import { internalNames } from "./mangle.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -27,11 +28,15 @@ async function bundled(entry, options) {
 async function mainEntry() {
   const mangleProps = new RegExp(`^(${internalNames(`${root}src`).join("|")})$`);
   const text = await bundled("index.ts", { format: "esm", mangleProps, minifySyntax: true });
-  const compress = { passes: 4, inline: 1, unsafe: true, unsafe_arrows: true, unsafe_methods: true, pure_getters: true, reduce_funcs: false };
+  const always = { hoist_funs: true, lhs_constants: false, unsafe: true, unsafe_arrows: true };
+  const compress = { ...always, passes: 4, inline: 1, unsafe_methods: true, pure_getters: true, reduce_funcs: false };
   const options = { module: true, toplevel: true, ecma: 2020 };
   const first = await minify(text, { ...options, compress });
   // Functions that are used once are smaller in place, once the others have their names.
-  const { code } = await minify(first.code, { ...options, compress: { passes: 3, unsafe: true, unsafe_arrows: true } });
+  const second = await minify(first.code, { ...options, compress: { ...always, passes: 3 } });
+  // UglifyJS only renames variables here. Its choice of names compresses about 1% better than Terser's.
+  const { code, error } = uglify.minify(second.code, { module: true, compress: false });
+  if (error) throw error;
   return `${code}\n`;
 }
 

@@ -1,41 +1,43 @@
 /**
- * Which property names may be made shorter: those that only our own modules use. Never those of the interface, of the wire, of what goes from tab to tab (which may run
- * another version), nor any that a platform knows.
+ * Finds the property names that the build may shorten: those that only the client's own modules use. Names in the public
+ * interface, on the wire, in a token or in messages between tabs (which may run different versions) are kept. So is any
+ * name that the client also uses on a platform object.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { basename, dirname, resolve } from "node:path";
 import ts from "typescript";
 
 /** Files whose names others rely on. */
-const SHARED = ["types.ts", "wire.ts", "hub.ts", "react.ts", "testing.ts"];
+const SHARED = ["types.ts", "wire.ts", "hub.ts", "token.ts"];
 
-function namesIn(file) {
-  const names = new Set();
-  const visit = (node) => {
-    const isMember =
-      ts.isPropertySignature(node) || ts.isMethodSignature(node) || ts.isPropertyDeclaration(node) || ts.isMethodDeclaration(node) || ts.isGetAccessor(node) || ts.isPropertyAssignment(node) || ts.isShorthandPropertyAssignment(node);
-    if (isMember && (ts.isIdentifier(node.name) || ts.isStringLiteral(node.name))) names.add(node.name.text);
-    ts.forEachChild(node, visit);
+/** Returns the name and the declarations of the property that a node reads or writes, if it is such a node. */
+function propertyUsedBy(node, checker) {
+  const on = (type, { text: name }) => {
+    const types = type?.isUnion() ? type.types : [type];
+    return { name, declarations: types.flatMap((one) => one?.getProperty(name)?.declarations ?? []) };
   };
-  visit(ts.createSourceFile(file, readFileSync(file, "utf8"), ts.ScriptTarget.ES2022, false));
-  return names;
+  if (ts.isPropertyAccessExpression(node)) return on(checker.getTypeAtLocation(node.expression), node.name);
+  if (ts.isObjectLiteralExpression(node.parent) && node.name) return on(checker.getContextualType(node.parent), node.name);
+  if (ts.isObjectBindingPattern(node.parent) && !node.dotDotDotToken) return on(checker.getTypeAtLocation(node.parent), node.propertyName ?? node.name);
+  return undefined;
 }
 
-/** Declared in an interface of ours, and nowhere else. */
+/** Returns the names that an internal interface declares, and whose every use resolves to such an interface. */
 export function internalNames(source) {
-  const files = readdirSync(source).filter((file) => file.endsWith(".ts"));
-  const ours = files.filter((file) => !SHARED.includes(file)).flatMap((file) => [...declaredIn(`${source}/${file}`)]);
-  const library = new URL(".", import.meta.resolve("typescript"));
-  const libraries = readdirSync(library).filter((file) => /^lib\.(dom|es).*\.d\.ts$/.test(file));
-  const taken = new Set([...SHARED.map((file) => `${source}/${file}`), ...libraries.map((file) => new URL(file, library).pathname)].flatMap((file) => [...namesIn(file)]));
-  return [...new Set(ours)].filter((name) => !taken.has(name));
-}
-
-function declaredIn(file) {
-  const names = new Set();
+  const { config } = ts.readConfigFile(`${source}/../tsconfig.json`, ts.sys.readFile);
+  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, source);
+  const program = ts.createProgram([`${source}/index.ts`], options);
+  const checker = program.getTypeChecker();
+  const isOurs = ({ fileName }) => resolve(dirname(fileName)) === resolve(source);
+  const isShared = ({ fileName }) => SHARED.includes(basename(fileName));
+  const isInternal = (member) => ts.isInterfaceDeclaration(member.parent) && isOurs(member.getSourceFile()) && !isShared(member.getSourceFile());
+  const declared = new Set();
+  const kept = new Set();
   const visit = (node) => {
-    if ((ts.isPropertySignature(node) || ts.isMethodSignature(node)) && ts.isInterfaceDeclaration(node.parent) && ts.isIdentifier(node.name)) names.add(node.name.text);
+    if (ts.isPropertySignature(node) || ts.isMethodSignature(node)) (isInternal(node) ? declared : kept).add(node.name.text);
+    const used = propertyUsedBy(node, checker);
+    if (used && !(used.declarations.length > 0 && used.declarations.every(isInternal))) kept.add(used.name);
     ts.forEachChild(node, visit);
   };
-  visit(ts.createSourceFile(file, readFileSync(file, "utf8"), ts.ScriptTarget.ES2022, true));
-  return names;
+  for (const file of program.getSourceFiles().filter(isOurs)) ts.forEachChild(file, visit);
+  return [...declared].filter((name) => !kept.has(name));
 }

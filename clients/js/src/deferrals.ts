@@ -47,7 +47,7 @@ export function createDeferrals({ now, setTimeout, clearTimeout }: Found, wake: 
       for (const [message, { resume }] of requests) {
         const { request } = message;
         const known = previous.get(keyOf(message));
-        const schedule = known?.request === request && known.resume === resume ? known : { request, resume, dueAt: 0, delayMs: REPEAT_FIRST_MS };
+        const schedule: Schedule = known?.request === request && known.resume === resume ? known : { request, resume, dueAt: 0, delayMs: REPEAT_FIRST_MS };
         schedules.set(keyOf(message), schedule);
         if (schedule.dueAt <= now() && send(message)) {
           schedule.dueAt = resume === "after_grant" ? now() + schedule.delayMs : Infinity;

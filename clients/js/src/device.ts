@@ -261,8 +261,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
             // It went to another tab while this one was away.
             if ((screen.hold(offer, from) ?? from) !== from) move(offer, from);
           }
-          screen.shown(from, waiting);
-          screen.setRequests(from, requests);
+          screen.setTabState(from, waiting, requests);
           for (const [n, word] of words) say(from, n, word);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat) line.resume();

@@ -1,6 +1,7 @@
 /**
  * Listeners by name. One that throws harms neither the others nor the client: what it threw is reported as an uncaught error of its own.
  */
+import { guarded } from "./error.ts";
 
 export interface Emitter<Events> {
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void;
@@ -12,7 +13,6 @@ export interface Emitter<Events> {
 export function createEmitter<Events>(): Emitter<Events> {
   type Listener = readonly [name: keyof Events, listener: (event: never) => void];
   const all = new Set<Listener>();
-  const of = (name: keyof Events): Listener[] => [...all].filter((one) => one[0] === name);
   return {
     on(name, listener) {
       // The same function twice is two listeners: each has its own undo.
@@ -22,15 +22,9 @@ export function createEmitter<Events>(): Emitter<Events> {
         all.delete(one);
       };
     },
-    has: (name) => of(name).length > 0,
+    has: (name) => [...all].some((one) => one[0] === name),
     emit(name, event) {
-      for (const [, listener] of of(name)) {
-        try {
-          listener(event as never);
-        } catch (thrown) {
-          void Promise.reject(thrown);
-        }
-      }
+      for (const [wanted, listener] of [...all]) if (wanted === name) guarded(() => listener(event as never));
     },
   };
 }

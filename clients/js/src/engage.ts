@@ -4,17 +4,17 @@
 import { createDelivery, type Shown } from "./delivery.ts";
 import { createEmitter } from "./emitter.ts";
 import { findEnvironment } from "./environment.ts";
-import { failure } from "./error.ts";
+import { failure, guarded } from "./error.ts";
 import type { Presence, Status, ToTab } from "./hub.ts";
-import type { Answer, Word } from "./outbox.ts";
+import type { Word } from "./outbox.ts";
 import { watch, type Watched } from "./page.ts";
+import { type Pending, rejectPending, settlePending } from "./pending.ts";
+import { whenReady } from "./ready.ts";
+import { createRequests } from "./requests.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
-import type { Confirmed, Connect, Engage, EngageError, Events, State, WithdrawReason } from "./types.ts";
-import { changed, type ConfirmedMessage, type DeferMessage, type GrantMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
+import type { Confirmed, Connect, Engage, Events, WithdrawReason } from "./types.ts";
+import { changed, type ConfirmedMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
-
-/** Something that was said, has no answer yet, and will have one of two. */
-type Saying = readonly [word: Word, confirmed: (confirmed: Confirmed) => void, failed: (error: EngageError) => void];
 
 /** How long a view may be away, and come back, before others are let in. */
 const UNHEARD_MS = 1_000;
@@ -30,10 +30,8 @@ export const connect: Connect = (options) => {
   const queue = new Map<string, OfferMessage>();
   /** What was released waits for more than room: for a look. */
   const released = new Set<string>();
-  /** Deferrals, and requests to resume that have no grant yet, by key. */
-  const requests = new Map<string, DeferMessage>();
   let canDefer: boolean | undefined;
-  const sayings = new Map<number, Saying>();
+  const pending: Pending = new Map();
   let said = 0;
   let visible = options.visible ?? "page";
   let isSeen: boolean | undefined;
@@ -47,7 +45,7 @@ export const connect: Connect = (options) => {
   let isClosed = false;
 
   const refresh = (): void => {
-    engage.deliveries = Array.from(screen.values(), ({ delivery }) => delivery);
+    engage.deliveries = [...screen.values()].map((shown) => shown.delivery);
     emit("change");
   };
 
@@ -57,38 +55,18 @@ export const connect: Connect = (options) => {
   /** How this page is; `whole`: to one that knows nothing of it. */
   const presence = (whole?: boolean): Presence => {
     const open = whole ? [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer) : [];
-    const words = whole ? [...sayings].map(([n, [word]]) => [n, word] as const) : [];
-    const waiting = [...queue.keys(), ...[...screen].filter(([, shown]) => shown.isWaiting()).map(([key]) => key)];
+    const words = whole ? [...pending].map(([n, [word]]) => [n, word] as const) : [];
+    const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
     return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], words, device: engage.device };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
   const stands = (): void => void Promise.resolve().then(() => isClosed || tabs?.post({ ...presence(), isBeat: true }));
 
-  /** Defers a delivery or asks to resume it, unless that is already its state. */
-  const setDeferred = (offer: OfferMessage, deferred: boolean): void => {
-    const key = keyOf(offer);
-    if (!offer.resume || !!requests.get(key)?.deferred === deferred) return;
-    // The number is random because every tab of the device receives every grant.
-    requests.set(key, { type: "defer", id: offer.id, window: offer.window, deferred, request: Math.floor(random() * 2 ** 32) });
-    stands();
-  };
+  const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
 
-  /** Returns whether a delivery may be shown now, and asks for a grant if it was deferred. */
-  const resume = (offer: OfferMessage): boolean => {
-    setDeferred(offer, false);
-    return !(canDefer && offer.resume === "after_grant" && requests.has(keyOf(offer)));
-  };
-
-  const granted = (grant: GrantMessage): void => {
-    const key = keyOf(grant);
-    const pending = requests.get(key);
-    if (pending?.request !== grant.request || pending.deferred) return;
-    requests.delete(key);
-    stands();
-    screen.get(key)?.granted();
-    show();
-  };
+  /** Returns whether a delivery may be shown now. */
+  const resume = (offer: OfferMessage): boolean => !(askToResume(offer) && canDefer);
 
   /** What comes into view, or is loaded, beside the window that has the focus is not in use. */
   const used = (): void => {
@@ -123,13 +101,12 @@ export const connect: Connect = (options) => {
   const abandon = (code: string): void => {
     queue.clear();
     for (const key of screen.keys()) withdraw(key, "closed");
-    for (const [, , failed] of sayings.values()) failed(failure(code, "saved for retry", true));
-    sayings.clear();
+    rejectPending(pending, code);
   };
 
   const say = (word: Word): Promise<Confirmed> =>
     new Promise((resolve, reject) => {
-      sayings.set(++said, [word, resolve, reject]);
+      pending.set(++said, [word, resolve, reject]);
       if (engage.state.name === "closed") abandon(engage.state.code);
       else tabs?.post({ type: "say", n: said, word });
       refresh();
@@ -157,12 +134,7 @@ export const connect: Connect = (options) => {
           leave(key);
         },
       });
-      let belongs = false;
-      try {
-        belongs = !released.has(key) && (!options.when || options.when(shown.delivery));
-      } catch (thrown) {
-        void Promise.reject(thrown);
-      }
+      const belongs = !released.has(key) && (!options.when || guarded(() => options.when?.(shown.delivery)));
       if (!belongs) setDeferred(message, true);
       if (!belongs || !resume(message)) continue;
       queue.delete(key);
@@ -244,18 +216,6 @@ export const connect: Connect = (options) => {
     refresh();
   };
 
-  const answered = (n: number, answer: Answer): void => {
-    const saying = sayings.get(n);
-    if (!saying) return;
-    sayings.delete(n);
-    if (answer.type === "error") {
-      const error = failure(answer.code, answer.message, answer.retry);
-      saying[2](error);
-      return emit("error", error);
-    }
-    saying[1](confirmedOf(answer));
-  };
-
   const status = ({ isResting: rests, canDefer: defers, ...next }: Pick<Status, "state" | "isResting" | "canDefer">): void => {
     const before = engage.state;
     isResting = rests;
@@ -280,9 +240,11 @@ export const connect: Connect = (options) => {
       case "confirm":
         return confirmed(message);
       case "grant":
-        return granted(message);
+        if (!granted(message)) return;
+        screen.get(keyOf(message))?.granted();
+        return show();
       case "answer":
-        return answered(message.n, message.answer);
+        return settlePending(pending, message.n, message.answer, (error) => emit("error", error));
       case "notice":
         return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
       case "window":
@@ -301,17 +263,7 @@ export const connect: Connect = (options) => {
     device: "",
     pending: 0,
     deliveries: [],
-    ready: () =>
-      new Promise((resolve, reject) => {
-        const settle = (state: State): void => {
-          if (state.name === "open") resolve(state);
-          else if (state.name === "closed") reject(failure(state.code, state.reason));
-          else return;
-          stop();
-        };
-        const stop = engage.on("state", settle);
-        settle(engage.state);
-      }),
+    ready: () => whenReady(engage),
     on(name, listener) {
       const undo = on(name, listener);
       // Not before the caller has its undo, and all others listen who begin now.

@@ -49,7 +49,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
   const { WebSocket, fetch, now, setTimeout, clearTimeout } = environment;
   const found = [WebSocket && "websocket", fetch && typeof ReadableStream === "function" && "stream"];
   const transports = (transport === "auto" ? found.filter((one) => !!one) : [transport]) as Transport[];
-  const timers: Partial<Record<TimerName, unknown>> = {};
+  const timers = new Map<TimerName, unknown>();
   let count = 0;
   let wire: Wire | undefined;
   /** What the server said last, if it said why it is going to close. */
@@ -135,11 +135,13 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       drop,
       send: (message) => send([message]),
       timer(name, ms) {
-        clearTimeout(timers[name] as never);
+        clearTimeout(timers.get(name) as never);
         const dueAt = now() + ms;
-        timers[name] = setTimeout(() => machine.fired(name, now() - dueAt > SLEPT_MS), ms);
+        timers.set(name, setTimeout(() => machine.fired(name, now() - dueAt > SLEPT_MS), ms));
       },
-      stop: () => Object.values(timers).forEach((timer) => clearTimeout(timer as never)),
+      stop() {
+        for (const timer of timers.values()) clearTimeout(timer as never);
+      },
       prefer(kind) {
         transports.reverse();
         void store.setItem(REMEMBER_KEY, `${kind === "stream" ? now() + REMEMBER_MS : 0}`);

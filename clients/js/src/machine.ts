@@ -125,7 +125,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
       if (code === "timeout") unreadAt = now();
     }
     end("waiting");
-    const bound = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** Math.min(failures++, 7));
+    const bound = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** failures++);
     wait(Math.max(host.random() * bound, notBefore - now()), code, reason);
   };
 

@@ -35,10 +35,8 @@ export interface Screen {
    * it hears so at the next hello.
    */
   hold(offer: OfferMessage, tab?: string): string | undefined;
-  /** What a tab has is on the screen there, but for what waits, by key. */
-  shown(tab: string, waiting: readonly string[]): void;
-  /** Replaces a tab's requests to defer or resume. */
-  setRequests(tab: string, requests: readonly DeferMessage[]): void;
+  /** Records which of a tab's deliveries are waiting rather than on screen, by key, and its requests to defer or resume. */
+  setTabState(tab: string, waiting: readonly string[], requests: readonly DeferMessage[]): void;
   /** Returns the current requests, each with its offer, highest priority first. */
   requests(): [DeferMessage, OfferMessage][];
   /** Returns whether that is news of something held. */
@@ -89,9 +87,10 @@ export function createScreen(outbox: Outbox): Screen {
         .sort((one, other) => +!!one.request - +!!other.request)
         .slice(0, KEYS_MAX)
         .map(({ offer: { id, window, revision } }) => ({ id, window, revision })),
-    setRequests(tab, requests) {
+    setTabState(tab, waiting, requests) {
       for (const [key, known] of held) {
         if (known.tab !== tab) continue;
+        known.isShown = !waiting.includes(key);
         known.request = requests.find((request) => keyOf(request) === key);
         known.wasDeferred &&= !known.request;
       }
@@ -108,9 +107,6 @@ export function createScreen(outbox: Outbox): Screen {
       // A tab that was away may know less than the one that has it.
       if (!tab || !has) held.set(key, { ...known, offer, tab: has ?? tab });
       return has;
-    },
-    shown(tab, waiting) {
-      for (const [key, known] of held) if (known.tab === tab) known.isShown = !waiting.includes(key);
     },
     confirmed(confirm, isDismissal) {
       const key = keyOf(confirm);

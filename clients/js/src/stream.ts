@@ -50,7 +50,7 @@ export function openStream(environment: Found, url: string, events: WireEvents, 
       events.heard();
       const lines = (rest + decoder.decode(value, { stream: true })).split("\n");
       rest = lines.pop() as string;
-      for (const line of lines) if (line.startsWith("data:")) events.came(messagesOf(line.slice(5)));
+      for (const line of lines) if (/^data:/.test(line)) events.came(messagesOf(line.slice(5)));
     }
   };
 

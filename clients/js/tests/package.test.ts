@@ -24,9 +24,9 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   return stdout;
 }
 
-test("the main entry has at most 9.6 KB, gzipped", () => {
+test("the main entry has at most 9.5 KB, gzipped", () => {
   const bytes = gzipSync(read("dist/index.js"), { level: 9 }).length;
-  assert.ok(bytes <= 9_850, `${bytes} bytes`);
+  assert.ok(bytes <= 9_684, `${bytes} bytes`);
 });
 
 test("it needs no package", () => {
@@ -248,9 +248,7 @@ test("docs/api.md is what the types say", () => {
 
 test("no source file is long", () => {
   const names = execFileSync("git", ["ls-files", "src", "scripts"], { encoding: "utf8" }).trim().split("\n");
-  // `engage.ts` is a single closure over the page's state, and the bundle's size limit leaves little room to split it.
-  const linesMax = (name: string) => (name.endsWith("types.ts") ? 420 : name === "src/engage.ts" ? 350 : 300);
-  const long = names.filter((name) => read(name).split("\n").length > linesMax(name));
+  const long = names.filter((name) => read(name).split("\n").length > (name.endsWith("types.ts") ? 420 : 300));
   assert.deepEqual(long, []);
   assert.ok(names.length > 20);
 });
