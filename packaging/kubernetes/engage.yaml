@@ -1,5 +1,5 @@
-# Three nodes that form a cluster automatically; see docs/operating/install.md. Adjust the image, the storage and the
-# settings in the ConfigMap.
+# Three nodes that form a cluster automatically; see docs/operating/kubernetes.md. Adjust the image, the storage and
+# the settings in the ConfigMap.
 #
 # Requires a Secret named `engage` with the keys `cluster`, `tokens` and `api-keys` (one `name:key:role` per line).
 # Nodes reload them when they change.
@@ -19,6 +19,8 @@ data:
     [cluster]
     listen = "0.0.0.0:7401"
     secret_file = "/etc/engage/secrets/cluster"
+    # A deleted pod keeps running for up to this long while a quorum depends on it.
+    quorum_wait = "24h"
     [auth]
     jwt_secret_file = "/etc/engage/secrets/tokens"
     api_keys_file = "/etc/engage/secrets/api-keys"
@@ -68,9 +70,10 @@ metadata:
 spec:
   serviceName: engage-nodes
   # Change this here, because `kubectl apply` undoes `kubectl scale`. New pods join automatically. Before scaling down,
-  # read docs/operating/cluster.md.
+  # read docs/operating/kubernetes.md.
   replicas: 3
-  # The first pods wait for each other, so they must start together.
+  # Pods need a quorum to become ready, so they must start together. With this policy, a rollout deletes a pod even
+  # while another one is down; cluster.quorum_wait keeps that pod running.
   podManagementPolicy: Parallel
   # Lets a pod catch up before a rolling update continues.
   minReadySeconds: 15
@@ -80,9 +83,9 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: engage}
     spec:
-      # Must cover http.shutdown_grace (5 s) and limits.drain_timeout (2.5 s). No preStop hook is needed, because the
-      # node keeps serving after SIGTERM while it is removed from the Service.
-      terminationGracePeriodSeconds: 40
+      # Must cover cluster.quorum_wait, plus 40 s for the shutdown itself. A pod normally stops within 10 s. No preStop
+      # hook is needed, because the node keeps serving after SIGTERM while it is removed from the Service.
+      terminationGracePeriodSeconds: 86440
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -114,6 +117,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: ENGAGE_CLUSTER__ADVERTISE
               value: "$(ENGAGE_NODE__NAME).engage-nodes:7401"
+            # Kubernetes 1.35 and later copy this label from the node. Without it, the pod has no zone.
+            - name: ENGAGE_NODE__ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
           ports:
             - {name: http, containerPort: 7400}
             - {name: cluster, containerPort: 7401}
@@ -123,17 +129,20 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 2
             failureThreshold: 720
+            terminationGracePeriodSeconds: 40
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A hung process must not get the pod's long grace period.
+            terminationGracePeriodSeconds: 40
           readinessProbe:
             httpGet: {path: "/readyz?shards=most", port: http}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # See Sizing in docs/operating/performance.md.
+          # The memory limit determines the default ledger limit. See Sizing in docs/operating/performance.md.
           resources:
             requests: {cpu: "1", memory: 1Gi}
             limits: {memory: 4Gi}

@@ -126,6 +126,30 @@ def a_release_has_names_of_its_own_and_what_a_pod_may_be_given() -> None:
     assert (pod["spec"]["tolerations"], pod["spec"]["priorityClassName"]) == (values["tolerations"], "high")
 
 
+def zone_comes_from_the_chosen_field() -> None:
+    def sources(values: dict[str, Any]) -> list[str]:
+        env = pod_of(rendered(values))["spec"]["containers"][0]["env"]
+        return [each["valueFrom"]["fieldRef"]["fieldPath"] for each in env if each["name"] == "ENGAGE_NODE__ZONE"]
+
+    assert sources({"zoneFrom": "metadata.annotations['rack']"}) == ["metadata.annotations['rack']"]
+    assert sources({"zoneFrom": ""}) == []
+    assert sources({"settings": {"node": {"zone": "a"}}}) == [], "an empty variable would override the setting"
+
+
+def backups_get_their_settings_and_credentials() -> None:
+    backup, sources = {"url": "s3://backups/engage", "every": "6h"}, [{"secretRef": {"name": "s3"}}]
+    parts = rendered({"settings": {"backup": backup}, "extraEnvFrom": sources, "serviceAccountName": "backups"})
+    assert tomllib.loads(parts["ConfigMap", "engage"]["data"]["engage.toml"])["backup"] == backup
+    pod = pod_of(parts)["spec"]
+    assert (pod["serviceAccountName"], pod["containers"][0]["envFrom"]) == ("backups", sources)
+
+
+def edge_release_joins_another_release() -> None:
+    pod = pod_of(rendered({"edgeOf": "engage"}, "engage-edge"), "engage-edge")["spec"]
+    assert pod["containers"][0]["args"] == ["join", "--edge", "engage-nodes:7401"]
+    assert [volume["secret"]["secretName"] for volume in pod["volumes"] if "secret" in volume] == ["engage"]
+
+
 def what_would_do_harm_is_refused_by_its_name() -> None:
     refused: list[tuple[dict[str, Any], str, str]] = [
         ({"replicaCount": 5}, "engage", "replicaCount"),
@@ -149,5 +173,8 @@ if __name__ == "__main__":
     settings_reach_the_node_as_they_were_meant()
     another_setting_restarts_the_pods_and_more_pods_do_not()
     a_release_has_names_of_its_own_and_what_a_pod_may_be_given()
+    zone_comes_from_the_chosen_field()
+    backups_get_their_settings_and_credentials()
+    edge_release_joins_another_release()
     what_would_do_harm_is_refused_by_its_name()
     print("the chart is the manifest by default, and takes what people set")

@@ -27,6 +27,8 @@ ADDED = {"job", "instance", "le"}
 UNSEEN = {"engage_outcome_reader_held_percent": {"reader"}, "engage_certificate_expiry_timestamp_seconds": {"kind"}}
 # Only nodes with auth.jwks_url export these.
 UNSEEN |= {"engage_jwks_keys": set(), "engage_jwks_stale": set()}
+# Only nodes with scheduled backups export these.
+UNSEEN |= {"engage_backup_age_seconds": set(), "engage_backup_interval_seconds": set(), "engage_backup_failures_total": set()}
 
 
 def queries() -> dict[str, str]:
@@ -58,8 +60,7 @@ def what_is_wrong(query: str, metrics: dict[str, set[str]]) -> list[str]:
     asked = [label for labels in re.findall(r"\b(?:by|on) \(([^)]*)\)", query) for label in re.split(r",\s*", labels)]
     for name, selector in re.findall(r"(\w+)\{([^}]*)\}", query):
         asked += [label for label in re.findall(r"(\w+)\s*=~?", selector) if name in names]
-    # `host` is made by the rules themselves.
-    return wrong + [f"there is no label {label}" for label in asked if label not in known | {"host"} and names]
+    return wrong + [f"there is no label {label}" for label in asked if label not in known and names]
 
 
 def judge_syntax(found: dict[str, str]) -> str:
@@ -95,7 +96,7 @@ def main() -> int:
     found = queries()
     listed = (nodes.ROOT / "src/telemetry.rs").read_text()
     failures = [f"{name} is no metric any more" for name in UNSEEN if f'"{name}"' not in listed]
-    with tempfile.TemporaryDirectory() as folder, nodes.cluster(pathlib.Path(folder), 2) as pair:
+    with tempfile.TemporaryDirectory() as folder, nodes.cluster(pathlib.Path(folder), 2, {"ENGAGE_NODE__ZONE": "a"}) as pair:
         work(pair, pathlib.Path(folder))
         metrics = dict(UNSEEN)
 

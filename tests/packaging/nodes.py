@@ -136,13 +136,14 @@ class Node(Program):
 
 
 @contextlib.contextmanager
-def cluster(folder: pathlib.Path, count: int) -> Iterator[list[Node]]:
+def cluster(folder: pathlib.Path, count: int, env: dict[str, str] | None = None) -> Iterator[list[Node]]:
     """So many nodes, ready, with a replica of every shard on each."""
     ports = free_ports(2 * count)
     members = ports[count:]
     nodes = [Node(folder, f"n{index + 1}", ports[index], members, members[index]) for index in range(count)]
     try:
         for node in nodes:
+            node.env.update(env or {})
             node.start()
         for node in nodes:
             wait_for(f"{node.name} is not ready; it said:\n{node.said()[-2000:]}", node.is_ready)

@@ -1,6 +1,6 @@
 """Runs the pods of packaging/kubernetes/engage.yaml as three processes: their command, settings, secrets and names, each at a loopback address of its own, in the system where the package is.
 
-What a cluster of Kubernetes would add is not tried: scheduling, volumes, probes, and the order of a rolling update.
+What a cluster of Kubernetes would add is not tried: scheduling, volumes and probes. rollout.py tests rolling updates.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def judge(machine: Machine, folder: pathlib.Path) -> None:
         # As a rolling update does.
         last = programs[names[-1]]
         nodes.wait_for(f"it does not catch up; it said:\n{last.said()[-2000:]}", lambda: "engage serves" in last.said())
-        assert last.stop(pod["terminationGracePeriodSeconds"]) == 0, last.said()
+        assert last.stop() == 0, last.said()
         last.start()
         nodes.wait_for("it does not come back by the same command", lambda: is_ready(addresses[names[-1]]))
         assert call(addresses[names[-1]], "GET", "/v1/users/ann/engagements/hello")["state"], "it knows what was published"
@@ -82,7 +82,10 @@ def lay_files(machine: Machine, config: dict[str, str], addresses: dict[str, str
 
 
 def program(machine: Machine, folder: pathlib.Path, container: dict[str, Any], name: str) -> nodes.Program:
-    env = {**nodes.image_environment(), **{each["name"]: each.get("value", name) for each in container["env"]}}
+    # Before Kubernetes 1.35, pods have no zone label, and the variable is empty.
+    fields = {"metadata.name": name, "metadata.labels['topology.kubernetes.io/zone']": ""}
+    env = nodes.image_environment()
+    env |= {each["name"]: each["value"] if "value" in each else fields[each["valueFrom"]["fieldRef"]["fieldPath"]] for each in container["env"]}
     env = {key: value.replace("$(ENGAGE_NODE__NAME)", name) for key, value in env.items()}
     assert env["ENGAGE_CONFIG"] in [each["mountPath"] for each in container["volumeMounts"]], "the pods read the file of the ConfigMap"
     own = {"ENGAGE_CONFIG": f"/etc/engage/{name}.toml"}

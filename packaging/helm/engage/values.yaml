@@ -1,6 +1,14 @@
 # Number of nodes. They form a cluster automatically, and new ones join it. Three tolerate one failure; two tolerate
-# none. Before scaling down, read docs/operating/cluster.md.
+# none. Before scaling down, read docs/operating/kubernetes.md.
 replicas: 3
+
+# Makes this release a set of edge nodes, which serve clients and hold no replicas. The value is the name of the
+# StatefulSet whose cluster they join, in the same namespace.
+edgeOf: ""
+
+# The pod field that holds the pod's zone, or "" for no zones. Kubernetes 1.35 and later copy this label from the node.
+# For older versions, see docs/operating/kubernetes.md.
+zoneFrom: metadata.labels['topology.kubernetes.io/zone']
 
 image:
   # Your image, built from the Dockerfile.
@@ -12,8 +20,8 @@ image:
 imagePullSecrets: []
 
 # An existing Secret with the keys `cluster`, `tokens` and `api-keys`, mounted as files in /etc/engage/secrets. Defaults
-# to the StatefulSet's name. The chart does not generate it, because regenerating it during an upgrade would lock the
-# nodes out of their cluster.
+# to `edgeOf` or the StatefulSet's name. The chart does not generate it, because regenerating it during an upgrade would
+# lock the nodes out of their cluster.
 secretName: ""
 
 # Rendered as engage.toml. Accepts any key of config/engage.toml except secrets. Use null to remove a default. A change
@@ -26,6 +34,8 @@ settings:
   cluster:
     listen: "0.0.0.0:7401"
     secret_file: /etc/engage/secrets/cluster
+    # A deleted pod keeps running for up to this long while a quorum depends on it.
+    quorum_wait: 24h
   auth:
     jwt_secret_file: /etc/engage/secrets/tokens
     api_keys_file: /etc/engage/secrets/api-keys
@@ -44,13 +54,14 @@ service:
   type: ClusterIP
   annotations: {}
 
-# See Sizing in docs/operating/performance.md.
+# The memory limit determines the default ledger limit. See Sizing in docs/operating/performance.md.
 resources:
   requests: {cpu: "1", memory: 1Gi}
   limits: {memory: 4Gi}
 
-# Must cover http.shutdown_grace (5 s), limits.drain_timeout (2.5 s) and a few seconds to hand over shards.
-terminationGracePeriodSeconds: 40
+# Must cover cluster.quorum_wait, plus 40 s for http.shutdown_grace, limits.drain_timeout and handing over shards. A pod
+# normally stops within 10 s.
+terminationGracePeriodSeconds: 86440
 
 # Standard pod settings. Use the extra volumes for files such as certificates, and put their paths in `settings`.
 podAnnotations: {}
@@ -59,6 +70,10 @@ nodeSelector: {}
 tolerations: []
 affinity: {}
 priorityClassName: ""
+# An existing service account, for example one with a cloud role for backups.
+serviceAccountName: ""
 extraEnv: []
+# Sources of more variables, such as [{secretRef: {name: engage-s3}}] for the AWS_* variables of backups.
+extraEnvFrom: []
 extraVolumes: []
 extraVolumeMounts: []

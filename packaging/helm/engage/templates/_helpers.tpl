@@ -8,7 +8,7 @@
 {{- end -}}
 
 {{- define "engage.secretName" -}}
-{{- .Values.secretName | default (include "engage.name" .) -}}
+{{- .Values.secretName | default .Values.edgeOf | default (include "engage.name" .) -}}
 {{- end -}}
 
 {{/* Includes the release, so that two clusters in one namespace do not select each other's pods. */}}

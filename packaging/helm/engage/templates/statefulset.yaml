@@ -2,9 +2,15 @@
 {{- $replicas := int .Values.replicas }}
 {{- $expect := min $replicas 3 }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- $expect = max $expect (index (first .spec.template.spec.containers).args 2) }}
+{{- $args := (first .spec.template.spec.containers).args }}
+{{- if ne (has "--edge" $args) (not (empty $.Values.edgeOf)) }}
+{{- fail "edgeOf cannot be added to or removed from an installed release; hint: install edge nodes as a separate release" }}
+{{- end }}
+{{- if not $.Values.edgeOf }}
+{{- $expect = max $expect (index $args 2) }}
 {{- if lt $replicas (sub .spec.replicas 1) }}
 {{- fail (printf "replicas = %d would remove %d of %d pods at once, and some shards could lose their quorum; hint: remove one pod at a time, after `engage drain` and `engage remove`" $replicas (sub .spec.replicas $replicas) (int .spec.replicas)) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- $scheme := ternary ", scheme: HTTPS" "" (not (empty .Values.settings.http.tls_cert)) }}
@@ -16,7 +22,8 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ $replicas }}
-  # The first pods wait for each other, so they must start together.
+  # Pods need a quorum to become ready, so they must start together. With this policy, a rollout deletes a pod even
+  # while another one is down; cluster.quorum_wait keeps that pod running.
   podManagementPolicy: Parallel
   # Lets a pod catch up before a rolling update continues.
   minReadySeconds: 15
@@ -35,7 +42,7 @@ spec:
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
@@ -61,15 +68,26 @@ spec:
           {{- with .Values.image.pullPolicy }}
           imagePullPolicy: {{ . }}
           {{- end }}
+          {{- if .Values.edgeOf }}
+          args: ["join", "--edge", "{{ .Values.edgeOf }}-nodes:7401"]
+          {{- else }}
           # The same command works for every pod and every start. The expected count grows to three and never falls, so
           # that further scaling restarts no pods.
           args: ["join", "--expect", "{{ $expect }}", "{{ $name }}-nodes:7401"]
+          {{- end }}
+          {{- with .Values.extraEnvFrom }}
+          envFrom: {{ toJson . }}
+          {{- end }}
           env:
             - {name: ENGAGE_CONFIG, value: /etc/engage/engage.toml}
             - name: ENGAGE_NODE__NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: ENGAGE_CLUSTER__ADVERTISE
               value: "$(ENGAGE_NODE__NAME).{{ $name }}-nodes:7401"
+            {{- if and .Values.zoneFrom (not .Values.settings.node.zone) }}
+            - name: ENGAGE_NODE__ZONE
+              valueFrom: {fieldRef: {fieldPath: {{ .Values.zoneFrom | quote }}}}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -82,11 +100,14 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 2
             failureThreshold: 720
+            terminationGracePeriodSeconds: 40
           livenessProbe:
             httpGet: {path: /healthz, port: http{{ $scheme }}}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A hung process must not get the pod's long grace period.
+            terminationGracePeriodSeconds: 40
           readinessProbe:
             httpGet: {path: "/readyz?shards=most", port: http{{ $scheme }}}
             periodSeconds: 2
