@@ -1,5 +1,5 @@
-# Prometheus alert rules for Engage; see docs/operating/monitoring.md. Load them with `rule_files`. They read two jobs
-# from prometheus.yml: `engage` (each node's /metrics) and `node` (the node exporter, only for EngageMemoryNearAll).
+# Prometheus alert rules for Engage; see docs/operating/monitoring.md. Load them with `rule_files`. They read the job
+# `engage` from prometheus.yml, which scrapes each node's /metrics.
 #
 # Critical alerts should page someone. Warnings can wait for working hours. A "default:" comment marks a threshold that
 # depends on a node setting; change both together. A restart of under a minute, a join or a removal triggers no alert,
@@ -109,23 +109,22 @@ groups:
           summary: "The {{ $labels.limit }} limit has been hit repeatedly for ten minutes"
           description: "Slow the caller down, raise the limit or add nodes."
 
-      # default: limits.connections is 100000
       - alert: EngageConnectionsNearLimit
-        expr: sum by (job, instance) (engage_connections) > 0.9 * 100000
+        expr: sum by (job, instance) (engage_connections) > on (job, instance) 0.9 * engage_connections_max
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} connections and is close to its limit"
           description: "Add a node, or raise both limits.connections and the open file limit."
 
-      # default: limits.ledger_bytes_per_shard is 512MiB
+      # Only a shard's owner reports its size, and the owner's limit applies.
       - alert: EngageLedgerNearLimit
-        expr: engage_ledger_bytes > 0.8 * 512 * 1024 * 1024
+        expr: engage_ledger_bytes > on (job, instance) group_left () 0.8 * engage_ledger_max_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The ledger of shard {{ $labels.shard }} uses {{ $value | humanize1024 }}B and is close to its limit"
-          description: "At the limit, publishes return 507. Use fewer or shorter windows, or raise limits.ledger_bytes_per_shard."
+          description: "At the limit, publishes return 507. Use fewer or shorter windows, add memory, or raise limits.ledger_bytes_per_shard."
 
       - alert: EngageOutcomeReaderBehind
         expr: max by (job, reader) (engage_outcome_reader_held_percent) > 80
@@ -236,16 +235,37 @@ groups:
           summary: "The {{ $labels.kind }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Replace the file; the node reloads it automatically. After it expires, clients (http) or other nodes (cluster) cannot connect."
 
-  # Host metrics come from the node exporter and are matched by the host name in `instance`.
-  - name: engage-hosts
-    rules:
       - alert: EngageMemoryNearAll
-        expr: |
-          label_replace(process_resident_memory_bytes{job="engage"}, "host", "$1", "instance", "(.+):[0-9]+")
-            > on (host) group_left ()
-          0.8 * label_replace(node_memory_MemTotal_bytes, "host", "$1", "instance", "(.+):[0-9]+")
+        expr: process_resident_memory_bytes > 0.8 * engage_memory_max_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Engage uses {{ $value | humanize1024 }}B on {{ $labels.host }}, over 80% of the host's memory"
-          description: "See Sizing in docs/operating/performance.md."
+          summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B, over 80% of its available memory"
+          description: "The node is killed if it runs out of memory. See Sizing in docs/operating/performance.md."
+
+      # Replicas need a few minutes to spread after zones are set or a node is added.
+      - alert: EngageZoneLossBreaksQuorum
+        expr: max by (job, zone) (engage_zone_groups_at_risk) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Losing zone {{ $labels.zone }} would leave {{ $value }} Raft groups without a quorum"
+          description: "Run engage status. Bring back nodes that are down, or add nodes so that there are at least three zones."
+
+      # Uses the lowest age, because a node that cannot list the backups reports outdated information. Looking back keeps
+      # the alert firing while nodes restart.
+      - alert: EngageBackupOverdue
+        expr: min by (job) (last_over_time(engage_backup_age_seconds[5m])) > 2 * max by (job) (last_over_time(engage_backup_interval_seconds[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last good backup is {{ $value | humanizeDuration }} old"
+          description: "Backups are the only way back from a lost quorum. The logs of the nodes have the cause."
+
+      # Also covers pruning, whose failures do not affect the age of the last backup.
+      - alert: EngageBackupFails
+        expr: sum by (job) (increase(engage_backup_failures_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Taking or pruning a scheduled backup failed in the last hour"
+          description: "Check backup.url, the AWS_* variables and the bucket's permissions. The logs of the nodes have the cause."

@@ -32,14 +32,16 @@ tests:
       - {series: 'engage_clock_offset_seconds{job="engage",instance="behind:7400"}', values: "-1.5x240"}
       - {series: 'up{job="engage",instance="big:7400"}', values: "1x240"}
       - {series: 'process_resident_memory_bytes{job="engage",instance="big:7400"}', values: "7000000000x240"}
-      - {series: 'node_memory_MemTotal_bytes{job="node",instance="big:9100"}', values: "8000000000x240"}
+      - {series: 'engage_memory_max_bytes{job="engage",instance="big:7400"}', values: "8000000000x240"}
+      - {series: 'engage_connections_max{job="engage",instance="full:7400"}', values: "100000x240"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="a:7400"}', values: "536870912x240"}
       - {series: 'engage_disk_free_bytes{job="engage",instance="full:7400"}', values: "10x240"}
       - {series: 'engage_disk_size_bytes{job="engage",instance="full:7400"}', values: "100x240"}
       # Test time starts at 0.
       - {series: 'engage_certificate_expiry_timestamp_seconds{job="engage",instance="a:7400",kind="http"}', values: "700000x240"}
       - {series: 'engage_certificate_expiry_timestamp_seconds{job="engage",instance="a:7400",kind="cluster"}', values: "2000000x240"}
     promql_expr_test:
-      - expr: count by (alertname, instance, shard, node, reason, limit, reader, host, kind) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance, shard, node, reason, limit, reader, kind) (ALERTS{alertstate="firing"})
         eval_time: 1200s
         exp_samples:
           - {value: 1, labels: '{alertname="EngageNodeNotReady", instance="stopped:7400"}'}
@@ -58,7 +60,7 @@ tests:
           - {value: 1, labels: '{alertname="EngageLedgerNearLimit", instance="a:7400", shard="6"}'}
           - {value: 1, labels: '{alertname="EngageOutcomeReaderBehind", reader="warehouse"}'}
           - {value: 1, labels: '{alertname="EngageClockOff", instance="behind:7400"}'}
-          - {value: 1, labels: '{alertname="EngageMemoryNearAll", host="big", instance="big:7400"}'}
+          - {value: 1, labels: '{alertname="EngageMemoryNearAll", instance="big:7400"}'}
           - {value: 1, labels: '{alertname="EngageDiskNearlyFull", instance="full:7400"}'}
           - {value: 1, labels: '{alertname="EngageCertificateEnds", instance="a:7400", kind="http"}'}
     alert_rule_test:
@@ -183,6 +185,102 @@ tests:
       - expr: count by (alertname, instance) (last_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples: [{value: 1, labels: '{alertname="EngageErasureOverdue", instance="stuck:7400"}'}]
+
+  # Both nodes have the same usage, but different limits.
+  - name: capacity alerts use each node's own limits
+    interval: 1m
+    input_series:
+      - {series: 'engage_ledger_bytes{job="engage",instance="small:7400",shard="0"}', values: "85x10"}
+      - {series: 'engage_ledger_bytes{job="engage",instance="small:7400",shard="1"}', values: "70x10"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="small:7400"}', values: "100x10"}
+      - {series: 'engage_connections{job="engage",instance="small:7400",kind="websocket"}', values: "95x10"}
+      - {series: 'engage_connections_max{job="engage",instance="small:7400"}', values: "100x10"}
+      - {series: 'process_resident_memory_bytes{job="engage",instance="small:7400"}', values: "85x10"}
+      - {series: 'engage_memory_max_bytes{job="engage",instance="small:7400"}', values: "100x10"}
+      - {series: 'engage_ledger_bytes{job="engage",instance="large:7400",shard="2"}', values: "85x10"}
+      - {series: 'engage_ledger_bytes{job="engage",instance="large:7400",shard="3"}', values: "70x10"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="large:7400"}', values: "1000x10"}
+      - {series: 'engage_connections{job="engage",instance="large:7400",kind="websocket"}', values: "95x10"}
+      - {series: 'engage_connections_max{job="engage",instance="large:7400"}', values: "1000x10"}
+      - {series: 'process_resident_memory_bytes{job="engage",instance="large:7400"}', values: "85x10"}
+      - {series: 'engage_memory_max_bytes{job="engage",instance="large:7400"}', values: "1000x10"}
+    promql_expr_test:
+      - expr: count by (alertname, instance, shard) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageLedgerNearLimit", instance="small:7400", shard="0"}'}
+          - {value: 1, labels: '{alertname="EngageConnectionsNearLimit", instance="small:7400"}'}
+          - {value: 1, labels: '{alertname="EngageMemoryNearAll", instance="small:7400"}'}
+
+  # Zone b is at risk only while replicas move.
+  - name: a zone that stays at risk raises one alert
+    interval: 1m
+    input_series:
+      - {series: 'engage_zone_groups_at_risk{job="engage",instance="a:7400",zone="a"}', values: "3x30"}
+      - {series: 'engage_zone_groups_at_risk{job="engage",instance="a:7400",zone="b"}', values: "5x10 0x20"}
+      - {series: 'engage_zone_groups_at_risk{job="engage",instance="b:7400",zone="a"}', values: "3x30"}
+      - {series: 'engage_zone_groups_at_risk{job="engage",instance="b:7400",zone="b"}', values: "5x10 0x20"}
+    promql_expr_test:
+      - expr: count by (alertname, zone) (last_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 30m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageZoneLossBreaksQuorum", zone="a"}'}
+
+  # Each job is a cluster that takes a backup every hour.
+  - name: overdue and failing backups raise alerts
+    interval: 1m
+    input_series:
+      # One attempt fails, and its retry succeeds. Node b has outdated information.
+      - {series: 'engage_backup_age_seconds{job="recovers",instance="a:7400"}', values: "0+60x64 0+60x59 0+60x59"}
+      - {series: 'engage_backup_age_seconds{job="recovers",instance="b:7400"}', values: "0+60x180"}
+      - {series: 'engage_backup_interval_seconds{job="recovers",instance="a:7400"}', values: "3600x180"}
+      - {series: 'engage_backup_failures_total{job="recovers",instance="a:7400"}', values: "0x60 1x120"}
+      # Every attempt fails. Only one node reports, and b takes over from a after a gap.
+      - {series: 'engage_backup_age_seconds{job="broken",instance="a:7400"}', values: "0+60x149 stale"}
+      - {series: 'engage_backup_age_seconds{job="broken",instance="b:7400"}', values: "_x152 9120+60x30"}
+      - {series: 'engage_backup_interval_seconds{job="broken",instance="a:7400"}', values: "3600x149 stale"}
+      - {series: 'engage_backup_interval_seconds{job="broken",instance="b:7400"}', values: "_x152 3600x30"}
+      - {series: 'engage_backup_failures_total{job="broken",instance="a:7400"}', values: "0x60 1+1x120"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageBackupFails", job="recovers"}'}
+          - {value: 1, labels: '{alertname="EngageBackupFails", job="broken"}'}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 153m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageBackupFails", job="broken"}'}
+          - {value: 1, labels: '{alertname="EngageBackupOverdue", job="broken"}'}
+      - expr: count by (alertname, job) (last_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 180m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageBackupFails", job="recovers"}'}
+          - {value: 1, labels: '{alertname="EngageBackupFails", job="broken"}'}
+          - {value: 1, labels: '{alertname="EngageBackupOverdue", job="broken"}'}
+
+  # n3 dies after 5 minutes, and its replica is rebuilt on n4 after 15. The edge node exports no shard metrics.
+  - name: a replaced node raises only its own alerts, and an edge node raises none
+    interval: 1m
+    input_series:
+      - {series: 'engage_ready{job="engage",instance="n3:7400"}', values: "1x4 stale"}
+      - {series: 'up{job="engage",instance="n3:7400"}', values: "1x4 0x55"}
+      - {series: 'engage_shard_owner{job="engage",instance="n3:7400",shard="0"}', values: "1x4 stale"}
+      - {series: 'engage_shard_owner{job="engage",instance="n1:7400",shard="0"}', values: "0x4 1x55"}
+      - {series: 'engage_shard_owner{job="engage",instance="n4:7400",shard="0"}', values: "_x15 0x45"}
+      - {series: 'engage_shard_lag_entries{job="engage",instance="n1:7400",shard="0",node="n4",node_id="4"}', values: "_x15 9000-3000x3 0x41"}
+      - {series: 'engage_link_up{job="engage",instance="n1:7400",node="n3"}', values: "1x4 0x55"}
+      - {series: 'engage_link_up{job="engage",instance="n1:7400",node="edge"}', values: "1x60"}
+      - {series: 'engage_ready{job="engage",instance="edge:7400"}', values: "1x60"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="edge:7400"}', values: "1x60"}
+      - {series: 'engage_ledger_max_bytes{job="engage",instance="n1:7400"}', values: "100x60"}
+      - {series: 'engage_ledger_bytes{job="engage",instance="n1:7400",shard="0"}', values: "_x5 50x55"}
+    promql_expr_test:
+      - expr: count by (alertname, instance, node) (last_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 60m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageNodeNotReady", instance="n3:7400"}'}
+          - {value: 1, labels: '{alertname="EngageLinkDown", instance="n1:7400", node="n3"}'}
 
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.

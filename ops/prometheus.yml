@@ -11,8 +11,3 @@ scrape_configs:
   - job_name: engage
     static_configs:
       - targets: ["n1:7400", "n2:7400", "n3:7400"]
-
-  # Host memory, from the node exporter.
-  - job_name: node
-    static_configs:
-      - targets: ["n1:9100", "n2:9100", "n3:9100"]
