@@ -1,0 +1,19 @@
+//! Stores backups in files or in S3, and takes them on a schedule. The file format is in [`crate::shard::backup`].
+//!
+//! A [`Draft`] is written under a temporary name, read back and verified. Only then does it get a backup's name. The
+//! destination is therefore the only record of which backups exist, and nothing about them is replicated.
+
+mod catalog;
+mod draft;
+mod error;
+mod location;
+mod s3;
+mod schedule;
+mod transfer;
+
+pub use catalog::{BackupName, Origin};
+pub use draft::{Draft, Published};
+pub use error::BackupError;
+pub use location::Location;
+pub use schedule::Schedule;
+pub use transfer::{Exports, Fetcher};

@@ -1,0 +1,168 @@
+//! Builds an S3 client from the standard `AWS_*` variables.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
+use reqwest::Url;
+
+use super::explain::{self, MISSING_CREDENTIALS_HINT};
+
+/// The variables that name the S3 endpoint, in order of precedence.
+const S3_ENDPOINTS: [&str; 3] = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"];
+const METADATA_ENDPOINT: &str = "AWS_EC2_METADATA_SERVICE_ENDPOINT";
+const REGIONS: [&str; 2] = ["AWS_REGION", "AWS_DEFAULT_REGION"];
+const KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+const RETRIES_MAX: usize = 3;
+/// Longer than the request timeout of 30 s, so that a part is retried once after a stall.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// The `AWS_*` variables. Values are trimmed, and an empty variable counts as unset.
+pub(super) struct Environment(BTreeMap<String, String>);
+
+impl Environment {
+    pub(super) fn of_process() -> Environment {
+        Environment::new(std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))))
+    }
+
+    fn new(variables: impl Iterator<Item = (String, String)>) -> Environment {
+        let variables = variables.map(|(name, value)| (name, value.trim().to_owned()));
+        Environment(variables.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect())
+    }
+
+    /// Returns the client, and its endpoint for error messages. Sends no request.
+    pub(super) fn connect(&self, bucket: &str) -> Result<(AmazonS3, String), String> {
+        // This fails harmlessly if the provider is already installed.
+        let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        let store = self.builder()?.with_bucket_name(bucket).build().map_err(|error| explain::cause(&error))?;
+        let default = || format!("https://s3.{}.amazonaws.com", self.first(&REGIONS).unwrap_or("us-east-1"));
+        Ok((store, self.first(&S3_ENDPOINTS).map_or_else(default, str::to_owned)))
+    }
+
+    fn builder(&self) -> Result<AmazonS3Builder, String> {
+        self.check_values()?;
+        self.check_credentials()?;
+        let retry = RetryConfig { backoff: BackoffConfig::default(), max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT };
+        // Not every S3-compatible server has the bulk delete request.
+        let mut builder = AmazonS3Builder::new().with_client_options(self.options()?).with_retry(retry).with_disable_bulk_delete(true);
+        for (name, value) in &self.0 {
+            if let Ok(key) = name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>() {
+                builder = builder.with_config(key, value.as_str());
+            }
+        }
+        if let Some(endpoint) = self.get(METADATA_ENDPOINT) {
+            builder = builder.with_metadata_endpoint(endpoint.trim_end_matches('/'));
+        }
+        Ok(builder)
+    }
+
+    fn options(&self) -> Result<ClientOptions, String> {
+        let is_plain = self.first(&S3_ENDPOINTS).is_some_and(|endpoint| endpoint.starts_with("http://"));
+        // Loading root certificates fails on a machine that has none. Plain HTTP needs them only to reach STS.
+        let needs_roots = !is_plain || self.has("AWS_WEB_IDENTITY_TOKEN_FILE");
+        let mut options = ClientOptions::new().with_allow_http(is_plain).with_no_system_certificates(!needs_roots);
+        if let Some(path) = self.get("AWS_CA_BUNDLE") {
+            let pem = std::fs::read(path).map_err(|error| format!("AWS_CA_BUNDLE = {path:?} cannot be read: {error}"))?;
+            let certificates = Certificate::from_pem_bundle(&pem).ok().filter(|certificates| !certificates.is_empty());
+            for certificate in certificates.ok_or_else(|| format!("AWS_CA_BUNDLE = {path:?} contains no valid PEM certificate"))? {
+                options = options.with_root_certificate(certificate);
+            }
+        }
+        Ok(options)
+    }
+
+    /// Rejects values that do not fit into a URL or a header, because `object_store` panics on them.
+    fn check_values(&self) -> Result<(), String> {
+        for (name, value) in &self.0 {
+            let name = name.as_str();
+            let is_url = S3_ENDPOINTS.contains(&name) || name == METADATA_ENDPOINT || name == "AWS_ENDPOINT_URL_STS";
+            if is_url && !is_endpoint(value) {
+                return Err(format!("{name} is not an HTTP URL without credentials; hint: use one like https://s3.example.com:9000"));
+            }
+            if REGIONS.contains(&name) && !value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)) {
+                return Err(format!("{name} is not a region; hint: use one like eu-west-1"));
+            }
+            if matches!(name, "AWS_ACCESS_KEY_ID" | "AWS_SESSION_TOKEN") && !is_printable(value) {
+                return Err(format!("{name} contains whitespace or characters that are not ASCII"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Rejects incomplete keys, and the absence of credentials if the instance metadata service must not be used.
+    fn check_credentials(&self) -> Result<(), String> {
+        let [id, secret] = KEYS;
+        if self.has(id) != self.has(secret) {
+            return Err(format!("incomplete AWS credentials; hint: set both {id} and {secret}"));
+        }
+        let has_source = self.has(id)
+            || (self.has("AWS_WEB_IDENTITY_TOKEN_FILE") && self.has("AWS_ROLE_ARN"))
+            || self.has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
+            || (self.has("AWS_CONTAINER_CREDENTIALS_FULL_URI") && self.has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"));
+        if !has_source && self.get("AWS_EC2_METADATA_DISABLED").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            return Err(format!("no AWS credentials; hint: {MISSING_CREDENTIALS_HINT}"));
+        }
+        Ok(())
+    }
+
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.0.contains_key(name)
+    }
+
+    fn first(&self, names: &[&str]) -> Option<&str> {
+        names.iter().find_map(|name| self.get(name))
+    }
+}
+
+fn is_printable(value: &str) -> bool {
+    value.bytes().all(|byte| byte.is_ascii_graphic())
+}
+
+fn is_endpoint(value: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b":/.-_~[]".contains(&byte);
+    (value.starts_with("http://") || value.starts_with("https://")) && value.bytes().all(is_allowed) && Url::parse(value).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn builder(variables: &[(&str, &str)]) -> Result<AmazonS3Builder, String> {
+        Environment::new(variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))).builder()
+    }
+
+    #[test]
+    fn values_are_trimmed_and_region_wins_over_default_region() {
+        let variables = [("AWS_REGION", "eu-west-1"), ("AWS_DEFAULT_REGION", "us-west-2"), ("AWS_SESSION_TOKEN", "t\n"), (KEYS[0], "")];
+        let builder = builder(&variables).unwrap();
+        assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Region).as_deref(), Some("eu-west-1"));
+        assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Token).as_deref(), Some("t"));
+        assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::AccessKeyId), None);
+    }
+
+    #[test]
+    fn invalid_variables_are_named_without_their_values() {
+        for (name, value) in [
+            ("AWS_ENDPOINT_URL", "planted:9000"),
+            ("AWS_ENDPOINT_URL", "https://id:planted@s3.example.com"),
+            ("AWS_REGION", "planted region"),
+            ("AWS_SESSION_TOKEN", "planted\ntoken"),
+            ("AWS_SECRET_ACCESS_KEY", "planted"),
+        ] {
+            let error = builder(&[(name, value)]).unwrap_err();
+            assert!(error.contains(name) && !error.contains("planted"), "{error}");
+        }
+    }
+
+    #[test]
+    fn disabled_metadata_service_requires_other_credentials() {
+        let disabled = ("AWS_EC2_METADATA_DISABLED", "true");
+        assert!(builder(&[disabled]).unwrap_err().contains("no AWS credentials"));
+        assert!(builder(&[disabled, ("AWS_WEB_IDENTITY_TOKEN_FILE", "/token"), ("AWS_ROLE_ARN", "arn")]).is_ok());
+    }
+}

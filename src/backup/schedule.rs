@@ -1,0 +1,188 @@
+//! Scheduled backups. Every node lists the destination and reports the age of the newest backup. The leader of the
+//! metadata group takes a backup when that age reaches the interval, and then prunes older ones.
+
+use std::time::Duration;
+
+use metrics::{counter, gauge};
+use tokio::sync::watch;
+use tracing::{error, info, warn};
+
+use super::catalog::Catalog;
+use super::{BackupError, BackupName, Draft, Fetcher, Location, Origin, Published};
+use crate::clock;
+use crate::config::BackupUrl;
+use crate::ledger::model::ids::ShardId;
+use crate::shard::backup::file::BackupHeader;
+use crate::telemetry::names;
+
+/// The destination is listed four times per interval, within these limits.
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
+const POLL_INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// The delay after a failure doubles up to this limit or the interval, because each attempt may upload a whole backup.
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(30 * 60);
+const GAUGE_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The settings and dependencies of scheduled backups.
+pub struct Schedule {
+    pub url: String,
+    pub every: Duration,
+    pub keep: usize,
+    pub cluster_id: String,
+    pub shard_count: u16,
+    pub fetcher: Fetcher,
+    /// `Some` while this node leads the metadata group.
+    pub leading: watch::Receiver<Option<u64>>,
+}
+
+impl Schedule {
+    /// Runs until dropped.
+    pub async fn run(self) {
+        gauge!(names::BACKUP_INTERVAL_SECONDS).set(self.every.as_secs_f64());
+        counter!(names::BACKUP_FAILURES_TOTAL).increment(0);
+        let (newest_ms, reported_ms) = watch::channel(None);
+        let scheduler = Scheduler { schedule: self, directory: None, newest_ms, has_warned_of_others: false };
+        tokio::join!(report_age(reported_ms), scheduler.run());
+    }
+
+    /// Creates and verifies one backup.
+    async fn create(&self, target: &Location, made_at_ms: u64) -> Result<Published, BackupError> {
+        let header = BackupHeader { cluster_id: self.cluster_id.clone(), shards: self.shard_count, made_at_ms };
+        let mut draft = Draft::begin(target, &header).await?;
+        let published = self.fill(&mut draft).await;
+        if published.is_err()
+            && let Err(error) = draft.discard().await
+        {
+            warn!(%error, "cannot clean up after the failed backup");
+        }
+        published
+    }
+
+    async fn fill(&self, draft: &mut Draft) -> Result<Published, BackupError> {
+        for shard in 0..self.shard_count {
+            self.fetcher.copy(ShardId(shard), draft).await?;
+        }
+        draft.publish().await
+    }
+}
+
+/// The state of a running [`Schedule`].
+struct Scheduler {
+    schedule: Schedule,
+    /// The destination, once its client has been created.
+    directory: Option<Location>,
+    /// The time of the newest backup that this node knows of. A failed listing does not change it.
+    newest_ms: watch::Sender<Option<u64>>,
+    has_warned_of_others: bool,
+}
+
+impl Scheduler {
+    async fn run(mut self) {
+        let mut leading = self.schedule.leading.clone();
+        let poll_interval = (self.schedule.every / 4).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
+        let mut retry_delay = poll_interval;
+        let mut is_failing = false;
+        loop {
+            let polled = self.poll().await;
+            let delay = match &polled {
+                Ok(()) => {
+                    retry_delay = poll_interval;
+                    self.due_in().map_or(poll_interval, |due_in| due_in.min(poll_interval))
+                }
+                Err(error) if self.is_due() => {
+                    counter!(names::BACKUP_FAILURES_TOTAL).increment(1);
+                    let delay = retry_delay;
+                    retry_delay = (delay * 2).min(self.schedule.every).min(RETRY_DELAY_MAX);
+                    error!(%error, retry_in_ms = delay.as_millis() as u64, "scheduled backup failed");
+                    delay
+                }
+                Err(error) => {
+                    if !is_failing {
+                        warn!(%error, "cannot check the scheduled backups");
+                    }
+                    poll_interval
+                }
+            };
+            is_failing = polled.is_err();
+            tokio::select! {
+                () = tokio::time::sleep(delay) => {}
+                Ok(()) = leading.changed() => {}
+            }
+        }
+    }
+
+    /// Returns the time until this node must take a backup, or `None` if it does not lead.
+    fn due_in(&self) -> Option<Duration> {
+        let is_leader = self.schedule.leading.borrow().is_some();
+        let newest_ms = *self.newest_ms.borrow();
+        is_leader.then(|| newest_ms.map_or(Duration::ZERO, |newest_ms| self.schedule.every.saturating_sub(age_of(newest_ms))))
+    }
+
+    fn is_due(&self) -> bool {
+        self.due_in() == Some(Duration::ZERO)
+    }
+
+    /// Lists the destination, and takes a backup if one is due.
+    async fn poll(&mut self) -> Result<(), BackupError> {
+        let directory = self.directory()?;
+        let catalog = directory.catalog().await?;
+        self.newest_ms.send_replace(catalog.newest_ms(&self.schedule.cluster_id, clock::cluster_ms()));
+        if !self.has_warned_of_others
+            && let Some(other) = catalog.backups.iter().find(|name| name.cluster_id != self.schedule.cluster_id)
+        {
+            self.has_warned_of_others = true;
+            warn!(backup = %directory.join(&other.to_string()), "backup.url holds backups of another cluster, which are never pruned");
+        }
+        if self.is_due() { self.back_up(&directory, &catalog).await } else { Ok(()) }
+    }
+
+    fn directory(&mut self) -> Result<Location, BackupError> {
+        if let Some(directory) = &self.directory {
+            return Ok(directory.clone());
+        }
+        let directory = Location::new(self.schedule.url.parse::<BackupUrl>().map_err(BackupError::Url)?)?;
+        self.directory = Some(directory.clone());
+        Ok(directory)
+    }
+
+    async fn back_up(&self, directory: &Location, catalog: &Catalog) -> Result<(), BackupError> {
+        let schedule = &self.schedule;
+        directory.prepare_directory().await?;
+        // Leftovers go first, because they may take up the space that this backup needs.
+        prune(directory, catalog.leftovers(&schedule.cluster_id)).await;
+        let name = BackupName { made_at_ms: clock::cluster_ms(), cluster_id: schedule.cluster_id.clone(), origin: Origin::Schedule };
+        let target = directory.join(&name.to_string());
+        let Published { summary, bytes } = schedule.create(&target, name.made_at_ms).await?;
+        self.newest_ms.send_replace(Some(name.made_at_ms));
+        info!(backup = %target, users = summary.users, bytes, "scheduled backup created");
+        prune(directory, catalog.expired(&name, schedule.keep)).await;
+        Ok(())
+    }
+}
+
+/// Deletes files until the first failure. The next backup tries the rest again.
+async fn prune(directory: &Location, files: Vec<String>) {
+    for name in files {
+        let file = directory.join(&name);
+        if let Err(error) = file.delete().await {
+            counter!(names::BACKUP_FAILURES_TOTAL).increment(1);
+            error!(%error, "cannot prune old backups");
+            return;
+        }
+        info!(%file, "old backup file deleted");
+    }
+}
+
+fn age_of(made_at_ms: u64) -> Duration {
+    Duration::from_millis(clock::cluster_ms().saturating_sub(made_at_ms))
+}
+
+/// Updates the gauge independently of the requests to the destination, so that it also grows while they hang.
+async fn report_age(newest_ms: watch::Receiver<Option<u64>>) {
+    let started = clock::monotonic();
+    loop {
+        let made_at_ms = *newest_ms.borrow();
+        let age = made_at_ms.map_or_else(|| clock::monotonic().saturating_duration_since(started), age_of);
+        gauge!(names::BACKUP_AGE_SECONDS).set(age.as_secs_f64());
+        tokio::time::sleep(GAUGE_INTERVAL).await;
+    }
+}
