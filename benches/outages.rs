@@ -21,8 +21,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use engage::clock;
+use engage::history::Verdict;
+use engage::history::record::Fault;
 use serde_json::json;
 
+use load::{Load, Size};
 use support::api::Api;
 use support::cluster::{Cluster, Plan};
 use support::device::Device;
@@ -46,6 +49,7 @@ async fn main() -> ExitCode {
     let rejection = reject_without_quorum(cluster).await;
     let rolling = outages::rolling_restart(&mut Cluster::start(plan()).await).await;
     let killed = outages::kill_under_load(&mut Cluster::start(plan()).await).await;
+    let (mut zone_lost, mut node_lost, zones) = lose_zone_then_node().await;
 
     let node = Node::start(Settings::new().with("cluster.lease", "2s"));
     let results = [
@@ -57,6 +61,10 @@ async fn main() -> ExitCode {
         ("leader is killed: first confirm, p95", quantile_ms(&mut kills, 95), 1_500),
         ("leader is killed: first confirm, max", quantile_ms(&mut kills, 100), 3_000),
         ("node is killed under load: slowest ack", killed.longest_ack_ms.into(), 3_000),
+        ("zone of nine is killed: first confirm, max", quantile_ms(&mut zone_lost, 100), 3_000),
+        ("then one node: first confirm, max", quantile_ms(&mut node_lost, 100), 3_000),
+        ("both, under load: slowest ack", zones.longest_ack_ms.into(), 3_000),
+        ("both, under load: slowest publish", zones.longest_publish_ms.into(), 3_000),
         ("rolling restart under load: slowest publish", rolling.longest_publish_ms.into(), 1_000),
         ("no quorum: publish is rejected", rejection.as_millis(), 7_000),
     ];
@@ -69,6 +77,25 @@ async fn main() -> ExitCode {
 
 fn plan() -> Plan {
     Plan::of(3).with_default_election_timeouts()
+}
+
+/// Kills one of three zones under load, restarts it, and kills one more node. Returns the time to the next confirm on
+/// each shard after each kill.
+async fn lose_zone_then_node() -> (Vec<Duration>, Vec<Duration>, Verdict) {
+    let mut cluster = outages::nine_nodes_in_three_zones(Plan::of(9).with_default_election_timeouts().with("cluster.shards", "16")).await;
+    let load = Load::start("zones", &cluster, Size::STEADY);
+    load.in_full_swing().await;
+    let mut times = Vec::new();
+    for nodes in [&[0, 3, 6][..], &[4]] {
+        times.push(outages::kill_nodes(&mut cluster, &load, nodes).await);
+        load.until_more_publishes(130).await;
+        for &node in nodes {
+            cluster.restart(node).await;
+            load.fault(&cluster.name(node), Fault::Start);
+        }
+        cluster.whole().await;
+    }
+    (times.remove(0), times.remove(0), load.finish(&cluster).await)
 }
 
 /// Kills two of three nodes, and returns how long the third takes to reject a publish.

@@ -5,6 +5,7 @@
 //! generated secrets.
 
 mod address;
+mod backup;
 mod check;
 mod env;
 mod error;
@@ -25,6 +26,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 pub use crate::telemetry::LogFormat;
+pub use backup::{Backup, BackupUrl, BackupUrlError};
 pub use error::{ConfigError, Problem};
 pub use network::{Network, NetworkError};
 pub use proxy::ProxyUrl;
@@ -50,6 +52,7 @@ pub struct Config {
     pub outcomes: Outcomes,
     pub responses: Responses,
     pub privacy: Privacy,
+    pub backup: Backup,
     pub webhooks: Webhooks,
     pub buffer: Buffer,
     pub limits: Limits,

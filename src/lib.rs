@@ -43,6 +43,8 @@ pub mod merges;
 #[doc(hidden)]
 pub mod hooks;
 #[doc(hidden)]
+pub mod backup;
+#[doc(hidden)]
 pub mod http;
 #[doc(hidden)]
 pub mod config;

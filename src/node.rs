@@ -17,7 +17,9 @@ mod heard;
 pub mod inner;
 mod joining;
 mod key_address;
+mod memory;
 mod parts;
+mod quorum_wait;
 mod reload;
 mod roster;
 mod seeds;
@@ -382,7 +384,8 @@ impl Node {
     /// Shuts the node down gracefully:
     ///
     /// 1. Report not ready and hand the shards over to other nodes.
-    /// 2. Stop accepting connections after `http.shutdown_grace`.
+    /// 2. Stop accepting connections after `http.shutdown_grace`, or up to `cluster.quorum_wait` later if a quorum
+    ///    depends on this node.
     /// 3. Send `bye` and a Close frame to every client.
     /// 4. Finish the requests in flight.
     /// 5. Sync and stop the shards.
@@ -395,6 +398,11 @@ impl Node {
         // A load balancer keeps sending traffic until its next `/readyz` check.
         let grace = config.http.shutdown_grace().saturating_sub(clock::monotonic().saturating_duration_since(started));
         tokio::time::sleep(grace).await;
+        // The HTTP workers must still run, because they host the user actors and this node may win an election.
+        if quorum_wait::wait(&inner.clustered.directory, &inner.shards, config.cluster.quorum_wait.duration()).await {
+            let left_count = inner.give_away().await;
+            info!(left_count, took_ms = took_ms(), "shards handed over");
+        }
         server.pause().await;
         let connection_count = inner.edge.connections.count();
         let cut_count = inner.send_away(&config.limits).await;

@@ -14,6 +14,7 @@ pub mod peers;
 pub mod network;
 pub mod replicas;
 pub mod session;
+pub mod shed;
 #[cfg(test)]
 pub mod testing;
 

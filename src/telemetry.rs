@@ -6,12 +6,14 @@
 mod certificate;
 mod describe;
 mod logs;
+mod memory;
 mod metrics;
 mod process;
 mod readings;
 
 pub use certificate::record_certificate;
 pub use logs::{LOG_VARIABLE, LogError, LogFormat, install_logs, judge_filter};
+pub use memory::available_memory;
 pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep, write_gauge};
 pub use process::{DiskSpace, disk_space, open_files, resident_bytes};
 pub use readings::Readings;
@@ -51,6 +53,8 @@ pub mod names {
     pub const CONNECTIONS_OPENED_TOTAL: &str = "engage_connections_opened_total";
     /// Number of closed client connections, by code: the name of the close code, client or lost. {code}
     pub const CONNECTIONS_CLOSED_TOTAL: &str = "engage_connections_closed_total";
+    /// Number of clients that a rebalance asked to reconnect.
+    pub const CONNECTIONS_SHED_TOTAL: &str = "engage_connections_shed_total";
     /// Number of messages received from clients, by type. {type}
     pub const MESSAGES_RECEIVED_TOTAL: &str = "engage_messages_received_total";
     /// Number of messages sent to clients, by type. {type}
@@ -91,6 +95,12 @@ pub mod names {
     pub const ERASURE_PENDING_SECONDS: &str = "engage_erasure_pending_seconds";
     /// Time limit for removing an erased user's data from all files (privacy.erase_within), in seconds.
     pub const ERASE_WITHIN_SECONDS: &str = "engage_erase_within_seconds";
+    /// Age of the newest verified scheduled backup, in seconds.
+    pub const BACKUP_AGE_SECONDS: &str = "engage_backup_age_seconds";
+    /// Interval between scheduled backups (backup.every), in seconds.
+    pub const BACKUP_INTERVAL_SECONDS: &str = "engage_backup_interval_seconds";
+    /// Number of failed attempts by this node to take a scheduled backup or to prune old ones.
+    pub const BACKUP_FAILURES_TOTAL: &str = "engage_backup_failures_total";
     /// Number of users in each shard that this node owns. {shard}
     pub const USERS: &str = "engage_users";
     /// Number of unsettled deliveries in each shard that this node owns. {shard}
@@ -99,6 +109,12 @@ pub mod names {
     pub const BUFFERED_BYTES: &str = "engage_buffered_bytes";
     /// Estimated memory use of the ledger of each shard that this node owns, in bytes. {shard}
     pub const LEDGER_BYTES: &str = "engage_ledger_bytes";
+    /// Ledger size limit of each shard that this node owns, in bytes.
+    pub const LEDGER_MAX_BYTES: &str = "engage_ledger_max_bytes";
+    /// Memory available to the process at startup: its cgroup limit or physical memory, in bytes.
+    pub const MEMORY_MAX_BYTES: &str = "engage_memory_max_bytes";
+    /// Number of client connections that limits.connections and the open file limit allow.
+    pub const CONNECTIONS_MAX: &str = "engage_connections_max";
     /// 1 if this node owns the shard, otherwise 0. {shard}
     pub const SHARD_OWNER: &str = "engage_shard_owner";
     /// Current Raft term of the shard. {shard}
@@ -113,6 +129,7 @@ pub mod names {
     pub const SHARD_LEADER: &str = "engage_shard_leader";
     /// Number of log entries by which a replica lags behind the shard's leader, by node name and node ID. {shard, node,
     /// node_id}
+    pub const ZONE_GROUPS_AT_RISK: &str = "engage_zone_groups_at_risk";
     pub const SHARD_LAG: &str = "engage_shard_lag_entries";
     /// Time since a quorum last acknowledged this node as the shard's owner, in milliseconds. {shard}
     pub const SHARD_QUORUM_AGE_MS: &str = "engage_shard_quorum_age_ms";

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use super::{
-    backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, remove, restore,
-    serve, status, token,
+    backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, rebalance, remove,
+    restore, serve, status, token,
 };
 use crate::history::HistoryError;
 
@@ -35,9 +35,11 @@ enum Verb {
     Status(status::Status),
     /// Move shard leaders and connections off a node
     Drain(drain::Drain),
+    /// Even out client connections over the ready nodes
+    Rebalance(rebalance::Rebalance),
     /// Permanently remove a dead or drained node
     Remove(remove::Remove),
-    /// Back up the cluster to a file
+    /// Back up the cluster to a file or to S3
     Backup(backup::Backup),
     /// Restore a backup into the data directory of a new cluster
     Restore(restore::Restore),
@@ -89,9 +91,10 @@ pub fn run() -> ExitCode {
         Verb::Join(join) => in_runtime(join.run()),
         Verb::Status(status) => in_runtime(status.run()),
         Verb::Drain(drain) => in_runtime(drain.run()),
+        Verb::Rebalance(rebalance) => in_runtime(rebalance.run()),
         Verb::Remove(remove) => in_runtime(remove.run()),
         Verb::Backup(backup) => in_runtime(backup.run()),
-        Verb::Restore(restore) => restore.run(),
+        Verb::Restore(restore) => in_runtime(restore.run()),
         Verb::Token(token) => token.run(),
         Verb::Publish(publish) => in_runtime(publish.run()),
         Verb::Campaign(campaigns) => in_runtime(campaigns.run()),

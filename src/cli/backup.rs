@@ -1,22 +1,21 @@
-//! `engage backup`: copies each shard from its owner into one file, then reads the file back to verify it.
+//! `engage backup`: copies each shard from its owner into one file or S3 object, then reads it back to verify it.
 
-use std::fs::{self, OpenOptions};
-use std::io::{BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use serde_json::json;
 
+use super::backup_argument::BackupArgument;
 use super::output;
 use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
 use super::waiting::{WaitLimit, is_transient};
-use crate::client::{Api, ApiError, Cluster, Copied, Pieces};
+use crate::backup::{BackupName, Draft, Location, Origin, Published};
+use crate::client::{Api, ApiError, Copied, Pieces};
 use crate::clock;
 use crate::config::Span;
-use crate::node::backup::{self, BackupHeader, Summary, Writer};
+use crate::node::backup::BackupHeader;
 
 /// How long to wait for a shard's owner to respond before the backup fails.
 const OWNER_TIMEOUT: Span = Span::from_secs(30);
@@ -25,7 +24,7 @@ const HOPS_MAX: u32 = 10;
 
 #[derive(Debug, Args)]
 pub(super) struct Backup {
-    /// Backup file to create
+    /// Backup file to create, or an `s3://bucket/prefix` or `file:///directory` URL to create it under
     file: PathBuf,
     /// Print the summary as JSON
     #[arg(long)]
@@ -36,26 +35,34 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        if self.file.exists() {
-            bail!("{} already exists; hint: a backup never overwrites a file, choose another name", self.file.display());
+        let argument = BackupArgument::parse(&self.file)?;
+        if let BackupArgument::Single(file) = &argument
+            && (self.file.exists() || file.is_file().await?)
+        {
+            bail!("{file} already exists; hint: a backup never overwrites a file, choose another name");
         }
         let api = self.target.api(Need::Admin)?;
         let cluster = api.cluster().await?;
-        let shards = output::count(cluster.shards.len() as u64, "shard");
-        output::note(format_args!("copying {shards} of cluster {} to {}", cluster.cluster_id, self.file.display()));
-        let unfinished = Unfinished::beside(&self.file);
-        copy(&api, &cluster, &unfinished.0).await?;
-        let summary = read_back(unfinished.0.clone()).await?;
-        let bytes = fs::metadata(&unfinished.0).map(|metadata| metadata.len()).context("cannot read the size of the backup file")?;
-        fs::rename(&unfinished.0, &self.file).with_context(|| format!("cannot create {}", self.file.display()))?;
+        let (cluster_id, made_at_ms) = (&cluster.cluster_id, clock::wall_ms());
+        let file = match argument {
+            BackupArgument::Single(file) => file,
+            BackupArgument::Directory(directory) => {
+                directory.prepare_directory().await?;
+                directory.join(&BackupName { made_at_ms, cluster_id: cluster_id.clone(), origin: Origin::Manual }.to_string())
+            }
+        };
+        let shard_count = u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?;
+        let shards = output::count(shard_count.into(), "shard");
+        output::note(format_args!("copying {shards} of cluster {cluster_id} to {file}"));
+        let header = BackupHeader { cluster_id: cluster_id.clone(), shards: shard_count, made_at_ms };
+        let Published { summary, bytes } = create(&api, &file, &header).await?;
         if self.json {
             output::json(
-                &json!({ "file": self.file, "cluster_id": cluster.cluster_id, "shards": summary.header.shards, "users": summary.users,
+                &json!({ "file": file.to_string(), "cluster_id": cluster_id, "shards": summary.header.shards, "users": summary.users,
                 "buffered_deliveries": summary.buffered_deliveries, "bytes": bytes }),
             )?;
         }
-        let users = output::count(summary.users, "user");
-        let (file, cluster_id, waiting) = (self.file.display(), &cluster.cluster_id, summary.buffered_deliveries);
+        let (users, waiting) = (output::count(summary.users, "user"), summary.buffered_deliveries);
         output::note(format_args!(
             "verified {file}: {shards} of cluster {cluster_id}, {users}, {waiting} unsettled direct deliveries, {bytes} bytes\nthe backup contains user data; store it securely"
         ));
@@ -63,45 +70,36 @@ impl Backup {
     }
 }
 
-/// A temporary file that is deleted on drop unless it has been renamed.
-struct Unfinished(PathBuf);
-
-impl Unfinished {
-    fn beside(file: &Path) -> Unfinished {
-        let mut name = file.file_name().unwrap_or_default().to_os_string();
-        name.push(".unfinished");
-        Unfinished(file.with_file_name(name))
+async fn create(api: &Api, file: &Location, header: &BackupHeader) -> anyhow::Result<Published> {
+    let mut draft = Draft::begin(file, header).await?;
+    let published = fill(api, header.shards, &mut draft).await;
+    if published.is_err()
+        && let Err(error) = draft.discard().await
+    {
+        output::note(format_args!("warning: {error}"));
     }
+    published
 }
 
-impl Drop for Unfinished {
-    fn drop(&mut self) {
-        // The file no longer exists if it was renamed.
-        let _ = fs::remove_file(&self.0);
-    }
-}
-
-async fn copy(api: &Api, cluster: &Cluster, path: &Path) -> anyhow::Result<()> {
-    let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
-    let file = file.with_context(|| format!("cannot write {}", path.display()))?;
-    let all = u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?;
-    let header = BackupHeader { cluster_id: cluster.cluster_id.clone(), shards: all, made_at_ms: clock::wall_ms() };
-    let mut writer = Writer::begin(BufWriter::new(file), &header)?;
+async fn fill(api: &Api, shard_count: u16, draft: &mut Draft) -> anyhow::Result<Published> {
     let mut shown = ProgressDisplay::new();
-    for shard in 0..all {
-        shown.count(shard.into(), all.into(), "shards copied");
-        copy_shard(api, shard.into(), &mut writer).await.with_context(|| format!("cannot copy shard {shard}"))?;
+    for shard in 0..shard_count {
+        shown.count(shard.into(), shard_count.into(), "shards copied");
+        copy_shard(api, shard.into(), draft).await.with_context(|| format!("cannot copy shard {shard}"))?;
     }
-    let file = writer.finish()?.into_inner().map_err(|error| error.into_error())?;
-    file.sync_all().with_context(|| format!("cannot write {}", path.display()))
+    drop(shown);
+    let mut shown = ProgressDisplay::new();
+    shown.say("verifying the backup");
+    Ok(draft.publish().await?)
 }
 
-async fn copy_shard(api: &Api, shard: u32, writer: &mut Writer<impl Write>) -> anyhow::Result<()> {
+async fn copy_shard(api: &Api, shard: u32, draft: &mut Draft) -> anyhow::Result<()> {
     let mut pieces = from_owner(api, shard).await?;
-    while let Some(piece) = pieces.next().await? {
-        writer.piece(&piece)?;
+    while let Some(chunk) = pieces.next().await? {
+        draft.write(&chunk).await?;
     }
-    Ok(writer.end_shard()?)
+    draft.end_shard();
+    Ok(())
 }
 
 /// Requests a shard from its owner, following redirects. An unreachable owner may have died, so this retries through
@@ -135,17 +133,6 @@ fn of_owner(error: ApiError) -> anyhow::Error {
     anyhow!(
         "{why}; hint: a node whose http.listen is 0.0.0.0 or [::] is reached by the host in its cluster.advertise; set that to a name in its certificate"
     )
-}
-
-async fn read_back(path: PathBuf) -> anyhow::Result<Summary> {
-    let read = tokio::task::spawn_blocking(move || {
-        let mut shown = ProgressDisplay::new();
-        shown.say("verifying the backup");
-        let summary = backup::check(&path, |_| {});
-        drop(shown);
-        summary
-    });
-    Ok(read.await??)
 }
 
 #[cfg(test)]

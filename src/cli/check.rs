@@ -37,7 +37,7 @@ impl Check {
         }
         match checked {
             Ok(config) => {
-                for advice in config.advice().into_iter().chain(node::check::advice(&config)) {
+                for advice in config.advice().into_iter().chain(node::check::advice(&config)).chain(node::check::memory_advice(&config)) {
                     output::note(format_args!("advice: {advice}"));
                 }
                 let file = self.config.display();

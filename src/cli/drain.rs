@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::target::{Need, Target};
 use super::waiting::{PollResult, WaitLimit, is_transient};
+use super::zone_warning::ZoneWarning;
 use super::{input, output};
 use crate::client::{Cluster, ClusterNode};
 use crate::config::Span;
@@ -20,12 +21,15 @@ pub(super) struct Drain {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
+    zone_warning: ZoneWarning,
+    #[command(flatten)]
     target: Target,
 }
 
 impl Drain {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
+        let warnings = self.zone_warning.confirm(&api, &self.node, &WaitLimit::new(self.timeout)).await?;
         let wait_limit = WaitLimit::new(self.timeout);
         output::note(format_args!(
             "draining {}: moving its leaders to other nodes; Ctrl-C stops waiting but does not cancel the drain",
@@ -34,7 +38,9 @@ impl Drain {
         wait_limit.call(async || api.drain(&self.node).await, is_transient).await?;
         let node = wait_limit.until(&api, |cluster| self.poll(cluster)).await?;
         if self.json {
-            output::json(&json!({ "node": node.name, "state": node.state, "leaders": node.leaders, "replicas": node.replicas }))?;
+            output::json(
+                &json!({ "node": node.name, "state": node.state, "leaders": node.leaders, "replicas": node.replicas, "warnings": warnings }),
+            )?;
         }
         let replicas = output::count(node.replicas, "replica");
         output::note(format_args!(

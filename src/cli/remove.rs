@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::target::{Need, Target};
 use super::waiting::{PollResult, WaitLimit, is_transient};
+use super::zone_warning::ZoneWarning;
 use super::{input, output};
 use crate::client::Cluster;
 use crate::config::Span;
@@ -20,12 +21,15 @@ pub(super) struct Remove {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
+    zone_warning: ZoneWarning,
+    #[command(flatten)]
     target: Target,
 }
 
 impl Remove {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
+        let warnings = self.zone_warning.confirm(&api, &self.node, &WaitLimit::new(self.timeout)).await?;
         let wait_limit = WaitLimit::new(self.timeout);
         output::note(format_args!(
             "removing {}: moving its replicas to other nodes; Ctrl-C stops waiting but does not cancel the removal",
@@ -34,7 +38,7 @@ impl Remove {
         wait_limit.call(async || api.remove(&self.node).await, is_transient).await?;
         let left = wait_limit.until(&api, |cluster| self.poll(cluster)).await?;
         if self.json {
-            output::json(&json!({ "node": self.node, "nodes": left }))?;
+            output::json(&json!({ "node": self.node, "nodes": left, "warnings": warnings }))?;
         }
         output::note(format_args!(
             "{} is no longer a member; {} left. Its data is now obsolete; to add it back as a new node, run: engage join … --set-aside",

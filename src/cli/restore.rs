@@ -1,19 +1,22 @@
 //! `engage restore`: creates the data directory of a new single-node cluster from a backup. Does not start the node.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use clap::Args;
 use serde_json::json;
 
+use super::backup_argument::BackupArgument;
 use super::output;
 use super::progress::ProgressDisplay;
+use crate::backup::{BackupError, BackupName, Location};
 use crate::config::{Config, Storage};
-use crate::node::backup;
+use crate::node::backup::{self, RestoreError, Summary};
 
 #[derive(Debug, Args)]
 pub(super) struct Restore {
-    /// Backup file to restore
+    /// Path or URL of the backup, or an `s3://bucket/prefix` or `file:///directory` URL to restore the newest backup from
     file: PathBuf,
     /// Configuration file of the node that will serve the data [default: `ENGAGE_CONFIG`, if set]
     #[arg(long, value_name = "FILE")]
@@ -27,26 +30,25 @@ pub(super) struct Restore {
 }
 
 impl Restore {
-    pub(super) fn run(&self) -> anyhow::Result<()> {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
         let config = Config::load(self.config.as_deref())?;
         if config.node.storage == Storage::Memory {
             bail!("cannot restore with node.storage = \"memory\"; hint: set it to \"disk\"");
         }
         let data_dir = config.node.data_dir.display();
-        if self.set_aside {
-            self.make_room(&config)?;
+        let file = self.choose(config.cluster.shards).await?;
+        if self.set_aside
+            && let Some(place) = backup::make_room(&config.node.data_dir)?
+        {
+            output::note(format_args!("moved the old data from {data_dir} to {}", place.display()));
         }
-        output::note(format_args!("restoring {} into {data_dir}", self.file.display()));
-        let mut shown = ProgressDisplay::new();
-        let all = config.cluster.shards;
-        let restored = backup::restore(&self.file, &config, |done| shown.count(done.into(), all.into(), "shards restored"));
-        drop(shown);
-        let summary = restored?;
+        output::note(format_args!("restoring {file} into {data_dir}"));
+        let summary = restore(&file, config.clone()).await?;
         let from = &summary.header;
         if self.json {
             output::json(
                 &json!({ "data_dir": config.node.data_dir, "from_cluster_id": from.cluster_id, "made_at": from.made_at_ms, "shards": from.shards,
-                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries }),
+                "users": summary.users, "buffered_deliveries": summary.buffered_deliveries, "file": file.to_string() }),
             )?;
         }
         output::note(format_args!(
@@ -59,18 +61,67 @@ impl Restore {
         Ok(())
     }
 
-    /// Sets the existing data aside, but only after verifying the backup. If the backup is unusable, the existing data
-    /// is the best copy.
-    fn make_room(&self, config: &Config) -> anyhow::Result<()> {
-        let mut shown = ProgressDisplay::new();
-        let all = config.cluster.shards;
-        backup::check_for(&self.file, all, |done| shown.count(done.into(), all.into(), "shards read"))?;
-        drop(shown);
-        if let Some(place) = backup::make_room(&config.node.data_dir)? {
-            output::note(format_args!("moved the old data from {} to {}", config.node.data_dir.display(), place.display()));
+    /// Returns the backup to restore. With `--set-aside`, it has been verified: if the backup is unusable, the existing
+    /// data is the best copy and must stay in place.
+    async fn choose(&self, shard_count: u16) -> anyhow::Result<Location> {
+        let file = match BackupArgument::parse(&self.file)? {
+            BackupArgument::Single(file) if !self.file.is_dir() => file,
+            BackupArgument::Single(location) | BackupArgument::Directory(location) => {
+                let names = location.backups().await?;
+                // A URL may also name a single backup whose name does not end in `.backup`.
+                if !names.is_empty() || !location.is_file().await? {
+                    return newest_good(&location, &names, shard_count).await;
+                }
+                location
+            }
+        };
+        if self.set_aside {
+            check(&file, shard_count).await?;
         }
-        Ok(())
+        Ok(file)
     }
+}
+
+/// Returns the first of `names`, which are ordered newest first, that passes verification.
+async fn newest_good(directory: &Location, names: &[BackupName], shard_count: u16) -> anyhow::Result<Location> {
+    let (mut clusters, mut newest_of_each) = (BTreeSet::new(), Vec::new());
+    for name in names {
+        if clusters.insert(&name.cluster_id) {
+            newest_of_each.push(format!("  {}", directory.join(&name.to_string())));
+        }
+    }
+    // The newest backup might come from an empty cluster that started after the data was lost.
+    if clusters.len() > 1 {
+        let (count, list) = (clusters.len(), newest_of_each.join("\n"));
+        bail!("{directory} holds backups of {count} clusters; hint: name the backup to restore. The newest of each cluster:\n{list}");
+    }
+    for name in names {
+        let file = directory.join(&name.to_string());
+        match check(&file, shard_count).await {
+            Ok(_) => return Ok(file),
+            Err(BackupError::Restore(error @ (RestoreError::File { .. } | RestoreError::Shard { .. }))) => {
+                output::note(format_args!("warning: skipping a backup: {error}"));
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    bail!("no usable backup found in {directory}; hint: check the URL, or name one backup file")
+}
+
+async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError> {
+    file.read(move |input| {
+        let mut shown = ProgressDisplay::new();
+        backup::check_input(input, Some(shard_count), |done| shown.count(done.into(), shard_count.into(), "shards read"))
+    })
+    .await
+}
+
+async fn restore(file: &Location, config: Config) -> Result<Summary, BackupError> {
+    file.read(move |input| {
+        let mut shown = ProgressDisplay::new();
+        backup::restore_input(input, &config, |done| shown.count(done.into(), config.cluster.shards.into(), "shards restored"))
+    })
+    .await
 }
 
 /// Returns the commands to run next, on this machine and on the other nodes.

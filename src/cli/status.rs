@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use anyhow::Context as _;
 use clap::Args;
+use serde::Deserialize;
 
 use super::output;
 use super::target::{Need, Target};
-use crate::client::{Api, Cluster, ClusterNode, Reader, Shard, Webhook};
+use crate::client::{Api, Cluster, ClusterNode, ClusterStatus, Reader, Shard, Webhook, Zone};
 use crate::config::Span;
 
 /// Poll for up to two seconds so that transient problems are not reported.
@@ -25,30 +27,73 @@ pub(super) struct Status {
 impl Status {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let api = self.target.api(Need::Admin)?;
-        let mut status = api.cluster_status().await?;
         if self.json {
-            return output::json(&status);
+            return output::json(&api.cluster_json().await?);
         }
+        let (mut status, mut roles) = read(&api).await?;
         for _ in 0..POLLS_MAX {
             if !may_settle(&status.cluster) {
                 break;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
-            status = api.cluster_status().await?;
+            (status, roles) = read(&api).await?;
         }
         let cluster = status.cluster;
-        output::data(nodes(&cluster))?;
+        output::data(nodes(&cluster, &roles))?;
         output::data("")?;
         output::data(shards(&cluster))?;
         // Listing outcome readers needs a leader on every shard.
         let has_leaders = cluster.shards.iter().all(|shard| shard.leader.is_some());
         let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
         output::note(format_args!("{}", verdict(&cluster, troubles)));
+        for line in zone_verdict(&status.zones, &roles) {
+            output::note(format_args!("{line}"));
+        }
         for advice in &status.advice {
             output::note(format_args!("advice: {advice}"));
         }
         Ok(())
     }
+}
+
+/// The fields of a node that [`ClusterNode`] lacks.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct NodeRole {
+    name: String,
+    zone: Option<String>,
+    edge: bool,
+    replaced: bool,
+}
+
+/// Returns the status, and the role of each of its nodes.
+async fn read(api: &Api) -> anyhow::Result<(ClusterStatus, Vec<NodeRole>)> {
+    let json = api.cluster_json().await?;
+    let read = ClusterStatus::deserialize(&json).and_then(|status| Ok((status, Vec::deserialize(&json["nodes"])?)));
+    read.with_context(|| format!("{} did not return a cluster status", api.url()))
+}
+
+/// Reports whether the cluster survives the loss of any one zone. Empty if no node has a zone.
+fn zone_verdict(zones: &[Zone], roles: &[NodeRole]) -> Vec<String> {
+    if zones.is_empty() {
+        return Vec::new();
+    }
+    let risk = |zone: &Zone| {
+        let shards = (!zone.shards_at_risk.is_empty()).then(|| output::count(zone.shards_at_risk.len() as u64, "shard"));
+        let stopped: Vec<String> = shards.into_iter().chain(zone.metadata_at_risk.then(|| "membership changes".to_owned())).collect();
+        (!stopped.is_empty()).then(|| format!("losing zone {} would stop {}", zone.name, stopped.join(" and ")))
+    };
+    let (count, risks) = (output::count(zones.len() as u64, "zone"), zones.iter().filter_map(risk).collect::<Vec<_>>());
+    let mut lines = vec![if risks.is_empty() {
+        format!("{count}; the cluster survives the loss of any one zone")
+    } else {
+        format!("{count}; the cluster does not survive the loss of a zone: {}", risks.join("; "))
+    }];
+    let unzoned: Vec<&str> = roles.iter().filter(|role| role.zone.is_none() && !role.edge).map(|role| role.name.as_str()).collect();
+    if !unzoned.is_empty() {
+        lines.push(format!("advice: set node.zone on {}; a node without it is assumed to be in a zone of its own", unzoned.join(", ")));
+    }
+    lines
 }
 
 /// Whether the status is probably transient: a shard is between leaders, or a node has just started.
@@ -122,7 +167,7 @@ fn is_behind(shard: &Shard) -> bool {
     shard.lag.is_some_and(|lag| lag > ENTRIES_MAX)
 }
 
-fn nodes(cluster: &Cluster) -> String {
+fn nodes(cluster: &Cluster, roles: &[NodeRole]) -> String {
     let mut rows = vec![row(["NODE", "STATE", "LEADERS", "REPLICAS", "CONNECTIONS", "HTTP", "CLUSTER"])];
     for node in &cluster.nodes {
         rows.push(row([
@@ -135,6 +180,14 @@ fn nodes(cluster: &Cluster) -> String {
             &node.cluster.clone().unwrap_or_else(nothing),
         ]));
     }
+    let mut add_if_used = |heading: &str, cell: fn(&NodeRole) -> Option<&str>| {
+        if roles.iter().any(|role| cell(role).is_some()) {
+            let cells = std::iter::once(heading).chain(roles.iter().map(|role| cell(role).unwrap_or("-")));
+            rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell.to_owned()));
+        }
+    };
+    add_if_used("ZONE", |role| role.zone.as_deref());
+    add_if_used("NOTE", |role| role.edge.then_some("edge").or(role.replaced.then_some("replaced")));
     output::table(&rows)
 }
 
@@ -210,7 +263,7 @@ mod tests {
 
     #[test]
     fn unknown_values_print_as_a_dash() {
-        let table = nodes(&cluster("unreachable", None, 0));
+        let table = nodes(&cluster("unreachable", None, 0), &[]);
         assert_eq!(table.lines().count(), 2);
         assert!(table.lines().nth(1).is_some_and(|row| row.contains("n1    unreachable") && row.contains('-')), "{table}");
         assert!(shards(&cluster("ready", None, 7)).lines().nth(1).is_some_and(|row| row.contains("n1,n2")));

@@ -174,6 +174,21 @@ pub struct ClusterStatus {
     pub cluster: Cluster,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub advice: Vec<String>,
+    /// Empty if no node has a zone.
+    #[serde(default)]
+    pub zones: Vec<Zone>,
+}
+
+/// A zone, and what its loss would stop.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Zone {
+    pub name: String,
+    pub nodes: Vec<String>,
+    /// The shards that would lose their quorum.
+    pub shards_at_risk: Vec<u32>,
+    /// Whether the metadata group would lose its quorum.
+    pub metadata_at_risk: bool,
 }
 
 /// A node's status, as seen by the responding node.

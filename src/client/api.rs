@@ -50,7 +50,7 @@ impl Api {
         if let Some(sign) = key.and_then(|key| key.chars().find(char::is_ascii_control)) {
             return Err(ApiError::Key(sign));
         }
-        let mut builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).no_proxy();
+        let mut builder = reqwest::Client::builder().http1_only().connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).no_proxy();
         // The API key must not be sent to an arbitrary redirect target, and `reqwest` would drop it on a redirect to
         // another node.
         builder = builder.redirect(reqwest::redirect::Policy::none());

@@ -2,6 +2,7 @@
 
 use reqwest::header::LOCATION;
 use reqwest::{Method, StatusCode};
+use serde::Deserialize;
 
 pub use super::pieces::Pieces;
 use super::pieces::WHOLE_TIMEOUT;
@@ -25,12 +26,49 @@ impl Api {
         self.send(self.request(Method::POST, &format!("/v1/cluster/nodes/{}/drain", address::segment(node)))).await.map(drop)
     }
 
+    /// Asks up to `count` clients of a node to reconnect: `POST /v1/cluster/nodes/{name}/shed`. Returns how many were
+    /// asked. Each call closes more connections, so a retry is not idempotent.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found` and `unavailable`.
+    pub async fn shed(&self, node: &str, count: u64) -> Result<u64, ApiError> {
+        #[derive(serde::Deserialize)]
+        struct Shed {
+            closed: u64,
+        }
+        let path = format!("/v1/cluster/nodes/{}/shed?count={count}", address::segment(node));
+        self.json::<Shed>(self.request(Method::POST, &path)).await.map(|shed| shed.closed)
+    }
+
     /// Removes a node from the cluster: `DELETE /v1/cluster/nodes/{name}`.
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`, `not_drained`, `last_node` and `loses_majority`.
     pub async fn remove(&self, node: &str) -> Result<(), ApiError> {
         self.send(self.request(Method::DELETE, &format!("/v1/cluster/nodes/{}", address::segment(node)))).await.map(drop)
+    }
+
+    /// Returns warnings about draining or removing a node, without changing anything.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`] if a request fails.
+    pub async fn warnings_without(&self, node: &str) -> Result<Vec<String>, ApiError> {
+        #[derive(Deserialize)]
+        struct DryRun {
+            #[serde(default)]
+            warnings: Vec<String>,
+        }
+        // All warnings concern zones, and a version without zones does not support this dry run.
+        if !self.cluster_status().await?.zones.iter().any(|zone| zone.nodes.iter().any(|name| name == node)) {
+            return Ok(Vec::new());
+        }
+        let request = self.request(Method::POST, &format!("/v1/cluster/nodes/{}/drain?dry_run=true", address::segment(node)));
+        Ok(self.json::<DryRun>(request).await?.warnings)
+    }
+
+    /// Returns the response of `GET /v1/cluster` with all its fields.
+    pub(crate) async fn cluster_json(&self) -> Result<serde_json::Value, ApiError> {
+        self.json(self.request(Method::GET, "/v1/cluster")).await
     }
 
     /// Requests a backup of one shard: `GET /v1/cluster/backup?shard=…`.

@@ -44,7 +44,7 @@ mod address;
 pub use address::AddressError;
 pub use answer::{
     Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook,
-    WithdrawnEnd,
+    WithdrawnEnd, Zone,
 };
 pub use api::{Api, OutcomesQuery};
 pub use backoff::Backoff;

@@ -37,7 +37,7 @@ impl EventStream {
     /// Returns [`ApiError`] if the request fails.
     pub async fn open(url: &str, hello: Hello) -> Result<EventStream, ApiError> {
         let base = address::base(url)?;
-        let mut builder = reqwest::Client::builder().connect_timeout(CONNECT_TIMEOUT).no_proxy();
+        let mut builder = reqwest::Client::builder().http1_only().connect_timeout(CONNECT_TIMEOUT).no_proxy();
         if base.starts_with("http:") {
             builder = builder.tls_certs_only([]);
         }

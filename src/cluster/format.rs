@@ -4,8 +4,11 @@ use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Shared by all formats of this module. Any change to data that is sent or stored needs a new version.
+/// The version of all messages and records that every release can read.
 const VERSION: u8 = 1;
+/// The version of metadata records with node profiles. An earlier release stops at such a record, where it would skip
+/// a corrupt one.
+const EXTENDED: u8 = 2;
 
 /// A decoding error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -19,14 +22,26 @@ pub enum Unreadable {
 }
 
 pub(super) fn encode<T: Serialize>(message: &T) -> Bytes {
-    let bytes = postcard::to_extend(message, vec![VERSION]).expect("encoding plain data into a vector cannot fail");
+    encode_as(VERSION, message)
+}
+
+pub(super) fn encode_extended<T: Serialize>(message: &T) -> Bytes {
+    encode_as(EXTENDED, message)
+}
+
+pub(super) fn is_extended(bytes: &[u8]) -> bool {
+    bytes.first() == Some(&EXTENDED)
+}
+
+fn encode_as<T: Serialize>(version: u8, message: &T) -> Bytes {
+    let bytes = postcard::to_extend(message, vec![version]).expect("encoding plain data into a vector cannot fail");
     Bytes::from(bytes)
 }
 
 /// Decodes a message. Trailing bytes are an error.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Unreadable> {
     match bytes.split_first() {
-        Some((&VERSION, body)) => match postcard::take_from_bytes(body) {
+        Some((&(VERSION | EXTENDED), body)) => match postcard::take_from_bytes(body) {
             Ok((message, [])) => Ok(message),
             _ => Err(Unreadable::Damaged),
         },

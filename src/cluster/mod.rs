@@ -8,6 +8,7 @@
 //! - [`forward`] routes calls to the owner of a shard.
 //! - [`known_disks`] detects a disk that was rolled back or copied.
 //! - [`wall_clocks`] detects a wall clock that is off.
+//! - [`shed`] routes requests to close client connections during a rebalance.
 //! - [`status`] and [`metrics`](mod@self::metrics) report on the whole cluster.
 //!
 //! # Terms
@@ -27,7 +28,9 @@ pub mod forward;
 pub mod membership;
 pub mod wall_clocks;
 pub mod status;
+mod zone_risk;
 pub mod metrics;
+pub mod shed;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]

@@ -10,6 +10,7 @@ use super::directory::heartbeat::Owned;
 use super::membership::Membership;
 use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
+use super::zone_risk;
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
@@ -42,23 +43,27 @@ impl ClusterStatus {
             .collect()
     }
 
-    fn node(&self, (id, member): (NodeId, &Member), shards: &[ShardView]) -> NodeView {
+    fn node(&self, state: &MetaState, (id, member): (NodeId, &Member), shards: &[ShardView]) -> NodeView {
         let is_me = id == self.directory.node();
         let about = if is_me { Some(self.directory.own()) } else { self.directory.neighbour(id).map(|neighbour| neighbour.about) };
         let reported = about.as_ref().map(|about| about.state);
         let count = |is_counted: &dyn Fn(&ShardView) -> bool| {
             u32::try_from(shards.iter().filter(|shard| is_counted(shard)).count()).unwrap_or(u32::MAX)
         };
+        let (profile, node_state) = (state.profile(id), state_of(member.standing, reported));
         NodeView {
             name: member.name.clone(),
             id,
             http: member.http.clone(),
             cluster: member.cluster.clone(),
-            state: state_of(member.standing, reported),
+            state: node_state,
             leaders: count(&|shard| shard.leader == Some(id)),
             replicas: count(&|shard| shard.voters.contains(&id) || shard.learners.contains(&id)),
             connections: about.map(|about| about.connection_count),
             clock_offset_ms: self.clocks.offset_ms(id),
+            zone: profile.zone.clone(),
+            is_edge: profile.is_edge,
+            is_replaced: node_state == NodeState::Unreachable && !profile.is_edge && !state.is_placed(id),
         }
     }
 }
@@ -113,8 +118,9 @@ impl Members for ClusterStatus {
             return ClusterView::default();
         }
         let shards = self.shards(&state);
-        let nodes = state.members().map(|member| self.node(member, &shards)).collect();
-        ClusterView { cluster_id: self.membership.parts.cluster_id.clone(), nodes, shards }
+        let nodes = state.members().map(|member| self.node(&state, member, &shards)).collect();
+        let zones = zone_risk::zones(&state, &shards, |node| self.directory.is_reachable(node));
+        ClusterView { cluster_id: self.membership.parts.cluster_id.clone(), nodes, shards, zones }
     }
 
     fn not_ready(&self) -> Vec<String> {
@@ -128,6 +134,10 @@ impl Members for ClusterStatus {
     fn warnings(&self) -> Vec<String> {
         let ahead_ms = self.local.status().iter().map(|status| status.ledger_ahead_ms).max();
         ahead_ms.and_then(clock::ledger_ahead_warning).into_iter().collect()
+    }
+
+    fn warnings_without(&self, name: &str) -> Vec<String> {
+        zone_risk::warning_without(&self.directory.meta().state(), name).into_iter().collect()
     }
 
     async fn drain(&self, name: &str) -> Result<(), MembershipError> {

@@ -61,6 +61,11 @@ pub fn introduction(name: &str, run: u64) -> Introduction {
 
 /// Builds metadata with ready nodes 1 to `count`. Node 1 is named n1 and runs as edge 1, and so on.
 pub fn meta_of(count: u64) -> Arc<Meta> {
+    meta_with_shards(count, SHARDS)
+}
+
+pub fn meta_with_shards(count: u64, shards: u16) -> Arc<Meta> {
+    let settings = || Settings { shards, ..settings() };
     let meta = Arc::new(Meta::default());
     assert_eq!(do_to(&meta, Command::Found { node: NodeId(1), introduction: introduction("n1", 1), settings: settings() }), Reply::Done);
     for node in 2..=count {
@@ -85,7 +90,7 @@ pub fn directory(node: u64, meta: &Arc<Meta>) -> Arc<Directory> {
         run: EdgeId(node),
         http: format!("n{node}:7400"),
         cluster: format!("n{node}:7401"),
-        shard_count: SHARDS,
+        shard_count: meta.state().settings.as_ref().map_or(SHARDS, |settings| settings.shards),
         lease_ms: LEASE_MS,
         shard_of,
         meta: Arc::clone(meta),
@@ -238,13 +243,15 @@ impl MetaLog for FakeMetaLog {
 pub struct FakeGroups {
     pub groups: Mutex<BTreeMap<Group, (NodeId, GroupMembers)>>,
     pub steps: Mutex<Vec<(Group, Step)>>,
+    /// The lag with which a new learner starts.
+    pub learner_lag: Mutex<u64>,
 }
 
 impl FakeGroups {
     /// Creates all groups with node 1 as their only voter.
-    pub fn founded() -> Arc<FakeGroups> {
+    pub fn founded(shards: u16) -> Arc<FakeGroups> {
         let groups = FakeGroups::default();
-        let all = (0..SHARDS).map(|shard| Group::Shard(ShardId(shard))).chain([Group::Meta]);
+        let all = (0..shards).map(|shard| Group::Shard(ShardId(shard))).chain([Group::Meta]);
         let alone = GroupMembers { term: 1, voters: vec![NodeId(1)], ..GroupMembers::default() };
         *groups.groups.lock().unwrap() = all.map(|group| (group, (NodeId(1), alone.clone()))).collect();
         Arc::new(groups)
@@ -283,7 +290,7 @@ impl ShardOps for FakeOps {
         match step {
             Step::AddLearner { node, .. } => {
                 members.learners.push(node);
-                members.lags.insert(node, 0);
+                members.lags.insert(node, *self.groups.learner_lag.lock().unwrap());
             }
             Step::SetVoters { voters } => {
                 members.voters = voters;

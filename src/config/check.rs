@@ -59,6 +59,10 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
             format!("= {:?} is not a valid name; hint: 1 to 64 letters, digits, dots, hyphens or underscores", config.node.name),
         ));
     }
+    if let Some(zone) = config.node.zone().filter(|zone| !is_name(zone)) {
+        let message = format!("= {zone:?} is not a valid name; hint: 1 to 64 letters, digits, dots, hyphens or underscores");
+        problems.push(Problem::of("node.zone", message));
+    }
     if config.node.data_dir.as_os_str().is_empty() {
         problems.push(Problem::of("node.data_dir", "= \"\" is not a directory"));
     }
@@ -86,6 +90,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
             format!("= {:?} is not an HTTP URL; hint: use an OTLP/HTTP endpoint, like http://collector:4318", shown_address(url)),
         ));
     }
+    problems.extend(config.backup.problem());
     if let Err(reason) = crate::telemetry::judge_filter(&config.log.level) {
         problems.push(Problem::of(
             "log.level",

@@ -51,6 +51,10 @@ fn take(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Set
         return Err(Problem::of(name, format!("(environment) is not a known key; hint: did you mean {meant}?")));
     };
     let value = value.to_str().ok_or_else(|| Problem::from(name, &dotted, "is not valid UTF-8"))?;
+    // Kubernetes sets an empty variable for a pod that has no zone label.
+    if dotted == "node.zone" && value.is_empty() {
+        return Ok(None);
+    }
     let value = parse(value, kind).map_err(|message| {
         let shown = if SECRET_KEYS.contains(&dotted.as_str()) || value.is_empty() { String::new() } else { format!("= {value:?} ") };
         Problem::from(name, &dotted, format!("{shown}{message}"))

@@ -18,11 +18,21 @@ use crate::telemetry::LogFormat;
 #[serde(default, deny_unknown_fields)]
 pub struct Node {
     pub name: String,
+    pub zone: Option<String>,
     pub data_dir: PathBuf,
     pub storage: Storage,
+    /// Set by `engage join --edge`. It is not a key, because the role cannot change after the node has joined.
+    #[serde(skip)]
+    pub is_edge: bool,
 }
 
 impl Node {
+    /// Returns the zone. An empty name means that there is none.
+    #[must_use]
+    pub fn zone(&self) -> Option<&str> {
+        self.zone.as_deref().filter(|zone| !zone.is_empty())
+    }
+
     /// Returns the data directory, or `None` with in-memory storage.
     #[must_use]
     pub fn written_dir(&self) -> Option<&Path> {
@@ -96,10 +106,12 @@ pub struct Cluster {
     pub secret_file: Option<PathBuf>,
     pub shards: u16,
     pub replication: u16,
+    pub replace_after: Span,
     pub lease: Span,
     pub heartbeat: Span,
     pub election_timeout_min: Span,
     pub election_timeout_max: Span,
+    pub quorum_wait: Span,
     pub commit_delay: Span,
     pub snapshot_log_bytes: Size,
     pub snapshot_interval: Span,
@@ -299,6 +311,9 @@ pub struct Limits {
     pub shard_queue_bytes: Size,
     pub drain_timeout: Span,
     pub drain_spread: Span,
+    /// The memory available to the process. Not a configuration key: a starting node detects it.
+    #[serde(skip)]
+    pub available_memory: Option<Size>,
 }
 
 /// `[log]`
@@ -311,7 +326,7 @@ pub struct Log {
 
 impl Default for Node {
     fn default() -> Self {
-        Node { name: "n1".to_owned(), data_dir: PathBuf::from("data"), storage: Storage::Disk }
+        Node { name: "n1".to_owned(), zone: None, data_dir: PathBuf::from("data"), storage: Storage::Disk, is_edge: false }
     }
 }
 
@@ -344,10 +359,12 @@ impl Default for Cluster {
             secret_file: None,
             shards: 16,
             replication: 3,
+            replace_after: Span::from_secs(600),
             lease: Span::from_secs(10),
             heartbeat: Span::from_ms(100),
             election_timeout_min: Span::from_ms(300),
             election_timeout_max: Span::from_ms(500),
+            quorum_wait: Span::from_ms(0),
             commit_delay: Span::from_ms(0),
             snapshot_log_bytes: Size::from_mib(64),
             snapshot_interval: Span::from_secs(600),
@@ -398,6 +415,7 @@ impl Default for Limits {
             records_per_user: 4_096,
             outcomes_per_shard: 50_000,
             ledger_bytes_per_shard: Size::from_mib(512),
+            available_memory: None,
             shard_queue_commands: 16_384,
             shard_queue_bytes: Size::from_mib(16),
             drain_timeout: Span::from_ms(2_500),

@@ -33,6 +33,7 @@ pub mod session;
 pub mod routes;
 pub mod session_handle;
 pub mod sessions;
+pub mod shed;
 pub mod conversation;
 pub mod connection;
 pub mod stream;

@@ -67,6 +67,11 @@ impl SessionHandle {
         self.session().is_led_on()
     }
 
+    /// Whether the client holds a delivery.
+    pub(super) fn is_holding(&self) -> bool {
+        self.session().is_on_lease()
+    }
+
     /// Applies the `tags` and `iat` claims of a renewed token.
     pub fn renew(self: &Arc<Self>, said: (Tags, u64)) {
         self.session().renew(said, clock::monotonic());

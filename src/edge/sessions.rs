@@ -76,6 +76,12 @@ impl Sessions {
         }
     }
 
+    /// Whether the client of a connection holds a delivery.
+    pub(super) fn is_holding(&self, connection: ConnectionId) -> bool {
+        let handle = self.handles.get(&connection).map(|handle| Arc::clone(&handle));
+        handle.is_some_and(|handle| handle.is_holding())
+    }
+
     /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
     /// connections.
     pub async fn tend(sessions: Weak<Sessions>) {

@@ -114,7 +114,8 @@ impl HttpPost {
         }
         // The same provider may already be installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-        let builder = Client::builder().redirect(Policy::none()).no_proxy().timeout(ANSWER_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
+        let builder =
+            Client::builder().http1_only().redirect(Policy::none()).no_proxy().timeout(ANSWER_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
         let builder = builder.user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
         let builder = match proxy {
             // This client resolves only the name of the proxy, which may have a private address.

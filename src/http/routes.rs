@@ -8,7 +8,7 @@ use actix_web::{Error, HttpMessage, Resource, ResponseError as _, Route, web};
 
 use crate::protocol::code::Code;
 
-use super::admin::{backup, cluster, metrics, replicas};
+use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
     bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, merge, outcomes, publish, readers, user_export, user_search,
     users, webhooks,
@@ -40,13 +40,18 @@ pub struct ApiRoute {
     handler: fn() -> Route,
 }
 
-/// Paths on which POST supports `dry_run`.
-const DRY_RUN_PATHS: [&str; 2] = ["/v1/users/{user}/engagements", "/v1/engagements"];
+/// The routes that support `dry_run`.
+const DRY_RUN_ROUTES: [(Method, &str); 4] = [
+    (Method::POST, "/v1/users/{user}/engagements"),
+    (Method::POST, "/v1/engagements"),
+    (Method::POST, "/v1/cluster/nodes/{name}/drain"),
+    (Method::DELETE, "/v1/cluster/nodes/{name}"),
+];
 
 impl ApiRoute {
     /// Returns whether the route writes and has no dry run.
     fn always_writes(&self) -> bool {
-        self.method != Method::GET && !(self.method == Method::POST && DRY_RUN_PATHS.contains(&self.path))
+        self.method != Method::GET && !DRY_RUN_ROUTES.iter().any(|(method, path)| *method == self.method && *path == self.path)
     }
 }
 
@@ -144,6 +149,7 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/figures", method: Method::GET, access: ADMINS, handler: || web::get().to(metrics::figures) },
     ApiRoute { path: "/v1/cluster/replicas", method: Method::GET, access: ADMINS, handler: || web::get().to(replicas::replicas) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
+    ApiRoute { path: "/v1/cluster/nodes/{name}/shed", method: Method::POST, access: ADMINS, handler: || web::post().to(shed::shed) },
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
     ApiRoute { path: "/openapi.json", method: Method::GET, access: Access::Anyone, handler: || web::get().to(openapi::serve) },
     ApiRoute { path: "/asyncapi.json", method: Method::GET, access: Access::Anyone, handler: || web::get().to(asyncapi::serve) },

@@ -1,9 +1,9 @@
-//! Backup and restore entry points for the command line. They work on files and start no node.
+//! Backup and restore entry points for the command line. They start no node.
 
 use std::path::{Path, PathBuf};
 
 pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
-pub use crate::shard::backup::restore::{RestoreError, Summary, check, check_for};
+pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
 
 use super::ownership;
 use crate::config::Config;
@@ -27,9 +27,17 @@ pub fn make_room(data_dir: &Path) -> Result<Option<PathBuf>, RestoreError> {
 /// # Errors
 /// Returns [`RestoreError`] if the backup or the directory is unusable.
 pub fn restore(file: &Path, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    restore_input(Input::open(file)?, config, done)
+}
+
+/// Like [`restore`], but reads from `input`.
+///
+/// # Errors
+/// Returns [`RestoreError`] if the backup or the directory is unusable.
+pub fn restore_input(input: Input, config: &Config, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     let (data_dir, name) = (&config.node.data_dir, &config.node.name);
     let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: hooks::restored_note };
-    let restored = restore::restore(file, &node, done);
+    let restored = restore::restore_input(input, &node, done);
     // Run this after a failure too, because the lock file may be new.
     let left = ownership::leave_to_owner(node.data_dir);
     let summary = restored?;

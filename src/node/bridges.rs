@@ -16,32 +16,41 @@ use crate::cluster::meta::group::MetaLog;
 use crate::cluster::wall_clocks::WallClocks;
 use crate::edge::connections::Connections;
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::version::Version;
 use crate::owner::registry::Registry;
 use crate::ports::ProposeError;
 use crate::ports::network::{LinkUp, LinkWatch};
-use crate::ports::peers::NodeId;
-use crate::shard::{ChangeError, Leave, Members, MetaGroup, Shards};
+use crate::ports::peers::{NodeId, Peers};
+use crate::shard::{ChangeError, Leave, Members, Shards};
 
 /// The timeout of a metadata group proposal. A proposal that times out may still be applied.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Implements [`MetaLog`] for the metadata group.
-pub(super) struct GroupLog(pub Arc<MetaGroup>, pub NodeId);
+pub(super) struct GroupLog {
+    pub(super) shards: Arc<Shards>,
+    pub(super) peers: Arc<dyn Peers>,
+}
 
 #[async_trait]
 impl MetaLog for GroupLog {
     fn leader(&self) -> Option<NodeId> {
-        let leader = self.0.leader()?;
-        let is_ready = leader != self.1 || self.0.is_leader();
+        let leader = self.shards.meta().leader()?;
+        let is_ready = leader != self.shards.node_id() || self.shards.meta().is_leader();
         is_ready.then_some(leader)
     }
 
     fn leading(&self) -> watch::Receiver<Option<u64>> {
-        self.0.leading()
+        self.shards.meta().leading()
+    }
+
+    fn version(&self) -> Version {
+        // The version of a member that is down may be unknown, but a shard upgrades only with the support of all.
+        self.peers.version().max(self.shards.version())
     }
 
     async fn propose(&self, command: Bytes) -> Result<Bytes, ProposeError> {
-        self.0.propose(command, PROPOSE_TIMEOUT).await
+        self.shards.meta().propose(command, PROPOSE_TIMEOUT).await
     }
 }
 

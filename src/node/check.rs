@@ -15,6 +15,7 @@ use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, RootCertStore};
 
 use super::{NodeError, parts};
+use crate::backup::Location;
 use crate::clock;
 use crate::config::{Config, Problem, secrets};
 use crate::http::server::tls;
@@ -55,6 +56,9 @@ pub fn check(config: &Config) -> Vec<Problem> {
         Ok(_) => problems.extend(peer_rejections(config).into_iter().map(|message| problem("cluster.tls_cert", message))),
         Err(error) => problems.push(problem("cluster.tls_cert", error.to_string())),
     }
+    if let Some(Err(error)) = config.backup.url.as_deref().and_then(|url| url.parse().ok()).map(Location::new) {
+        problems.push(problem("backup.url", format!("does not work in this environment: {error}")));
+    }
     if let Some(Err(error)) = config.traces.otlp_url.as_deref().map(traces::judge) {
         let (key, message) = ("traces.otlp_url", error.to_string());
         problems.push(problem(key, message.strip_prefix(key).unwrap_or(&message).trim_start()));
@@ -72,6 +76,12 @@ pub fn advice(config: &Config) -> Option<String> {
     Some(format!(
         "node.data_dir = {data_dir:?} cannot be used by this user: {error}; hint: choose a directory that the node's user can write to or create"
     ))
+}
+
+/// Returns a warning if the configured ledger limit does not fit in the memory available to this process.
+#[must_use]
+pub fn memory_advice(config: &Config) -> Option<String> {
+    super::memory::advice(config, crate::telemetry::available_memory())
 }
 
 /// Tests write access to a directory, or to its nearest existing ancestor. Leaves nothing behind.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tracing::{error, info};
 
@@ -15,6 +15,7 @@ use super::figures::Gauges;
 use super::heard::HeardService;
 use super::roster::LinkRoster;
 use super::{NodeError, parts};
+use crate::backup::{Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
 use crate::cluster::balancer::ops::{Leaders, ServeSteps};
 use crate::cluster::directory::Directory;
@@ -26,19 +27,23 @@ use crate::cluster::membership::addresses::{Addresses, speak_up};
 use crate::cluster::membership::wipe::wipe_leftovers;
 use crate::cluster::membership::{Membership, MembershipParts, Roster as _, ServeMembership};
 use crate::cluster::meta::command::{Introduction, MetaRefusal};
-use crate::cluster::meta::{MemberStatus, Settings};
+use crate::cluster::meta::{MemberStatus, Profile};
 use crate::cluster::metrics::{AllFigures, ServeFigures};
+use crate::cluster::shed::ShedRouter;
 use crate::cluster::status::ClusterStatus;
 use crate::cluster::wall_clocks::WallClocks;
 use crate::config::{Config, Limits};
 use crate::edge::connections::Connections;
 use crate::edge::service::SessionService;
 use crate::edge::sessions::Sessions;
+use crate::edge::shed::Shedder;
 use crate::owner::registry::Registry;
+use crate::ports::backup::EXPORTS_MAX;
 use crate::ports::calls::Users;
 use crate::ports::network::Network;
 use crate::ports::owners::Owners as _;
 use crate::ports::peers::{NodeId, Service};
+use crate::ports::shed::Shed;
 use crate::shard::Shards;
 
 /// How long a single node waits for its shards to become ready.
@@ -68,11 +73,14 @@ pub(super) struct Clustered {
     pub(super) status: Arc<ClusterStatus>,
     /// Metrics of all nodes.
     pub(super) figures: Arc<AllFigures>,
+    pub(super) shed: Arc<dyn Shed>,
     /// Routes requests to each user's owner.
     pub(super) router: Arc<Router>,
     pub(super) roster: Arc<LinkRoster>,
     /// Set when the cluster rejects this node's settings. The node must then exit.
     pub(super) is_misfit: Arc<AtomicBool>,
+    /// Limits the concurrent exports of this node's shards, over HTTP and over the links together.
+    pub(super) export_permits: Arc<Semaphore>,
     disks: Arc<KnownDisks>,
     disk_notes: DiskNotes,
     tasks: Vec<JoinHandle<()>>,
@@ -82,7 +90,7 @@ impl Clustered {
     /// Starts the components and connects to previously known members.
     pub(super) fn start(config: &Config, components: &ClusterParts) -> Clustered {
         let ClusterParts { links, directory, shards, runtime, .. } = components;
-        let log = Arc::new(GroupLog(Arc::clone(shards.meta()), shards.node_id()));
+        let log = Arc::new(GroupLog { shards: Arc::clone(shards), peers: links.clone() });
         let membership = Membership::new(MembershipParts {
             cluster_id: shards.cluster_id().to_owned(),
             directory: Arc::clone(directory),
@@ -105,6 +113,12 @@ impl Clustered {
         links.serve(Service::Figures, Arc::new(ServeFigures::new(gauges.clone(), runtime.clone())));
         let clocks = WallClocks::new(Arc::clone(directory), links.clone(), runtime.clone());
         links.serve(Service::Clock, clocks.clone());
+        let shedder = Arc::new(Shedder { connections: Arc::clone(&components.connections), sessions: Arc::clone(&components.sessions) });
+        let shed = ShedRouter::new(Arc::clone(directory), links.clone(), shedder, runtime.clone());
+        links.serve(Service::Shed, shed.clone());
+        let export_permits = Arc::new(Semaphore::new(EXPORTS_MAX));
+        let exports = Arc::new(Exports::new(shards.clone(), Arc::clone(&export_permits), runtime.clone()));
+        links.serve(Service::Backup, exports.clone());
         let news = LinkNotifier {
             directory: Arc::clone(directory),
             registry: Arc::clone(&components.registry),
@@ -118,12 +132,13 @@ impl Clustered {
         links.serve(Service::Addresses, addresses.clone());
 
         let leaders = Leaders { me: shards.node_id(), ops: replicas.clone(), peers: links.clone() };
-        let balancer = Balancer::new(Arc::clone(directory), log, leaders);
+        let balancer = Balancer::new(Arc::clone(directory), log, leaders).replacing_after(config.cluster.replace_after.duration());
         let (disks, disk_notes) = (Arc::clone(&components.disks), DiskNotes::of(config));
-        let tasks = vec![
+        let mut tasks = vec![
             runtime.spawn(Arc::clone(&disks).tell(Arc::clone(directory), links.clone())),
             runtime.spawn(disk_notes.clone().keep(Arc::clone(&disks))),
             runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
+            runtime.spawn(Arc::clone(&membership).keep_profile(profile(config))),
             runtime.spawn(Arc::clone(&roster).keep()),
             runtime.spawn(Arc::clone(directory).watch_over()),
             runtime.spawn(heartbeats.run()),
@@ -134,11 +149,26 @@ impl Clustered {
             runtime.spawn(wipe_leftovers(Arc::clone(directory), replicas)),
             runtime.spawn(Arc::clone(&router).watch_outcomes()),
         ];
+        tasks.extend(backup_schedule(config, components, exports).map(|schedule| runtime.spawn(schedule.run())));
         let status = Arc::new(ClusterStatus::new(Arc::clone(directory), Arc::clone(&membership), shards.clone(), clocks));
         let figures = Arc::new(AllFigures::new(Arc::clone(directory), links.clone(), gauges));
         let (links, directory) = (Arc::clone(links), Arc::clone(directory));
         let is_misfit = Arc::default();
-        Clustered { links, directory, membership, status, figures, router, roster, is_misfit, disks, disk_notes, tasks }
+        Clustered {
+            links,
+            directory,
+            membership,
+            status,
+            figures,
+            shed,
+            router,
+            roster,
+            is_misfit,
+            export_permits,
+            disks,
+            disk_notes,
+            tasks,
+        }
     }
 
     /// Registers the members returned by a join.
@@ -154,12 +184,14 @@ impl Clustered {
     pub(super) async fn present_itself(
         &self,
         introduction: Introduction,
-        settings: Settings,
+        config: &Config,
         components: &ClusterParts,
     ) -> Result<(), NodeError> {
+        let (settings, profile) = (parts::meta_settings(config), profile(config));
         if components.shards.is_alone().await? {
             components.shards.wait_until_led(START_TIMEOUT).await?;
             self.membership.found(introduction.clone(), settings.clone()).await?;
+            self.membership.report_profile(&profile).await;
             self.membership.announce(introduction, settings).await?;
             self.until_owners_are_known().await;
             return Ok(());
@@ -171,6 +203,7 @@ impl Clustered {
         }
         let (membership, is_misfit) = (Arc::clone(&self.membership), Arc::clone(&self.is_misfit));
         components.runtime.spawn(async move {
+            membership.report_profile(&profile).await;
             if let Err(refusal) = membership.announce(introduction, settings).await {
                 error!(%refusal, "the cluster rejected this node's announcement");
                 // The check above missed this because the local copy of the metadata was behind.
@@ -236,6 +269,10 @@ impl Clustered {
     }
 }
 
+fn profile(config: &Config) -> Profile {
+    Profile { zone: config.node.zone().map(str::to_owned), is_edge: config.node.is_edge }
+}
+
 fn router(config: &Config, components: &ClusterParts) -> Router {
     let shards = Arc::clone(&components.shards);
     Router::new(RouterParts {
@@ -245,6 +282,19 @@ fn router(config: &Config, components: &ClusterParts) -> Router {
         read: components.shards.clone(),
         timeout: config.http.request_timeout.duration(),
         holds_all: Box::new(move || parts::holds_all(&shards)),
+    })
+}
+
+/// Returns `None` if scheduled backups are off.
+fn backup_schedule(config: &Config, components: &ClusterParts, exports: Arc<Exports>) -> Option<Schedule> {
+    Some(Schedule {
+        url: config.backup.url.clone()?,
+        every: config.backup.every.duration(),
+        keep: config.backup.keep as usize,
+        cluster_id: components.shards.cluster_id().to_owned(),
+        shard_count: config.cluster.shards,
+        fetcher: Fetcher { exports, owners: components.directory.clone(), peers: components.links.clone() },
+        leading: components.shards.meta().leading(),
     })
 }
 

@@ -34,7 +34,7 @@ impl Gauges {
             replication: config.cluster.replication,
             connections: u64::from(config.limits.connections),
             open_files: getrlimit(Resource::Nofile).current,
-            ledger_bytes_per_shard: config.limits.ledger_bytes_per_shard.bytes(),
+            ledger_bytes_per_shard: super::memory::ledger_limit(config),
             shard_queue_commands: u64::from(config.limits.shard_queue_commands),
         };
         Gauges(Arc::new(Measured { shards, data_dir, bounds }))

@@ -111,7 +111,7 @@ impl Inner {
         let clustered = Clustered::start(config, &components);
         clustered.meet(others);
         let introduction = joining_node.introduction(&identity.node_uuid);
-        if let Err(error) = clustered.present_itself(introduction, parts::meta_settings(config), &components).await {
+        if let Err(error) = clustered.present_itself(introduction, config, &components).await {
             components.shards.stop().await;
             clustered.stop().await;
             return Err(error);
@@ -132,6 +132,7 @@ impl Inner {
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.figures.clone(), shards.clone(), config.http.request_timeout.duration());
         let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
+        let cluster = cluster.with_export_permits(Arc::clone(&clustered.export_permits));
         let campaigns = parts::campaigns(config, &clustered);
         let merges = parts::merges(&clustered);
         let everyone: Arc<dyn Users> = clustered.router.clone();
@@ -159,13 +160,14 @@ impl Inner {
     pub fn served(&self) -> impl Fn(&mut web::ServiceConfig) + Clone + Send + 'static + use<> {
         let (api, cluster, health, clients) = (self.api.clone(), self.cluster.clone(), self.health.clone(), self.clients.clone());
         let (hooks, campaigns, merges) = (self.hooks.clone(), self.campaigns.clone(), self.merges.clone());
+        let shed = web::Data::from(Arc::clone(&self.clustered.shed));
         let registry = Arc::clone(&self.registry);
         move |app| {
             if let Some(arbiter) = Arbiter::try_current() {
                 registry.place(arbiter);
             }
             app.app_data(api.clone()).app_data(cluster.clone()).app_data(health.clone()).app_data(clients.clone());
-            app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone());
+            app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone()).app_data(shed.clone());
             app.configure(routes::routes)
                 .configure(edge::routes)
                 .configure(health::routes)

@@ -128,7 +128,7 @@ impl KeyAddress {
         // This fails harmlessly if the same provider is already installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let user_agent = concat!("engage/", env!("CARGO_PKG_VERSION"));
-        let builder = || Client::builder().timeout(ANSWER_TIMEOUT).user_agent(user_agent).redirect(Policy::custom(redirect));
+        let builder = || Client::builder().http1_only().timeout(ANSWER_TIMEOUT).user_agent(user_agent).redirect(Policy::custom(redirect));
         let client = match builder().build() {
             // Building fails on a machine without CA certificates, which plain HTTP does not need. Try with them first,
             // because an HTTP URL may redirect to HTTPS.

@@ -120,7 +120,7 @@ fn ledger_settings(config: &Config) -> Settings {
         records_max: limits.records_per_user,
         devices_max: limits.connections_per_user,
         outcomes_max: limits.outcomes_per_shard,
-        ledger_bytes_max: limits.ledger_bytes_per_shard.bytes(),
+        ledger_bytes_max: super::memory::ledger_limit(config),
         version: Version::RELEASED,
         outcomes_keep: Millis(config.outcomes.keep.ms()),
         outcomes_bytes_max: outcomes_bytes(config) / u64::from(cluster.shards),

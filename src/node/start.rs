@@ -46,6 +46,8 @@ impl Base {
         let budget = files::make_room(u64::from(config.limits.connections));
         config.limits.connections = u32::try_from(budget.connections_max).unwrap_or(u32::MAX);
         crate::telemetry::install_metrics()?;
+        metrics::gauge!(crate::telemetry::names::CONNECTIONS_MAX).set(f64::from(config.limits.connections));
+        super::memory::detect(config);
         let server = parts::server_settings(config, budget)?;
         let threads = Threads::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
         if let Some(url) = &config.traces.otlp_url {
@@ -143,7 +145,7 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     if let Some(address) = parts::key_address(&config) {
         threads.spawn(address.follow(Arc::clone(&inner.edge)));
     }
-    let failed = watch::over(&threads, &inner.shards, &links, &inner.clustered.is_misfit);
+    let failed = watch::over(&threads, &inner.shards, &links, &inner.clustered);
     let catching_up = joining.map(|Joining { progress, .. }| {
         let failures = CatchUpFailures { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
         CatchingUp { failures, progress }

@@ -9,8 +9,10 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
+use super::clustered::Clustered;
 use super::threads::Threads;
 use crate::cluster::links::Links;
+use crate::cluster::meta::group::Meta;
 use crate::shard::Shards;
 use crate::telemetry;
 
@@ -19,13 +21,14 @@ const UPKEEP_EVERY_POLLS: u32 = 10;
 
 /// Starts the periodic task. The receiver becomes true at the first check after a group fails or `is_misfit` is set.
 /// The log has the cause.
-pub(super) fn over(threads: &Threads, shards: &Arc<Shards>, links: &Arc<Links>, is_misfit: &Arc<AtomicBool>) -> watch::Receiver<bool> {
+pub(super) fn over(threads: &Threads, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
-    threads.spawn(look(Arc::downgrade(shards), Arc::clone(links), Arc::clone(is_misfit), failed));
+    let (meta, is_misfit) = (Arc::clone(clustered.directory.meta()), Arc::clone(&clustered.is_misfit));
+    threads.spawn(look(Arc::downgrade(shards), (Arc::clone(links), meta), is_misfit, failed));
     receiver
 }
 
-async fn look(shards: Weak<Shards>, links: Arc<Links>, is_misfit: Arc<AtomicBool>, failed: watch::Sender<bool>) {
+async fn look(shards: Weak<Shards>, (links, meta): (Arc<Links>, Arc<Meta>), is_misfit: Arc<AtomicBool>, failed: watch::Sender<bool>) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for look in 0_u32.. {
@@ -38,7 +41,7 @@ async fn look(shards: Weak<Shards>, links: Arc<Links>, is_misfit: Arc<AtomicBool
         if !shards.is_sound() || is_misfit.load(Ordering::Relaxed) {
             failed.send_if_modified(|failed| !std::mem::replace(failed, true));
         }
-        links.require(shards.version());
+        links.require(shards.version().max(meta.state().version()));
     }
 }
 

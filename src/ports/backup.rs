@@ -6,6 +6,9 @@ use tokio::sync::mpsc;
 
 use crate::ledger::model::ids::ShardId;
 
+/// Limit on concurrent exports per node. Each export keeps a version of the ledger in memory until it has been read.
+pub const EXPORTS_MAX: usize = 2;
+
 /// Why this node cannot export a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BackupError {

@@ -17,6 +17,17 @@ pub struct ClusterView {
     pub nodes: Vec<NodeView>,
     /// All shards, sorted by number.
     pub shards: Vec<ShardView>,
+    /// Sorted by name. Empty if no node has a zone.
+    pub zones: Vec<ZoneView>,
+}
+
+/// A zone, and the groups that would lose their quorum with it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ZoneView {
+    pub name: String,
+    pub nodes: Vec<NodeId>,
+    pub shards_at_risk: Vec<ShardId>,
+    pub is_metadata_at_risk: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,6 +47,11 @@ pub struct NodeView {
     pub connections: Option<u64>,
     /// How far its wall clock is ahead of cluster time. `None` if not reported.
     pub clock_offset_ms: Option<i64>,
+    pub zone: Option<String>,
+    /// Whether it serves clients and holds no replicas.
+    pub is_edge: bool,
+    /// Whether it is unreachable and all its replicas are assigned to other nodes.
+    pub is_replaced: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -122,6 +138,11 @@ pub trait Members: Send + Sync {
 
     /// Returns human-readable warnings about this node's replicas that do not affect its readiness.
     fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns human-readable warnings about the cluster without the named node.
+    fn warnings_without(&self, _name: &str) -> Vec<String> {
         Vec::new()
     }
 

@@ -52,10 +52,14 @@ pub enum Service {
     Addresses = 10,
     /// Requests for a node's wall clock. Older nodes do not respond.
     Clock = 11,
+    /// Requests for the chunks of a shard, for scheduled backups. Older nodes do not respond.
+    Backup = 12,
+    /// Requests to ask clients to reconnect. Older nodes do not respond.
+    Shed = 13,
 }
 
 impl Service {
-    pub const ALL: [Service; 11] = [
+    pub const ALL: [Service; 13] = [
         Service::Raft,
         Service::Shard,
         Service::Session,
@@ -67,6 +71,8 @@ impl Service {
         Service::Disk,
         Service::Addresses,
         Service::Clock,
+        Service::Backup,
+        Service::Shed,
     ];
 }
 

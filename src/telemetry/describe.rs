@@ -27,6 +27,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::CONNECTIONS, "Number of open client connections, by kind: websocket or stream."),
     (names::CONNECTIONS_OPENED_TOTAL, "Number of client connections that sent a hello, by kind."),
     (names::CONNECTIONS_CLOSED_TOTAL, "Number of closed client connections, by code: the name of the close code, client or lost."),
+    (names::CONNECTIONS_SHED_TOTAL, "Number of clients that a rebalance asked to reconnect."),
     (names::MESSAGES_RECEIVED_TOTAL, "Number of messages received from clients, by type."),
     (names::MESSAGES_SENT_TOTAL, "Number of messages sent to clients, by type."),
     (names::ACTORS, "Number of running user actors."),
@@ -49,16 +50,29 @@ pub(super) const HELP: &[(&str, &str)] = &[
         "Age of the oldest erasure whose data this node has not yet removed from its files, in seconds. 0 if there is none.",
     ),
     (names::ERASE_WITHIN_SECONDS, "Time limit for removing an erased user's data from all files (privacy.erase_within), in seconds."),
+    (
+        names::BACKUP_AGE_SECONDS,
+        "Age of the newest verified scheduled backup, in seconds. While there is none, the time since this node started. Every node with backup.url reports it.",
+    ),
+    (names::BACKUP_INTERVAL_SECONDS, "Interval between scheduled backups (backup.every), in seconds. Reported only if backup.url is set."),
+    (names::BACKUP_FAILURES_TOTAL, "Number of failed attempts by this node to take a scheduled backup or to prune old ones."),
     (names::USERS, "Number of users in each shard that this node owns."),
     (names::BUFFERED_DELIVERIES, "Number of unsettled deliveries in each shard that this node owns."),
     (names::BUFFERED_BYTES, "Size of the unsettled deliveries in each shard that this node owns, in bytes."),
     (names::LEDGER_BYTES, "Estimated memory use of the ledger of each shard that this node owns, in bytes."),
+    (names::LEDGER_MAX_BYTES, "Ledger size limit of each shard that this node owns, in bytes."),
+    (names::MEMORY_MAX_BYTES, "Memory available to the process at startup: its cgroup limit or physical memory, in bytes."),
+    (names::CONNECTIONS_MAX, "Number of client connections that limits.connections and the open file limit allow."),
     (names::SHARD_OWNER, "1 if this node owns the shard, otherwise 0."),
     (names::SHARD_TERM, "Current Raft term of the shard."),
     (names::SHARD_APPLIED_INDEX, "Index of the last log entry that this node applied to the shard."),
     (names::SHARD_QUEUED, "Number of commands waiting to be proposed to the shard."),
     (names::SHARD_ELECTIONS_TOTAL, "Number of leader elections that this node won, by shard."),
     (names::SHARD_LEADER, "Node ID of the shard's leader."),
+    (
+        names::ZONE_GROUPS_AT_RISK,
+        "Number of Raft groups (shards and the metadata group) that would lose their quorum if the zone were lost now.",
+    ),
     (names::SHARD_LAG, "Number of log entries by which a replica lags behind the shard's leader, by node name and node ID."),
     (names::SHARD_QUORUM_AGE_MS, "Time since a quorum last acknowledged this node as the shard's owner, in milliseconds."),
     (names::SHARD_SNAPSHOT_INDEX, "Index of the last log entry included in the shard's snapshot."),
@@ -122,6 +136,8 @@ pub(super) fn kind_of(name: &str) -> Kind {
         names::ENTRY_COMMANDS => Kind::Histogram,
         names::CLOCK_OFFSET_SECONDS
         | names::CERTIFICATE_EXPIRY_TIMESTAMP_SECONDS
+        | names::BACKUP_AGE_SECONDS
+        | names::BACKUP_INTERVAL_SECONDS
         | names::ERASURE_PENDING_SECONDS
         | names::ERASE_WITHIN_SECONDS => Kind::Gauge,
         _ if name.ends_with("_total") => Kind::Counter,

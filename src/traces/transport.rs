@@ -30,6 +30,7 @@ pub(super) fn client(url: &str) -> Result<reqwest::Client, reqwest::Error> {
     // The same provider may already be installed.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let client = reqwest::Client::builder()
+        .http1_only()
         .redirect(Policy::none())
         .timeout(RESPONSE_TIMEOUT)
         .user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));

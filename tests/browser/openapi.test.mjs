@@ -53,6 +53,7 @@ const GOOD = {
   "GET /v1/cluster/figures": {},
   "GET /v1/cluster/replicas": {},
   "POST /v1/cluster/nodes/{name}/drain": {},
+  "POST /v1/cluster/nodes/{name}/shed": { query: "?count=1" },
   "DELETE /v1/cluster/nodes/{name}": {},
 };
 
@@ -158,6 +159,9 @@ test("what readers and operators are answered is as described", async () => {
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "nobody" }, 404);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1" }, 409);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "%ff" }, 400);
+  await ask("POST /v1/cluster/nodes/{name}/shed", { name: "n1", query: "?count=1" }, 200);
+  await ask("POST /v1/cluster/nodes/{name}/shed", { name: "nobody", query: "?count=1" }, 404);
+  for (const query of ["", "?count=0", "?count=1001"]) await ask("POST /v1/cluster/nodes/{name}/shed", { name: "n1", query }, 400);
   await ask("DELETE /v1/cluster/nodes/{name}", { name: "nobody" }, 404);
   await ask("DELETE /v1/cluster/nodes/{name}", { name: "n1" }, 409);
   await ask("DELETE /v1/cluster/nodes/{name}", { name: "%ff" }, 400);

@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 
 use crate::load::{Load, Size};
 use crate::probe::Probe;
-use crate::support::cluster::Cluster;
+use crate::support::cluster::{Cluster, Plan};
 use crate::support::network::Place;
 
 /// Stops one of three nodes while a client of each shard that it leads keeps acking through another node.
@@ -86,4 +86,32 @@ async fn probes_led_by(cluster: &Cluster, node: Place) -> Vec<Probe> {
         probe.ack().await;
     }
     probes
+}
+
+/// Starts nodes n1 to n9 in zones a, b, c, a, b, c, …, and waits until the replicas are spread.
+pub async fn nine_nodes_in_three_zones(plan: Plan) -> Cluster {
+    let mut cluster = Cluster::start(plan.in_zones(&["a", "b", "c"])).await;
+    cluster.survives_any_zone(3).await;
+    cluster.spread().await;
+    cluster.whole().await;
+    cluster
+}
+
+/// Kills nodes together under load. Returns the time from the kill to the next confirm, for each shard.
+pub async fn kill_nodes(cluster: &mut Cluster, load: &Load, nodes: &[Place]) -> Vec<Duration> {
+    let survivors: Vec<Place> = cluster.running().into_iter().filter(|node| !nodes.contains(node)).collect();
+    let mut probes = Probe::for_each_shard(cluster).await;
+    for probe in &mut probes {
+        probe.connect(cluster, survivors[probe.shard % survivors.len()]).await;
+    }
+    let killed_at = clock::monotonic();
+    for &node in nodes {
+        load.fault(&cluster.name(node), Fault::Kill);
+        cluster.member_mut(node).kill();
+    }
+    let first_confirms = probes.iter_mut().map(|probe| async move {
+        probe.ack().await;
+        clock::monotonic() - killed_at
+    });
+    join_all(first_confirms).await
 }

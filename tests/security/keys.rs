@@ -55,6 +55,7 @@ const TABLE: &[(&str, &str, &[&str])] = &[
     ("get", "/v1/cluster/figures", &[]),
     ("get", "/v1/cluster/replicas", &[]),
     ("post", "/v1/cluster/nodes/{name}/drain", &[]),
+    ("post", "/v1/cluster/nodes/{name}/shed", &[]),
     ("delete", "/v1/cluster/nodes/{name}", &[]),
 ];
 
@@ -91,7 +92,7 @@ async fn call(api: &Api, method: &Method, path: &str) -> Answer {
     let filled = if filled.ends_with("/backup") { format!("{filled}?shard=0") } else { filled };
     let body: Value = if path == "/v1/engagements" { json!({"items": []}) } else { json!({"id": "x", "payload": 1}) };
     let request = api.request(method.clone(), &filled);
-    api.send(if *method == Method::POST && !filled.ends_with("/drain") { request.json(&body) } else { request }).await
+    api.send(if *method == Method::POST && !filled.starts_with("/v1/cluster/") { request.json(&body) } else { request }).await
 }
 
 #[tokio::test]

@@ -126,6 +126,12 @@ impl Agenda {
                     places.start_at(ends, node);
                 }
             }
+            Fault::ZoneLoss { ref nodes, is_partition: false, .. } => {
+                for &node in nodes {
+                    places.crash(node, now, false);
+                    places.start_at(ends, node);
+                }
+            }
             Fault::Wipe { node, .. } => {
                 // As long as the others don't hold all, this would be the loss of a majority for good, which nothing is promised for.
                 if places.can_lose(node) {
@@ -141,7 +147,12 @@ impl Agenda {
                 places.pause(node, now);
                 self.add(ends, Act::Resume(node));
             }
-            Fault::Cut { .. } | Fault::CutBoth { .. } | Fault::Split { .. } | Fault::Partial { .. } | Fault::Isolate { .. } => {
+            Fault::Cut { .. }
+            | Fault::CutBoth { .. }
+            | Fault::Split { .. }
+            | Fault::Partial { .. }
+            | Fault::Isolate { .. }
+            | Fault::ZoneLoss { .. } => {
                 let ways = ways_of(fault, places.count());
                 self.cut(places, (now, ends), ways);
             }
@@ -249,7 +260,7 @@ fn ways_of(fault: &Fault, count: usize) -> Vec<(usize, usize)> {
     match *fault {
         Fault::Cut { from, to, .. } => vec![(from, to)],
         Fault::CutBoth { a, b, .. } => vec![(a, b), (b, a)],
-        Fault::Split { ref side, .. } => {
+        Fault::Split { ref side, .. } | Fault::ZoneLoss { nodes: ref side, .. } => {
             let rest = (0..count).filter(|node| !side.contains(node));
             rest.flat_map(|other| side.iter().flat_map(move |node| [(*node, other), (other, *node)])).collect()
         }

@@ -34,6 +34,7 @@ mod publisher;
 mod randomness;
 mod receiver;
 mod seeds;
+mod spread;
 mod summary;
 mod survey;
 mod trace;

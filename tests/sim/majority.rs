@@ -28,6 +28,11 @@ impl Majorities {
         }
     }
 
+    /// Returns the voters of a shard, unless they are unknown or changing.
+    pub fn settled_voters(&self, shard: ShardId) -> Option<&[NodeId]> {
+        self.0.get(&shard).filter(|voters| voters.is_settled).map(|voters| voters.nodes.as_slice())
+    }
+
     /// Whether more than half of the voters of each shard are well. While voters are being changed, those of before and those of after must agree: then all of them have to be.
     pub fn are_well(&self, is_well: impl Fn(NodeId) -> bool) -> bool {
         let has_majority = |voters: &Voters| {
@@ -69,6 +74,7 @@ mod tests {
         assert!(!majorities.are_well(|node| node != NodeId(2)), "an old leader is not heard");
         majorities.hear(ShardId(1), &led(2, &[1, 2, 3], false));
         assert!(!majorities.are_well(|node| node != NodeId(2)), "two memberships have to agree");
+        assert_eq!((majorities.settled_voters(ShardId(0)).map(<[_]>::len), majorities.settled_voters(ShardId(1))), (Some(3), None));
         majorities.hear(ShardId(1), &led(3, &[1, 2, 3], true));
         assert!(majorities.are_well(|node| node != NodeId(2)));
     }

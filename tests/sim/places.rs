@@ -29,7 +29,9 @@ use crate::outside::{ADMIN_KEY, Heard, JWT_SECRET, Outside};
 use crate::plan::Plan;
 use crate::plan::cluster::{ClusterPlan, NodePlan, Storage};
 use crate::plan::responses::ResponsePlan;
+use crate::plan::zones::zone_of;
 use crate::post::{Address, Letter, OUTSIDE};
+use crate::spread::Spread;
 
 /// What all wall clocks would show at the start, were they right.
 pub const WALL_MS: i64 = 1_900_000_000_000;
@@ -57,6 +59,7 @@ pub struct Places {
     starts: BTreeMap<(u64, usize), ()>,
     troubles: Vec<String>,
     majorities: Majorities,
+    spread: Spread,
     had_majority: bool,
     failures: BTreeMap<String, u64>,
     /// How many faults each node has that are to be healed.
@@ -104,6 +107,7 @@ impl Places {
             starts: BTreeMap::new(),
             troubles: Vec::new(),
             majorities: Majorities::default(),
+            spread: Spread::default(),
             had_majority: true,
             failures: BTreeMap::new(),
             unhealed: RefCell::default(),
@@ -441,6 +445,11 @@ impl Places {
         for shard in (0..self.cluster.shards).map(ShardId) {
             let known = inners.iter().filter_map(|inner| inner.shards.members(shard));
             known.for_each(|members| self.majorities.hear(shard, &members));
+            if let Some(voters) = self.majorities.settled_voters(shard).filter(|_| self.cluster.zones.has_zones) {
+                let voters: Vec<usize> =
+                    (0..self.places.len()).filter(|at| self.places[*at].node.is_some_and(|node| voters.contains(&node))).collect();
+                self.spread.check(&self.cluster.zones, shard, &voters);
+            }
         }
         let is_well = |at: &usize| self.is_ready(*at) && !self.is_cut(*at);
         let well: Vec<NodeId> = (0..self.places.len()).filter(is_well).filter_map(|at| self.places[at].node).collect();
@@ -465,13 +474,16 @@ impl Places {
     }
 
     pub fn troubles(&self) -> Vec<String> {
-        self.troubles.clone()
+        self.troubles.iter().cloned().chain(self.spread.violations()).collect()
     }
 
     fn config_of(&self, at: usize) -> Config {
         let (cluster, place) = (&self.cluster, &self.places[at]);
         let mut config = Config::default();
         config.node.name.clone_from(&place.name);
+        config.node.zone = cluster.zones.has_zones.then(|| format!("zone-{}", zone_of(at)));
+        config.node.is_edge = cluster.zones.edge == Some(at);
+        config.cluster.replace_after = cluster.zones.replace_after_ms.map_or(config.cluster.replace_after, Span::from_ms);
         config.node.data_dir = node::folder_of(self.root.path(), at);
         config.node.storage = if place_is_in_memory(place) { Kept::Memory } else { Kept::Disk };
         config.http.request_timeout = Span::from_ms(cluster.request_timeout_ms);

@@ -8,6 +8,7 @@ pub mod fault;
 pub mod responses;
 pub mod schedule;
 pub mod rules;
+pub mod zones;
 
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -42,9 +43,11 @@ impl Plan {
     pub fn of(seed: u64) -> Plan {
         let commit_delay_ms = cluster::draw_commit_delay_ms(&mut stream(seed, "delay"));
         let cluster = ClusterPlan { commit_delay_ms, ..cluster::draw(&mut stream(seed, "cluster")) };
+        let cluster = zones::add(&mut stream(seed, "zones"), seed, cluster);
         let safety_ms = cluster::draw_safety_ms(&mut stream(seed, "safety"));
         let faults = schedule::draw(&mut stream(seed, "faults"), &cluster, safety_ms);
-        let faults = schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults));
+        let faults =
+            if cluster.zones.has_zones { faults } else { schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults)) };
         let population = populate(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
         let plan = Plan { seed, cluster, population, responses, safety_ms, faults };

@@ -43,7 +43,9 @@ impl Walk<'_> {
     /// A node that is being started is not stopped by another fault.
     fn busy(&mut self, fault: &Fault, at_ms: u64, ends_ms: u64) {
         let places: Vec<usize> = match fault.kind() {
-            Kind::Crash | Kind::Pause | Kind::Drain | Kind::Wipe | Kind::Remove | Kind::RollBack | Kind::Twin => fault.places(),
+            Kind::Crash | Kind::Pause | Kind::Drain | Kind::Wipe | Kind::Remove | Kind::RollBack | Kind::Twin | Kind::ZoneLoss => {
+                fault.places()
+            }
             Kind::CrashAll | Kind::Rolling => self.members.keys().copied().collect(),
             _ => Vec::new(),
         };
@@ -109,7 +111,7 @@ fn ten_thousand_plans_leave_nothing_out() {
     }
     assert!(overlaps > SEEDS / 2, "only {overlaps} plans have faults that overlap");
     assert!(empty < SEEDS / 50, "{empty} plans have no faults");
-    assert_eq!((nodes, shards), (BTreeSet::from([1, 3, 4, 5]), BTreeSet::from([1, 2, 3])));
+    assert_eq!((nodes, shards), (BTreeSet::from([1, 3, 4, 5, 6, 7]), BTreeSet::from([1, 2, 3])));
 }
 
 #[test]

@@ -46,6 +46,7 @@ pub struct Plan {
     has_network: bool,
     /// Where the first nodes live; the others do on loopback.
     seats: Vec<Seat>,
+    zones: &'static [&'static str],
 }
 
 impl Plan {
@@ -60,7 +61,7 @@ impl Plan {
             .with("cluster.election_timeout_max", "900ms")
             .with("limits.messages_per_second", "1000")
             .with("limits.drain_spread", "500ms");
-        Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, seats: Vec::new() }
+        Plan { nodes, settings, storage: Storage::Disk, replication: 3, has_network: false, seats: Vec::new(), zones: &[] }
     }
 
     /// Uses the product's Raft timeouts instead of the longer ones that save CPU time. A one-way cut takes about three
@@ -98,6 +99,11 @@ impl Plan {
     pub fn seated(mut self, seats: Vec<Seat>) -> Plan {
         self.seats = seats;
         self
+    }
+
+    /// Assigns the nodes to these zones in turn.
+    pub fn in_zones(self, zones: &'static [&'static str]) -> Plan {
+        Plan { zones, ..self }
     }
 
     /// They read their secret from a file.
@@ -175,6 +181,9 @@ impl Cluster {
         let seat = self.plan.seats.get(place).cloned().unwrap_or_else(Seat::on_loopback);
         let settings = self.plan.settings.clone().with("node.storage", storage);
         let mut member = Member::new(&format!("n{}", place + 1), settings, seat);
+        if let Some(zone) = self.plan.zones.iter().cycle().nth(place) {
+            member.set("node.zone", zone);
+        }
         if let Some(network) = &self.network {
             let listen = member.listen();
             member.advertise(network.stand_before(place, listen));
@@ -381,6 +390,15 @@ impl Cluster {
         };
         let look = || async { Some(self.view().await).filter(is_even) };
         wait::until_or_tell(CHANGE_DEADLINE, look, || "the leaders are spread to within one per node".to_owned()).await
+    }
+
+    /// Waits until the cluster has this many zones and reports that it survives the loss of any one.
+    pub async fn survives_any_zone(&self, zone_count: usize) {
+        let is_safe = |zone: &serde_json::Value| zone["shards_at_risk"] == serde_json::json!([]) && zone["metadata_at_risk"] == false;
+        let look = || async {
+            self.view().await.0["zones"].as_array().filter(|zones| zones.len() == zone_count && zones.iter().all(is_safe)).map(drop)
+        };
+        wait::until_or_tell(CHANGE_DEADLINE, look, || "the cluster survives the loss of any zone".to_owned()).await;
     }
 
     /// Waits until a node leads nothing and holds no connections, in the eyes of another.

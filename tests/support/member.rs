@@ -50,6 +50,11 @@ impl Member {
         Member { name: name.to_owned(), home, seat, settings, http, listen, advertised: listen, process: None, is_paused: false }
     }
 
+    /// Sets a key for the node's next start.
+    pub fn set(&mut self, key: &str, value: &str) {
+        self.settings = self.settings.clone().with(key, value);
+    }
+
     /// The others are to reach it elsewhere than where it listens.
     pub fn advertise(&mut self, address: SocketAddr) {
         self.advertised = address;

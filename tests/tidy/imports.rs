@@ -23,6 +23,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("feed", &["ledger", "ports", "protocol"]),
     ("hooks", &["feed", "ledger", "ports", "protocol", "config", "clock", "rng", "backoff", "outbound", "telemetry"]),
     ("campaigns", &["ledger", "ports", "clock", "telemetry"]),
+    ("backup", &["shard", "ledger", "ports", "config", "clock", "telemetry"]),
     ("merges", &["ledger", "ports"]),
     (
         "http",
@@ -50,7 +51,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("demo", &["client", "clock", "rng", "fleet"]),
     // Its job `commit` leaves sockets and clients out, and so goes in where a node's own edge does.
     ("bench", &["backoff", "client", "clock", "config", "fleet", "ledger", "node", "ports", "shard", "telemetry"]),
-    ("cli", &["backoff", "bench", "client", "config", "demo", "fleet", "history", "node", "clock", "telemetry", "mutant"]),
+    ("cli", &["backoff", "backup", "bench", "client", "config", "demo", "fleet", "history", "node", "clock", "telemetry", "mutant"]),
     (
         "node",
         &[
@@ -69,6 +70,7 @@ const TABLE: &[(&str, &[&str])] = &[
             "merges",
             "feed",
             "hooks",
+            "backup",
             "http",
             "rng",
             "blocking",

@@ -1,7 +1,8 @@
-//! Chooses a leader for each shard, balancing leaders across nodes with as few moves as possible.
+//! Chooses a leader for each shard. Leaders are balanced across nodes, then across zones, with few moves.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::zones::Zones;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -10,7 +11,7 @@ pub(crate) type Leaders = BTreeMap<ShardId, NodeId>;
 
 /// Chooses leaders among the eligible voters, keeping the `current` leader where possible.
 pub(crate) fn choose(
-    may_lead: &BTreeSet<NodeId>,
+    (may_lead, zones): (&BTreeSet<NodeId>, &Zones),
     voters: &BTreeMap<ShardId, Vec<NodeId>>,
     current: impl Fn(ShardId) -> Option<NodeId>,
 ) -> Leaders {
@@ -26,8 +27,8 @@ pub(crate) fn choose(
             choice.set(shard, leader.expect("a shard without candidates is left out"));
         }
     }
-    // Terminates because each round brings two loads closer together.
-    while choice.even_once() {}
+    // Terminates because each round brings the loads of two nodes closer together, or else those of two zones.
+    while choice.even_once(zones) {}
     choice.leaders
 }
 
@@ -52,13 +53,13 @@ impl Choice {
         *self.loads.get_mut(&leader).expect("every leader has a load entry") += 1;
     }
 
-    /// Shifts one leadership to a node that leads at least two fewer shards, along the shortest chain of transfers.
-    /// Returns `false` if the loads are already as even as possible.
-    fn even_once(&mut self) -> bool {
+    /// Shifts one leadership to a less loaded node, along the shortest chain of transfers. Returns `false` if the loads
+    /// are already as even as possible.
+    fn even_once(&mut self, zones: &Zones) -> bool {
         let mut nodes: Vec<NodeId> = self.loads.keys().copied().collect();
         nodes.sort_by_key(|node| (std::cmp::Reverse(self.loads[node]), *node));
         for from in nodes {
-            if let Some(path) = self.path_down(from) {
+            if let Some(path) = self.path_down(from, zones) {
                 for (shard, to) in path {
                     self.set(shard, to);
                 }
@@ -68,13 +69,21 @@ impl Choice {
         false
     }
 
-    /// Finds the shortest chain of transfers from `from` to a node that leads at least two fewer shards.
-    fn path_down(&self, from: NodeId) -> Option<Vec<(ShardId, NodeId)>> {
-        let enough = self.loads[&from].checked_sub(2)?;
+    /// Finds the shortest chain of transfers from `from` to a node that leads at least two fewer shards, or that
+    /// leads one fewer in a zone that leads at least two fewer.
+    fn path_down(&self, from: NodeId, zones: &Zones) -> Option<Vec<(ShardId, NodeId)>> {
+        let zone_load = |node: NodeId| -> usize {
+            self.loads.iter().filter(|(other, _)| zones.are_together(node, **other)).map(|(_, load)| load).sum()
+        };
+        let is_lighter = |node: NodeId| match self.loads[&from].saturating_sub(self.loads[&node]) {
+            0 => false,
+            1 => zone_load(node) + 2 <= zone_load(from),
+            _ => true,
+        };
         let mut came_by: BTreeMap<NodeId, (NodeId, ShardId)> = BTreeMap::new();
         let mut waiting = VecDeque::from([from]);
         while let Some(node) = waiting.pop_front() {
-            if node != from && self.loads[&node] <= enough {
+            if is_lighter(node) {
                 return Some(walk_back(&came_by, node, from));
             }
             for (shard, _) in self.leaders.iter().filter(|(_, leader)| **leader == node) {

@@ -1,12 +1,15 @@
 //! Moves replicas and leaders towards the target placement, one small step at a time.
 //!
 //! Start at [`Balancer`]. [`placement`] computes the target, [`step`] picks the next change for one group, and [`ops`]
-//! has the group's leader perform it.
+//! has the group's leader perform it. `absences` decides when the replicas of an unreachable node are replaced.
 
 pub mod ops;
 pub mod step;
 pub mod placement;
+pub mod zones;
 pub(super) mod leaders;
+mod absences;
+mod meta_voters;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,9 +18,11 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tracing::{debug, info, warn};
 
+use self::absences::Absences;
 use self::ops::{Group, GroupMembers, Leaders, OpError};
 use self::placement::{Nodes, Size};
-use self::step::{GroupTarget, Live, Next, next_step};
+use self::step::{GroupTarget, Live, Next, is_copying, next_step};
+use self::zones::Zones;
 use super::directory::Directory;
 use super::meta::command::{Command, MetaRefusal, Reply};
 use super::meta::group::{MetaLog, propose};
@@ -30,6 +35,8 @@ use crate::ports::peers::NodeId;
 
 /// Maximum number of groups changed concurrently.
 const GROUPS_AT_ONCE: usize = 4;
+/// Maximum number of shards that are copied to new replicas concurrently. A copy can outlast many passes.
+const COPIES_MAX: usize = 4;
 /// Maximum duration of one pass over a group, so that other groups get a turn.
 const PASS_MAX: Duration = Duration::from_secs(5);
 /// Pause after a pass, so that the owner's next heartbeat reflects the changes.
@@ -48,8 +55,11 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Balancer {
     context: Arc<PassContext>,
     working: JoinSet<PassResult>,
-    /// Groups with a pass in flight.
-    busy: BTreeSet<Group>,
+    /// The groups with a pass in flight, and the limits of that pass.
+    busy: BTreeMap<Group, PassLimits>,
+    absences: Absences,
+    /// The failed nodes that have been logged.
+    reported_failed: BTreeSet<NodeId>,
     /// When each group's cooldown ends.
     cooldowns: BTreeMap<Group, Instant>,
     /// When each group's leader may next be transferred.
@@ -58,6 +68,21 @@ pub struct Balancer {
     last: Option<Group>,
     /// Steps performed since the cluster was last logged as balanced.
     step_count: usize,
+}
+
+/// The steps that a pass may take.
+#[derive(Clone, Copy)]
+struct PassLimits {
+    /// The leader is not transferred before this time.
+    leader_stays: Option<Instant>,
+    may_copy: bool,
+}
+
+impl PassLimits {
+    fn restrict(self, live: &Live) -> Live {
+        let is_leader_fixed = self.leader_stays.is_some_and(|until| clock::monotonic() < until);
+        Live { defers_copies: !self.may_copy, ..if is_leader_fixed { live.without_moves() } else { live.clone() } }
+    }
 }
 
 /// The result of one pass over a group.
@@ -83,12 +108,20 @@ impl Balancer {
         Balancer {
             context,
             working: JoinSet::new(),
-            busy: BTreeSet::new(),
+            busy: BTreeMap::new(),
+            absences: Absences::default(),
+            reported_failed: BTreeSet::new(),
             cooldowns: BTreeMap::new(),
             leader_stays: BTreeMap::new(),
             last: None,
             step_count: 0,
         }
+    }
+
+    /// Sets `cluster.replace_after`. The default of zero turns replacement off.
+    #[must_use]
+    pub fn replacing_after(self, replace_after: Duration) -> Balancer {
+        Balancer { absences: Absences::new(replace_after), ..self }
     }
 
     /// Runs until dropped.
@@ -104,6 +137,7 @@ impl Balancer {
             owners.mark_unchanged();
             leading.mark_unchanged();
             news.mark_unchanged();
+            self.observe_absences();
             let has_work = context.leads() && self.round().await;
             let tick = if has_work { BUSY_TICK } else { IDLE_TICK };
             tokio::select! {
@@ -115,6 +149,31 @@ impl Balancer {
                 () = tokio::time::sleep(tick) => {}
             }
         }
+    }
+
+    fn observe_absences(&mut self) {
+        let directory = &self.context.directory;
+        let state = directory.meta().state();
+        if directory.lacks_majority(&state.meta_voters) {
+            return self.absences.restart();
+        }
+        let absent = state.holders().map(|(node, _)| node).filter(|node| !directory.is_linked_to_any(*node)).collect();
+        self.absences.observe(&absent, clock::monotonic());
+    }
+
+    /// Returns the nodes to plan with, and logs those that have just failed.
+    fn nodes(&mut self, state: &MetaState) -> Nodes {
+        let failed = self.absences.failed(clock::monotonic());
+        for (node, member) in state.holders().filter(|(node, _)| failed.contains(node) && !self.reported_failed.contains(node)) {
+            warn!(
+                node = node.0,
+                name = member.name,
+                "node has been unreachable for cluster.replace_after; replacing its replicas where possible"
+            );
+        }
+        self.reported_failed.clone_from(&failed);
+        let unreachable = state.holders().map(|(node, _)| node).filter(|node| !self.context.directory.is_reachable(*node)).collect();
+        Nodes { unreachable, failed, on_probation: self.absences.on_probation().collect(), ..Nodes::of(state) }
     }
 
     fn note_end(&mut self, ended: Option<PassResult>) {
@@ -137,7 +196,8 @@ impl Balancer {
     /// Updates the placement and starts passes up to the concurrency limit. Returns `true` while work remains.
     async fn round(&mut self) -> bool {
         let state = self.context.directory.meta().state();
-        if self.context.plan(&state).await {
+        let nodes = self.nodes(&state);
+        if self.context.plan(&state, &nodes).await {
             return true;
         }
         let meta = self.context.leaders.members(self.context.directory.node(), Group::Meta).await.ok();
@@ -145,18 +205,24 @@ impl Balancer {
         let live = self.context.live(&state);
         let to_do: Vec<Group> =
             self.context.groups(&state).filter(|group| self.context.has_work(*group, &state, meta.as_ref(), &live)).collect();
-        let (now, still) = (clock::monotonic(), live.without_moves());
+        let is_copying =
+            |group: &Group| self.busy.get(group).is_some_and(|limits| limits.may_copy) || self.context.is_copying(*group, &state, &live);
+        let mut copying: BTreeSet<Group> = state.placement.keys().map(|shard| Group::Shard(*shard)).filter(is_copying).collect();
+        let now = clock::monotonic();
         let first = to_do.iter().position(|group| Some(*group) > self.last).unwrap_or(0);
         for group in to_do.iter().cycle().skip(first).take(to_do.len()).copied() {
-            let is_over = |until: Option<&Instant>| until.is_none_or(|until| *until <= now);
-            let is_cooled_down = is_over(self.cooldowns.get(&group));
-            let leader_stays = self.leader_stays.get(&group).copied();
-            // During the leader cooldown, start a pass only if there is other work.
-            let is_ready =
-                is_cooled_down && (is_over(leader_stays.as_ref()) || self.context.has_work(group, &state, meta.as_ref(), &still));
-            if self.busy.len() < GROUPS_AT_ONCE && is_ready && self.busy.insert(group) {
+            let is_cooled_down = self.cooldowns.get(&group).is_none_or(|until| *until <= now);
+            if self.busy.len() >= GROUPS_AT_ONCE || !is_cooled_down || self.busy.contains_key(&group) {
+                continue;
+            }
+            // The metadata is small, and a new node cannot serve without it.
+            let may_copy = group == Group::Meta || copying.contains(&group) || copying.len() < COPIES_MAX;
+            let limits = PassLimits { leader_stays: self.leader_stays.get(&group).copied(), may_copy };
+            if self.context.has_work(group, &state, meta.as_ref(), &limits.restrict(&live)) {
+                copying.extend((may_copy && group != Group::Meta).then_some(group));
+                self.busy.insert(group, limits);
                 self.last = Some(group);
-                self.working.spawn(Arc::clone(&self.context).pass(group, leader_stays));
+                self.working.spawn(Arc::clone(&self.context).pass(group, limits));
             }
         }
         let has_work = has_leaving || !to_do.is_empty();
@@ -179,12 +245,11 @@ impl PassContext {
     }
 
     /// Proposes a new placement if the current one is out of date, and returns whether it was.
-    async fn plan(&self, state: &MetaState) -> bool {
+    async fn plan(&self, state: &MetaState, nodes: &Nodes) -> bool {
         let Some(settings) = &state.settings else { return false };
-        let nodes = Nodes::of(state);
         let size = Size { shards: settings.shards, replication: settings.replication };
-        let placement = placement::place(&nodes, size, &state.placement);
-        let meta_voters = placement::meta_voters(&nodes, &state.meta_voters);
+        let placement = placement::place(nodes, size, &state.placement);
+        let meta_voters = placement::meta_voters(nodes, &state.meta_voters);
         let is_same = placement == state.placement && meta_voters == state.meta_voters;
         if is_same && state.placement_revision == state.nodes_revision {
             return false;
@@ -228,7 +293,8 @@ impl PassContext {
         let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_going_away(*node);
         let may_lead = state.members().filter(is_ready).map(|(node, _)| node).collect();
         let names = state.members().map(|(node, member)| (node, member.name.clone())).collect();
-        Live { reachable: self.directory.reachable(), may_lead, names }
+        let staying = state.members().filter(|(_, member)| member.standing != MemberStatus::Leaving).map(|(node, _)| node).collect();
+        Live { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, defers_copies: false }
     }
 
     /// Whether a node is shutting down. It hands over its leaderships and must not get them back, whatever its status.
@@ -249,13 +315,19 @@ impl PassContext {
         known.is_some_and(|(leader, members)| next_step(&desired, leader, &members, live) != Next::Done)
     }
 
-    /// Runs one pass: changes a group until it matches its target or time runs out. The leader is not transferred
-    /// before `leader_stays`.
-    async fn pass(self: Arc<Self>, group: Group, leader_stays: Option<Instant>) -> PassResult {
+    /// Whether a shard is being copied, according to its leader's last report.
+    fn is_copying(&self, group: Group, state: &MetaState, live: &Live) -> bool {
+        let Group::Shard(shard) = group else { return false };
+        let known = desired(group, state).zip(self.directory.members_of(shard));
+        known.is_some_and(|(desired, (_, members))| is_copying(&desired, &members, live))
+    }
+
+    /// Runs one pass: changes a group until it matches its target or time runs out.
+    async fn pass(self: Arc<Self>, group: Group, limits: PassLimits) -> PassResult {
         let mut pass = PassResult { group, moved_leader: false, step_count: 0 };
         let end = clock::monotonic() + PASS_MAX;
         while clock::monotonic() < end && self.leads() {
-            match self.step(&mut pass, leader_stays).await {
+            match self.step(&mut pass, limits).await {
                 Ok(Pace::GoOn) => {}
                 Ok(Pace::Wait) => tokio::time::sleep(CATCH_UP_TICK).await,
                 Ok(Pace::Stop) => break,
@@ -268,7 +340,7 @@ impl PassContext {
         pass
     }
 
-    async fn step(&self, pass: &mut PassResult, leader_stays: Option<Instant>) -> Result<Pace, OpError> {
+    async fn step(&self, pass: &mut PassResult, limits: PassLimits) -> Result<Pace, OpError> {
         let group = pass.group;
         let state = self.directory.meta().state();
         let leader = match group {
@@ -277,8 +349,7 @@ impl PassContext {
         };
         let Some(desired) = desired(group, &state) else { return Ok(Pace::Stop) };
         let members = self.leaders.members(leader, group).await?;
-        let live = self.live(&state);
-        let live = if leader_stays.is_some_and(|leader_stays| clock::monotonic() < leader_stays) { live.without_moves() } else { live };
+        let live = limits.restrict(&self.live(&state));
         let step = match next_step(&desired, leader, &members, &live) {
             Next::Done => return Ok(Pace::Stop),
             Next::Wait => return Ok(Pace::Wait),

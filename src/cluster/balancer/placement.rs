@@ -1,19 +1,21 @@
 //! Computes the target placement of replicas and leaders. It is a pure function of the nodes and the current placement,
 //! and moves as little as possible.
 //!
+//! - The replicas of a shard are spread over as many zones as possible. This comes before an even load.
+//! - Replica and leader counts differ by at most one across ready nodes, as far as the zones allow.
 //! - A draining node keeps its replicas, gets no new ones and leads nothing.
-//! - A leaving node gets nothing.
-//! - Replica and leader counts differ by at most one across ready nodes.
+//! - A failed node's replicas move if another node can take them without weakening the spread.
+//! - A leaving node gets nothing, and neither does an edge node.
 
+use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::leaders;
+pub use super::meta_voters::meta_voters;
+use super::zones::Zones;
 use crate::cluster::meta::{MemberStatus, MetaState, Placed};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
-
-/// Maximum number of voters in the metadata group.
-const META_VOTERS_MAX: usize = 5;
 
 /// The nodes available for placement.
 #[derive(Clone, Debug, Default)]
@@ -22,6 +24,13 @@ pub struct Nodes {
     pub ready: BTreeSet<NodeId>,
     /// Nodes that only keep their existing replicas.
     pub draining: BTreeSet<NodeId>,
+    pub zones: Zones,
+    /// Nodes that are unreachable now.
+    pub unreachable: BTreeSet<NodeId>,
+    /// Nodes that have been unreachable for `cluster.replace_after`.
+    pub failed: BTreeSet<NodeId>,
+    /// Failed nodes that have returned only recently.
+    pub on_probation: BTreeSet<NodeId>,
 }
 
 /// The number of shards and replicas to place.
@@ -36,15 +45,24 @@ pub struct Size {
 pub type Placement = BTreeMap<ShardId, Placed>;
 
 impl Nodes {
-    /// Collects the ready and draining members.
+    /// Collects the ready and draining members, except edge nodes. All count as reachable.
     #[must_use]
     pub fn of(state: &MetaState) -> Nodes {
-        let with = |standing| state.members().filter(|(_, member)| member.standing == standing).map(|(id, _)| id).collect();
-        Nodes { ready: with(MemberStatus::Ready), draining: with(MemberStatus::Draining) }
+        let with = |standing| state.holders().filter(|(_, member)| member.standing == standing).map(|(id, _)| id).collect();
+        Nodes { ready: with(MemberStatus::Ready), draining: with(MemberStatus::Draining), zones: Zones::of(state), ..Nodes::default() }
     }
 
-    fn may_hold(&self, node: NodeId) -> bool {
+    pub(super) fn may_hold(&self, node: NodeId) -> bool {
         self.ready.contains(&node) || self.draining.contains(&node)
+    }
+
+    /// Whether replicas may be moved to a node. Other ready nodes only get the replicas that a shard lacks.
+    pub(super) fn is_available(&self, node: NodeId) -> bool {
+        self.ready.contains(&node) && ![&self.unreachable, &self.failed, &self.on_probation].iter().any(|nodes| nodes.contains(&node))
+    }
+
+    fn available(&self) -> impl Iterator<Item = NodeId> {
+        self.ready.iter().copied().filter(|node| self.is_available(*node))
     }
 }
 
@@ -56,28 +74,13 @@ pub fn place(nodes: &Nodes, size: Size, current: &Placement) -> Placement {
     }
     let mut builder = PlacementBuilder::keep(nodes, size, current);
     builder.fill(usize::from(size.replication.max(1)));
-    builder.even();
+    // One kind of move can make another possible. This ends, because each move improves the spread, or else leaves a
+    // failed node, or else brings two loads closer together.
+    while builder.repair() | builder.even() {}
     let voters: BTreeMap<ShardId, Vec<NodeId>> = builder.voters;
-    let leaders = leaders::choose(&nodes.ready, &voters, |shard| current.get(&shard).and_then(|placed| placed.leader));
+    let may_lead = nodes.ready.difference(&nodes.failed).copied().collect();
+    let leaders = leaders::choose((&may_lead, &nodes.zones), &voters, |shard| current.get(&shard).and_then(|placed| placed.leader));
     voters.into_iter().map(|(shard, voters)| (shard, Placed { leader: leaders.get(&shard).copied(), voters })).collect()
-}
-
-/// Chooses 1, 3 or 5 voters for the metadata group, depending on the node count. Current voters are preferred.
-#[must_use]
-pub fn meta_voters(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
-    let mut desired: Vec<NodeId> = current.iter().copied().filter(|node| nodes.ready.contains(node)).collect();
-    let draining = current.iter().copied().filter(|node| nodes.draining.contains(node));
-    let fresh = nodes.ready.iter().copied().filter(|node| !current.contains(node));
-    let draining: Vec<NodeId> = draining.collect();
-    // Draining nodes come last because they may soon be removed.
-    desired.extend(fresh.chain(draining));
-    let count = desired.len().min(META_VOTERS_MAX);
-    let odd = if count.is_multiple_of(2) { count.saturating_sub(1) } else { count };
-    if odd == 0 {
-        return current.to_vec();
-    }
-    desired.truncate(odd);
-    desired
 }
 
 struct PlacementBuilder<'a> {
@@ -130,46 +133,97 @@ impl<'a> PlacementBuilder<'a> {
         }
     }
 
-    /// Moves replicas from the most to the least loaded node until the loads differ by at most one.
-    fn even(&mut self) {
-        loop {
-            let ready = || self.nodes.ready.iter().map(|node| (self.loads[node], *node));
-            let (Some((most, fullest)), Some((least, emptiest))) =
-                (ready().max_by_key(|(load, node)| (*load, std::cmp::Reverse(*node))), ready().min())
-            else {
-                return;
-            };
-            if most <= least + 1 {
-                return;
+    /// Moves replicas out of crowded zones and off failed nodes. Returns whether any moved.
+    fn repair(&mut self) -> bool {
+        let mut has_moved = false;
+        for shard in self.voters.keys().copied().collect::<Vec<_>>() {
+            while let Some((from, to)) = self.repair_of(shard) {
+                self.take(shard, from);
+                self.put(shard, to);
+                has_moved = true;
             }
-            let shard = self.movable(fullest, emptiest).expect("the fuller of two nodes holds a shard that the other does not");
-            self.take(shard, fullest);
-            self.put(shard, emptiest);
         }
+        has_moved
     }
 
-    /// Finds a shard that `from` holds and `to` does not, preferably one that `from` does not lead.
+    /// Finds a move that improves the spread of a shard, or that leaves a failed node and keeps the spread.
+    fn repair_of(&self, shard: ShardId) -> Option<(NodeId, NodeId)> {
+        let (nodes, mut voters) = (self.nodes, self.voters[&shard].clone());
+        // A shard without a quorum cannot change. It recovers only when its own nodes return, and then needs no copy.
+        if 2 * voters.iter().filter(|node| nodes.unreachable.contains(node)).count() >= voters.len() {
+            return None;
+        }
+        voters.sort_by_key(|node| Reverse(self.dispensability(shard, *node)));
+        voters.iter().find_map(|&from| {
+            let is_failed = nodes.failed.contains(&from);
+            if !is_failed && nodes.zones.count_with(from, &voters) == 1 {
+                return None;
+            }
+            let targets = nodes.available().filter(|to| !voters.contains(to));
+            let to = targets.min_by_key(|to| (self.crowding(shard, from, *to), self.loads[to], mix(shard, *to)))?;
+            let change = self.spread_change(shard, from, to);
+            (change.is_gt() || (change.is_eq() && is_failed)).then_some((from, to))
+        })
+    }
+
+    /// Moves replicas from more to less loaded nodes until the loads differ by at most one, or the zones allow no more
+    /// moves. Returns whether any moved.
+    fn even(&mut self) -> bool {
+        let (mut sources, mut has_moved): (BTreeSet<NodeId>, _) = (self.nodes.available().collect(), false);
+        while let Some(from) = sources.iter().copied().max_by_key(|node| (self.loads[node], Reverse(*node))) {
+            let mut targets: Vec<NodeId> = self.nodes.available().filter(|to| self.loads[to] + 1 < self.loads[&from]).collect();
+            targets.sort_by_key(|to| self.loads[to]);
+            if let Some((shard, to)) = targets.into_iter().find_map(|to| Some((self.movable(from, to)?, to))) {
+                self.take(shard, from);
+                self.put(shard, to);
+                has_moved = true;
+            } else {
+                sources.remove(&from);
+            }
+        }
+        has_moved
+    }
+
+    /// Finds a shard that can move without weakening its spread, preferably one that `from` does not lead.
     fn movable(&self, from: NodeId, to: NodeId) -> Option<ShardId> {
         let shards = self.voters.iter().filter(|(_, voters)| voters.contains(&from) && !voters.contains(&to)).map(|(shard, _)| *shard);
-        shards.min_by_key(|shard| self.leaders.get(shard) == Some(&from))
+        shards.filter(|shard| self.spread_change(*shard, from, to).is_ge()).min_by_key(|shard| self.leaders.get(shard) == Some(&from))
     }
 
-    /// Returns the least loaded ready node that does not hold this shard.
+    /// Returns `Greater` if moving a replica improves the spread of a shard, and `Less` if it weakens the spread.
+    fn spread_change(&self, shard: ShardId, from: NodeId, to: NodeId) -> Ordering {
+        self.crowding(shard, from, from).cmp(&self.crowding(shard, from, to))
+    }
+
+    /// Counts the replicas of a shard in the zone of `node`, except the one on `from`.
+    fn crowding(&self, shard: ShardId, from: NodeId, node: NodeId) -> usize {
+        let zones = &self.nodes.zones;
+        zones.count_with(node, &self.voters[&shard]) - usize::from(zones.are_together(node, from))
+    }
+
+    /// Returns the best ready node for a replica that a shard lacks.
     fn emptiest_without(&self, shard: ShardId) -> Option<NodeId> {
-        let voters = &self.voters[&shard];
-        let without = self.nodes.ready.iter().filter(|node| !voters.contains(node));
+        let (nodes, voters) = (self.nodes, &self.voters[&shard]);
+        let without = nodes.ready.iter().copied().filter(|node| !voters.contains(node));
         // Break ties by hash so that nodes do not hold identical sets of shards. A failed node's load then spreads over
         // all others.
-        without.min_by_key(|node| (self.loads[*node], mix(shard, **node))).copied()
+        without.min_by_key(|&node| {
+            let crowding = nodes.zones.count_with(node, voters);
+            (nodes.failed.contains(&node), crowding, !nodes.is_available(node), self.loads[&node], mix(shard, node))
+        })
     }
 
-    /// Removes one replica of a shard, preferring draining nodes, then non-leaders, then the most loaded node.
     fn drop_one(&mut self, shard: ShardId) {
-        let leader = self.leaders.get(&shard);
-        let rank = |node: &&NodeId| (self.nodes.draining.contains(*node), Some(*node) != leader, self.loads[*node]);
-        if let Some(node) = self.voters[&shard].iter().max_by_key(rank).copied() {
+        if let Some(node) = self.voters[&shard].iter().copied().max_by_key(|node| self.dispensability(shard, *node)) {
             self.take(shard, node);
         }
+    }
+
+    /// Orders the replicas of a shard. The greatest is moved or dropped first.
+    fn dispensability(&self, shard: ShardId, node: NodeId) -> impl Ord + use<> {
+        let Nodes { zones, failed, draining, .. } = self.nodes;
+        let is_follower = self.leaders.get(&shard) != Some(&node);
+        (zones.count_with(node, &self.voters[&shard]), failed.contains(&node), draining.contains(&node), is_follower, self.loads[&node])
     }
 
     fn put(&mut self, shard: ShardId, node: NodeId) {

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ops::{GroupMembers, Step};
+use super::zones::Zones;
 use crate::cluster::directory::catch_up::CAUGHT_UP_LAG;
 use crate::ports::peers::NodeId;
 
@@ -24,8 +25,13 @@ pub struct GroupTarget {
 pub struct Live {
     pub reachable: BTreeSet<NodeId>,
     pub may_lead: BTreeSet<NodeId>,
+    /// The members that are not being removed.
+    pub staying: BTreeSet<NodeId>,
+    pub zones: Zones,
     /// Node names, as stored in Raft memberships.
     pub names: BTreeMap<NodeId, String>,
+    /// Whether new replicas must wait, because the limit on concurrent copies is reached.
+    pub defers_copies: bool,
 }
 
 impl Live {
@@ -39,7 +45,7 @@ impl Live {
 /// The next action for a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// The group matches its target as closely as the reachable nodes allow.
+    /// The group matches its target as closely as the reachable nodes and the limit on copies allow.
     Done,
     /// A learner is catching up.
     Wait,
@@ -62,7 +68,13 @@ pub fn next_step(desired: &GroupTarget, leader: NodeId, members: &GroupMembers, 
     if let Some(node) = view.to_remove() {
         return Next::Do(Step::RemoveLearner { node });
     }
-    if view.someone_catches_up() { Next::Wait } else { Next::Done }
+    if view.catching_up().any(|node| view.is_member(node)) { Next::Wait } else { Next::Done }
+}
+
+/// Whether a group is copying its data to a future voter.
+#[must_use]
+pub fn is_copying(desired: &GroupTarget, members: &GroupMembers, live: &Live) -> bool {
+    members.learners.iter().any(|node| desired.voters.contains(node) && live.reachable.contains(node))
 }
 
 struct View<'a> {
@@ -92,7 +104,7 @@ impl View<'_> {
     /// Finds a reachable node that is in the target but not in the group.
     fn to_add(&self) -> Option<NodeId> {
         let mut desired = self.desired.voters.iter().chain(&self.desired.learners).copied();
-        desired.find(|node| !self.is_member(*node) && self.is_reachable(*node))
+        desired.find(|node| !self.is_member(*node) && self.is_reachable(*node) && !self.live.defers_copies)
     }
 
     /// Finds a learner that is not in the target.
@@ -101,9 +113,9 @@ impl View<'_> {
         self.members.learners.iter().copied().find(|node| !is_desired(node) && !self.is_voter(*node))
     }
 
-    /// Whether a reachable future voter is still catching up.
-    fn someone_catches_up(&self) -> bool {
-        self.desired.voters.iter().any(|node| !self.is_voter(*node) && self.is_reachable(*node) && !self.is_caught_up(*node))
+    /// Returns the reachable future voters that have not caught up.
+    fn catching_up(&self) -> impl Iterator<Item = NodeId> {
+        self.desired.voters.iter().copied().filter(|node| !self.is_voter(*node) && self.is_reachable(*node) && !self.is_caught_up(*node))
     }
 
     fn voters_step(&self) -> Option<Step> {
@@ -136,17 +148,22 @@ impl View<'_> {
     /// Returns the voters to set now, or `None` to wait. A joint configuration never waits: it falls back to the
     /// current voters.
     fn target(&self) -> Option<Vec<NodeId>> {
-        let desired = if self.someone_catches_up() { None } else { self.desired_voters() };
+        let desired = if self.catching_up().next().is_some() { None } else { self.desired_voters() };
         desired.or_else(|| self.members.is_joint.then(|| self.members.voters.clone()))
     }
 
     fn desired_voters(&self) -> Option<Vec<NodeId>> {
         let may_vote = |node: &NodeId| self.is_voter(*node) || (self.is_reachable(*node) && self.is_caught_up(*node));
         let mut target: Vec<NodeId> = self.desired.voters.iter().copied().filter(may_vote).collect();
-        // Keep reachable outgoing voters in place of target voters that cannot join yet.
-        let lacking = self.desired.voters.len() - target.len();
-        let staying = self.members.voters.iter().copied().filter(|node| !self.desired.voters.contains(node) && self.is_reachable(*node));
-        target.extend(staying.take(lacking));
+        // Keep outgoing voters in place of target voters that cannot join yet, without weakening the spread.
+        while target.len() < self.desired.voters.len() {
+            let may_stay = |node: &NodeId| !target.contains(node) && (self.is_reachable(*node) || self.live.staying.contains(node));
+            let outgoing = self.members.voters.iter().copied().filter(may_stay);
+            let Some(kept) = outgoing.min_by_key(|node| (self.live.zones.count_with(*node, &target), !self.is_reachable(*node))) else {
+                break;
+            };
+            target.push(kept);
+        }
         (!target.is_empty() && self.has_live_majority(&target)).then_some(target)
     }
 

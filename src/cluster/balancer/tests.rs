@@ -10,8 +10,12 @@ use crate::cluster::balancer::ops::{ServeSteps, Step};
 use crate::cluster::directory::heartbeat::{Heartbeats, LocalReport, Owned};
 use crate::cluster::meta::command::Reach;
 use crate::cluster::meta::group::Meta;
-use crate::cluster::testing::{FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_of, until};
+use crate::cluster::testing::{
+    FakeGroups, FakeLocalReport, FakeMetaLog, FakeOps, Logged, Net, SHARDS, directory, do_to, meta_with_shards, until,
+};
 use crate::ports::peers::Service;
+
+const REPLACE_AFTER: Duration = Duration::from_secs(40);
 
 /// Reports the fake groups that one node leads.
 struct Owns {
@@ -52,7 +56,11 @@ impl Drop for Cluster {
 impl Cluster {
     /// Creates fully connected nodes that send heartbeats every few milliseconds.
     fn of(count: u64) -> Cluster {
-        let (meta, groups, net) = (meta_of(count), FakeGroups::founded(), Arc::new(Net::default()));
+        Cluster::with_shards(count, SHARDS)
+    }
+
+    fn with_shards(count: u64, shards: u16) -> Cluster {
+        let (meta, groups, net) = (meta_with_shards(count, shards), FakeGroups::founded(shards), Arc::new(Net::default()));
         let log = FakeMetaLog::led_by(1, &meta);
         let directories: Vec<_> = (1..=count).map(|node| directory(node, &meta)).collect();
         let mut cluster = Cluster { meta, log, groups, directories, net, tasks: Vec::new() };
@@ -85,7 +93,7 @@ impl Cluster {
     fn balance_on(&mut self, node: u64) -> usize {
         let ops = Arc::new(FakeOps { me: NodeId(node), groups: self.groups.clone() });
         let leaders = Leaders { me: NodeId(node), ops, peers: self.net.peers_of(node) };
-        let balancer = Balancer::new(self.directory(node).clone(), self.log.clone(), leaders);
+        let balancer = Balancer::new(self.directory(node).clone(), self.log.clone(), leaders).replacing_after(REPLACE_AFTER);
         self.tasks.push(tokio::spawn(balancer.run()));
         self.tasks.len() - 1
     }
@@ -255,4 +263,51 @@ async fn node_gets_replicas_as_soon_as_it_links() {
     until("it holds something", || cluster.holds(3) > 0).await;
     let waited = clock::monotonic() - since;
     assert!(waited < BUSY_TICK / 2, "{waited:?}");
+}
+
+/// Starts four balanced nodes, and drains node 4 so that no group needs an election when it disappears.
+async fn with_drained_fourth_node() -> Cluster {
+    let mut cluster = Cluster::of(4);
+    cluster.balance_on(1);
+    until("the cluster is balanced", || cluster.is_settled()).await;
+    let _ = do_to(&cluster.meta, Command::Drain { node: NodeId(4) });
+    until("node 4 leads nothing", || cluster.leads(4) == 0 && cluster.is_settled()).await;
+    cluster.groups.steps.lock().unwrap().clear();
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_lasting_absence_causes_copies() {
+    let cluster = with_drained_fourth_node().await;
+    for link in 1..=3 {
+        cluster.directory(1).link_down(NodeId(4), link);
+        tokio::time::sleep(REPLACE_AFTER * 3 / 4).await;
+        cluster.directory(1).link_up(NodeId(4), link + 1);
+        tokio::time::sleep(BUSY_TICK).await;
+    }
+    assert_eq!(*cluster.groups.steps.lock().unwrap(), [], "the node only flapped");
+
+    cluster.directory(1).link_down(NodeId(4), 4);
+    cluster.directory(1).note_links_of(NodeId(2), BTreeSet::from([NodeId(4)]));
+    tokio::time::sleep(REPLACE_AFTER * 2).await;
+    assert_eq!(*cluster.groups.steps.lock().unwrap(), [], "node 2 still reaches it");
+
+    cluster.directory(1).note_links_of(NodeId(2), BTreeSet::new());
+    tokio::time::sleep(REPLACE_AFTER * 2).await;
+    // It remains a learner of the metadata group.
+    assert_eq!((cluster.holds(4), cluster.meta.state().standing(NodeId(4))), (1, Some(MemberStatus::Draining)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_copies_are_limited() {
+    const SHARDS: u16 = 10;
+    let mut cluster = Cluster::with_shards(2, SHARDS);
+    *cluster.groups.learner_lag.lock().unwrap() = 1_000_000;
+    cluster.balance_on(1);
+    tokio::time::sleep(PASS_MAX * 10).await;
+    assert_eq!(cluster.holds(2), COPIES_MAX + 1, "four shards and the metadata");
+
+    *cluster.groups.learner_lag.lock().unwrap() = 0;
+    cluster.groups.groups.lock().unwrap().values_mut().for_each(|(_, members)| members.lags.values_mut().for_each(|lag| *lag = 0));
+    until("all shards are copied", || cluster.holds(2) == usize::from(SHARDS) + 1).await;
 }

@@ -10,7 +10,7 @@ pub mod heartbeat;
 pub(super) mod catch_up;
 pub(super) mod transit;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
@@ -82,6 +82,8 @@ pub(super) struct PeerReports {
     /// The owners at the last change notification.
     owners: Vec<Option<Owner>>,
     names: EdgeNames,
+    /// The nodes that each peer last reported links to.
+    links_of: BTreeMap<NodeId, BTreeSet<NodeId>>,
 }
 
 /// The latest heartbeat from a peer.
@@ -101,7 +103,7 @@ impl Directory {
         let own = NodeReport { run, http: parts.http.clone(), cluster: parts.cluster.clone(), ..NodeReport::default() };
         let owners = vec![None; usize::from(shard_count)];
         let owned_at_ms = (0..shard_count).map(|_| AtomicU64::new(0)).collect();
-        let heard = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default() };
+        let heard = PeerReports { nodes: BTreeMap::new(), own, owners, names: EdgeNames::default(), links_of: BTreeMap::new() };
         Directory {
             known: ArcSwap::from_pointee(OwnerTable { terms: OwnerTerms::new(shard_count, lease_ms), links: BTreeMap::new() }),
             heard: Mutex::new(heard),
@@ -179,8 +181,19 @@ impl Directory {
         let mut heard = self.heard();
         let mut known = OwnerTable::clone(&self.known.load());
         change(&mut known.links);
+        heard.links_of.retain(|peer, _| known.links.contains_key(peer));
         self.known.store(Arc::new(known));
         self.refresh(&mut heard, clock::monotonic_ms());
+    }
+
+    /// Records the nodes that a linked peer has links to.
+    pub(super) fn note_links_of(&self, peer: NodeId, nodes: BTreeSet<NodeId>) {
+        self.heard().links_of.insert(peer, nodes);
+    }
+
+    /// Whether this node or one of its linked peers has a link to `node`.
+    pub(super) fn is_linked_to_any(&self, node: NodeId) -> bool {
+        self.is_reachable(node) || self.heard().links_of.values().any(|nodes| nodes.contains(&node))
     }
 
     pub(super) fn known(&self) -> Arc<OwnerTable> {

@@ -3,6 +3,8 @@
 //! Each node shares the addresses of the members that it is linked to. If many nodes move at once, each needs to find
 //! only one peer to find the rest. A gossiped address is only an extra address to dial.
 //!
+//! The balancer uses the same messages to tell a dead node from one that only the leader cannot reach.
+//!
 //! A node also announces a peer's new address on its behalf if the peer cannot reach the metadata group's leader.
 
 use std::collections::BTreeMap;
@@ -92,6 +94,7 @@ impl Serve for Addresses {
             Ok(seen) => seen,
             Err(error) => return debug!(node = from.0, %error, "failed to decode member addresses"),
         };
+        self.directory.note_links_of(from, seen.keys().copied().collect());
         for (node, address) in seen.into_iter().filter(|(node, _)| !self.directory.is_reachable(*node)) {
             self.roster.saw(node, &address);
         }

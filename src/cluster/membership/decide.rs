@@ -8,6 +8,7 @@ use crate::cluster::meta::command::{Command, Reach, Reply};
 use crate::cluster::meta::group::{MetaLog, propose};
 use crate::cluster::meta::{MemberStatus, MetaState};
 use crate::ledger::model::ids::ShardId;
+use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
 
 /// Validates and proposes a request. This node must lead the metadata group.
@@ -20,6 +21,8 @@ pub(crate) async fn decide(directory: &Directory, log: &dyn MetaLog, request: Re
             let namesake = state.named(&introduction.name).map(|(node, _)| node);
             Command::AddNode { introduction, settings, replaces: namesake.filter(|node| !directory.is_reachable(*node)) }
         }
+        Request::SetProfile { .. } if log.version().max(state.version()) < Version::NODE_PROFILES => return Err(NotDecided::Unsupported),
+        Request::SetProfile { node, profile } => Command::SetProfile { node, profile },
         Request::Drain { name } => Command::Drain { node: named(&state, &name)? },
         Request::Remove { name } => {
             let Ok(node) = named(&state, &name) else { return was_removed(&state, &name) };
@@ -51,7 +54,7 @@ fn was_removed(state: &MetaState, name: &str) -> Decision {
 fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Option<ShardId> {
     let fits =
         |(id, member): &(NodeId, &crate::cluster::meta::Member)| member.standing == MemberStatus::Ready && directory.is_reachable(*id);
-    let spare: Vec<NodeId> = state.members().filter(fits).map(|(id, _)| id).collect();
+    let spare: Vec<NodeId> = state.holders().filter(fits).map(|(id, _)| id).collect();
     let held = state.placement.iter().filter(|(_, placed)| placed.voters.contains(&node)).map(|(shard, _)| *shard);
     held.into_iter().find(|shard| match directory.members_of(*shard) {
         Some((_, members)) => !does_without(directory, &members, node, &spare),

@@ -9,6 +9,7 @@ pub mod wipe;
 pub mod wire;
 pub mod addresses;
 pub(super) mod series;
+mod profile;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -151,6 +152,7 @@ impl Membership {
             // A node that does not know the leader yet asks any peer.
             let decision = match self.parts.log.leader().or_else(|| hint.take()).or_else(|| self.anybody(&mut turn)) {
                 Some(leader) if leader == me => decide(&self.parts.directory, self.parts.log.as_ref(), request.clone()).await,
+                Some(leader) if self.cannot_decode(leader, &request) => Err(NotDecided::Unsupported),
                 Some(leader) => self.ask(leader, body.clone()).await,
                 None => Err(NotDecided::Unavailable),
             };
@@ -238,7 +240,9 @@ fn told(decision: Decision) -> Result<(), MembershipError> {
         Ok(Reply::Refused(MetaRefusal::LastNode { .. })) => Err(MembershipError::LastNode),
         Ok(Reply::Refused(MetaRefusal::Unknown { .. })) | Err(NotDecided::UnknownName) => Err(MembershipError::Unknown),
         Err(NotDecided::WouldLoseMajority { shard }) => Err(MembershipError::WouldLoseMajority { shard }),
-        Ok(Reply::Refused(_)) | Err(NotDecided::NotLeader { .. } | NotDecided::Unavailable) => Err(MembershipError::Unavailable),
+        Ok(Reply::Refused(_)) | Err(NotDecided::NotLeader { .. } | NotDecided::Unavailable | NotDecided::Unsupported) => {
+            Err(MembershipError::Unavailable)
+        }
         Ok(Reply::Done | Reply::Added { .. } | Reply::Announced { .. }) => Ok(()),
     }
 }

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
-use crate::cluster::meta::Settings;
 use crate::cluster::meta::command::{Introduction, MetaRefusal, Reply};
+use crate::cluster::meta::{Profile, Settings};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -111,6 +111,7 @@ pub(crate) enum Request {
     Announce { node: NodeId, introduction: Introduction, settings: Settings },
     Drain { name: String },
     Remove { name: String },
+    SetProfile { node: NodeId, profile: Profile },
 }
 
 /// The response to a [`Request`].
@@ -128,4 +129,6 @@ pub(crate) enum NotDecided {
     UnknownName,
     #[error("shard {shard} would lose its quorum")]
     WouldLoseMajority { shard: ShardId },
+    #[error("a member runs an earlier version, or has not been reached yet")]
+    Unsupported,
 }

@@ -1,7 +1,7 @@
 //! Applies commands to the cluster metadata. Pure and deterministic.
 
 use super::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use super::{Member, MemberStatus, MetaState, NODES_MAX, Settings, TOMBSTONES_MAX};
+use super::{Member, MemberStatus, MetaState, NODES_MAX, Profile, Settings, TOMBSTONES_MAX};
 use crate::ports::peers::NodeId;
 
 impl MetaState {
@@ -11,6 +11,7 @@ impl MetaState {
             Command::Found { node, introduction, settings } => self.found(node, introduction, settings),
             Command::AddNode { introduction, settings, replaces } => self.add(introduction, &settings, replaces),
             Command::Announce { node, introduction, settings } => self.announce(node, introduction, settings),
+            Command::SetProfile { node, profile } => self.set_profile(node, profile),
             Command::Drain { node } => self.drain(node),
             Command::Remove { node, reach } => self.remove(node, reach),
             Command::Gone { node } => self.gone(node),
@@ -107,6 +108,21 @@ impl MetaState {
         Ok(Reply::Announced { changed })
     }
 
+    fn set_profile(&mut self, node: NodeId, mut profile: Profile) -> Result<Reply, MetaRefusal> {
+        if self.is_removed(node) {
+            return Err(MetaRefusal::Removed);
+        }
+        if self.name_and_standing(node)?.1 != MemberStatus::Joining {
+            profile.is_edge = self.profile(node).is_edge;
+        }
+        if profile != *self.profile(node) {
+            self.profiles.insert(node, profile);
+            self.profiles.retain(|_, profile| *profile != Profile::default());
+            self.nodes_revision += 1;
+        }
+        Ok(Reply::Done)
+    }
+
     fn drain(&mut self, node: NodeId) -> Result<Reply, MetaRefusal> {
         let (name, standing) = self.name_and_standing(node)?;
         match standing {
@@ -154,7 +170,7 @@ impl MetaState {
     }
 
     fn may_lead_without(&self, node: NodeId) -> bool {
-        self.members().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
+        self.holders().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
     }
 
     fn set_standing(&mut self, node: NodeId, standing: MemberStatus) {
@@ -171,6 +187,7 @@ impl MetaState {
         member.standing = MemberStatus::Removed;
         member.http.clear();
         member.cluster.clear();
+        self.profiles.remove(&node);
         self.nodes_revision += 1;
         let removed = |(id, member): (&NodeId, &Member)| (member.standing == MemberStatus::Removed).then_some(*id);
         if self.nodes.iter().filter_map(removed).count() > TOMBSTONES_MAX {

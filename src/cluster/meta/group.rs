@@ -10,6 +10,7 @@ use tracing::warn;
 use super::MetaState;
 use super::command::{Command, MetaRefusal, Reply};
 use crate::cluster::format::{self, Unreadable};
+use crate::ledger::model::version::Version;
 use crate::ports::ProposeError;
 use crate::ports::peers::NodeId;
 use crate::shard::{Replicated, SavedStateError};
@@ -71,12 +72,17 @@ impl Replicated for Meta {
     }
 
     fn save(&self) -> Bytes {
-        format::encode(self.state.borrow().as_ref())
+        let state = self.state();
+        if state.profiles.is_empty() { format::encode(state.as_ref()) } else { format::encode_extended(&(state.as_ref(), &state.profiles)) }
     }
 
     fn restore(&self, saved: &[u8]) -> Result<(), SavedStateError> {
-        let state: MetaState = format::decode(saved).map_err(|error| SavedStateError(error.to_string()))?;
-        self.state.send_replace(Arc::new(state));
+        let state = if format::is_extended(saved) {
+            format::decode(saved).map(|(state, profiles)| MetaState { profiles, ..state })
+        } else {
+            format::decode(saved)
+        };
+        self.state.send_replace(Arc::new(state.map_err(|error| SavedStateError(error.to_string()))?));
         Ok(())
     }
 }
@@ -88,6 +94,10 @@ pub trait MetaLog: Send + Sync {
     fn leader(&self) -> Option<NodeId>;
     /// Watches the term in which this node leads, set once it has applied an entry of that term.
     fn leading(&self) -> watch::Receiver<Option<u64>>;
+    /// Returns the newest rule version that all members are known to support.
+    fn version(&self) -> Version {
+        Version::NEWEST
+    }
     /// Commits and applies a command. This node must be the leader.
     async fn propose(&self, command: Bytes) -> Result<Bytes, ProposeError>;
 }
@@ -97,7 +107,8 @@ pub trait MetaLog: Send + Sync {
 /// # Errors
 /// [`ProposeError`].
 pub(crate) async fn propose(log: &dyn MetaLog, command: &Command) -> Result<Reply, ProposeError> {
-    let reply = log.propose(format::encode(command)).await?;
+    let encoded = if matches!(command, Command::SetProfile { .. }) { format::encode_extended(command) } else { format::encode(command) };
+    let reply = log.propose(encoded).await?;
     // This process encoded the reply, so decoding should not fail.
     format::decode(&reply).map_err(|_| ProposeError::Unknown)
 }
@@ -107,8 +118,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::cluster::meta::Settings;
     use crate::cluster::meta::command::Introduction;
+    use crate::cluster::meta::{Profile, Settings};
     use crate::ledger::model::ids::EdgeId;
 
     fn found() -> Command {
@@ -140,6 +151,18 @@ mod tests {
     }
 
     #[test]
+    fn only_profiles_need_the_extended_format() {
+        let (meta, other) = (Meta::default(), Meta::default());
+        let _ = meta.apply(&format::encode(&found()));
+        assert!(!format::is_extended(&meta.save()));
+        let profile = Profile { zone: Some("a".to_owned()), is_edge: false };
+        let _ = meta.apply(&format::encode_extended(&Command::SetProfile { node: NodeId(1), profile: profile.clone() }));
+        assert!(format::is_extended(&meta.save()));
+        other.restore(&meta.save()).unwrap();
+        assert_eq!((other.state().profile(NodeId(1)), other.state()), (&profile, meta.state()));
+    }
+
+    #[test]
     fn corrupt_command_is_rejected() {
         let meta = Meta::default();
         assert_eq!(format::decode(&meta.apply(&[1, 250, 3])), Ok(Reply::Refused(MetaRefusal::NotUnderstood)));
@@ -148,6 +171,6 @@ mod tests {
     #[test]
     #[should_panic(expected = "can't read")]
     fn command_from_a_newer_version_panics() {
-        let _ = Meta::default().apply(&[2]);
+        let _ = Meta::default().apply(&[3]);
     }
 }

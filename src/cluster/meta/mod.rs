@@ -6,12 +6,15 @@
 pub(super) mod apply;
 pub mod command;
 pub mod group;
+mod profile;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::profile::Profile;
 use crate::ledger::model::ids::{EdgeId, ShardId};
+use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
 
 /// Maximum number of members, not counting removed nodes.
@@ -36,6 +39,9 @@ pub struct MetaState {
     pub nodes_revision: u64,
     /// The `nodes_revision` that the placement was computed for.
     pub placement_revision: u64,
+    /// The members whose profile is not the default. Stored after the other fields, in the extended format.
+    #[serde(skip)]
+    pub profiles: BTreeMap<NodeId, Profile>,
 }
 
 /// A node's entry in the cluster metadata.
@@ -133,6 +139,23 @@ impl MetaState {
     /// Returns all nodes that are not removed.
     pub fn members(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         self.nodes.iter().filter(|(_, member)| member.standing != MemberStatus::Removed).map(|(id, member)| (*id, member))
+    }
+
+    /// Returns the members that may hold replicas, which are all except edge nodes.
+    pub fn holders(&self) -> impl Iterator<Item = (NodeId, &Member)> {
+        self.members().filter(|(node, _)| !self.profile(*node).is_edge)
+    }
+
+    #[must_use]
+    pub fn profile(&self, node: NodeId) -> &Profile {
+        static DEFAULT: Profile = Profile { zone: None, is_edge: false };
+        self.profiles.get(&node).unwrap_or(&DEFAULT)
+    }
+
+    /// Returns the oldest rule version whose nodes can read this state.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        if self.profiles.is_empty() { Version::RELEASED } else { Version::NODE_PROFILES }
     }
 
     /// Looks up a member by name.

@@ -10,19 +10,17 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
-use crate::ports::backup::Backup;
+use crate::ports::backup::{Backup, EXPORTS_MAX};
 use crate::ports::figures::Figures;
-use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
+use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView, ZoneView};
 use crate::ports::peers::NodeId;
 use crate::ports::replicas::Replicas;
 use crate::protocol::code::Code;
 
 use crate::http::problem::Problem;
-use crate::http::request::input;
+use crate::http::request::input::{self, Run};
 use crate::http::spec::openapi::{schemas, words};
 
-/// Limit on concurrent shard backups. Each backup keeps a version of the ledger state in memory until it has been read.
-const BACKUPS_MAX: usize = 2;
 /// Limit on concurrent `/v1/cluster/figures` requests. Each request collects metrics from every node.
 const METRICS_REQUESTS_MAX: usize = 16;
 
@@ -56,12 +54,18 @@ impl Cluster {
             figures,
             backup: shards.clone(),
             replicas: shards,
-            backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
+            backups: Arc::new(Semaphore::new(EXPORTS_MAX)),
             metrics_requests: Arc::new(Semaphore::new(METRICS_REQUESTS_MAX)),
             request_timeout,
             advice: Vec::new(),
             scheme: "http",
         }
+    }
+
+    /// Shares the limit on concurrent exports with scheduled backups.
+    #[must_use]
+    pub fn with_export_permits(self, backups: Arc<Semaphore>) -> Cluster {
+        Cluster { backups, ..self }
     }
 
     /// Sets the URL scheme used in redirects to other nodes.
@@ -76,9 +80,21 @@ impl Cluster {
         Cluster { advice: advice.into_iter().collect(), ..self }
     }
 
-    async fn change(&self, name: &str, change: impl Future<Output = Result<(), MembershipError>>) -> Result<(), Problem> {
+    /// Starts a change that puts the named node into `state`. A dry run only returns the warnings.
+    async fn change(
+        &self,
+        (name, state): (&str, NodeState),
+        run: Run,
+        change: impl Future<Output = Result<(), MembershipError>>,
+    ) -> Result<HttpResponse, Problem> {
+        let answer = ChangeAnswer { name: name.to_owned(), state, warnings: self.members.warnings_without(name) };
+        if run == Run::Dry {
+            let is_known = self.members.view().nodes.iter().any(|node| node.name == name);
+            return if is_known { Ok(HttpResponse::Ok().json(answer)) } else { Err(refused(name, MembershipError::Unknown)) };
+        }
         let changed = tokio::time::timeout(self.request_timeout, change).await;
-        changed.unwrap_or(Err(MembershipError::Unavailable)).map_err(|error| refused(name, error))
+        changed.unwrap_or(Err(MembershipError::Unavailable)).map_err(|error| refused(name, error))?;
+        Ok(HttpResponse::Accepted().json(answer))
     }
 }
 
@@ -88,6 +104,8 @@ pub struct ClusterAnswer {
     pub cluster_id: String,
     pub nodes: Vec<NodeAnswer>,
     pub shards: Vec<ShardAnswer>,
+    /// Empty if no node has a `node.zone`.
+    pub zones: Vec<ZoneAnswer>,
     /// Human-readable warnings about the configuration and the ledger time of the responding node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
@@ -114,6 +132,24 @@ pub struct NodeAnswer {
     /// Offset of the node's wall clock from cluster time in milliseconds, positive if it is ahead. `null` if the node
     /// has not reported it. An offset of 1,000 or more in either direction counts as clock skew.
     pub clock_offset_ms: Option<i64>,
+    /// The node's `node.zone`, or `null` if it has none.
+    pub zone: Option<String>,
+    /// Whether the node is an edge node, which serves clients and holds no replicas.
+    pub edge: bool,
+    /// Whether the node is unreachable and all its replicas are assigned to other nodes.
+    pub replaced: bool,
+}
+
+/// A zone, and what its loss would stop. Nodes that are already unreachable count as lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct ZoneAnswer {
+    pub name: String,
+    /// Names of the nodes in the zone.
+    pub nodes: Vec<String>,
+    /// The shards that would lose their quorum.
+    pub shards_at_risk: Vec<u16>,
+    /// Whether the metadata group would lose its quorum, which would stop membership changes and replacements.
+    pub metadata_at_risk: bool,
 }
 
 /// A shard of a cluster.
@@ -138,6 +174,10 @@ pub struct ChangeAnswer {
     /// The node's new state. Use `GET /v1/cluster` to follow the progress.
     #[schema(schema_with = words::node_state)]
     pub state: NodeState,
+    /// Present if the replicas are spread less well over the zones without this node.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub warnings: Vec<String>,
 }
 
 /// List nodes and shards
@@ -156,8 +196,9 @@ pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
 /// the drain continues in the background. Idempotent.
 #[utoipa::path(
     post, path = "/v1/cluster/nodes/{name}/drain", tag = "cluster", operation_id = "drainNode",
-    params(schemas::NodePath),
+    params(schemas::NodePath, schemas::WarningsOnly),
     responses(
+        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeAnswer),
         (status = 202, description = "The drain has started.", body = ChangeAnswer),
         (status = 404, description = "`not_found`: the cluster has no such node."),
         (status = 409, description = "`last_node` or `loses_majority`: the cluster cannot operate without this node."),
@@ -165,8 +206,7 @@ pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
 )]
 pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
-    cluster.change(&name, cluster.members.drain(&name)).await?;
-    Ok(HttpResponse::Accepted().json(ChangeAnswer { name, state: NodeState::Draining }))
+    cluster.change((&name, NodeState::Draining), Run::read(&request)?, cluster.members.drain(&name)).await
 }
 
 /// Remove a node
@@ -175,8 +215,9 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
 /// continues in the background. Idempotent until the removal completes, after which the node is unknown.
 #[utoipa::path(
     delete, path = "/v1/cluster/nodes/{name}", tag = "cluster", operation_id = "removeNode",
-    params(schemas::NodePath),
+    params(schemas::NodePath, schemas::WarningsOnly),
     responses(
+        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeAnswer),
         (status = 202, description = "The removal has started.", body = ChangeAnswer),
         (status = 404, description = "`not_found`: the cluster has no such node."),
         (status = 409, description = "`not_drained`: the node is alive and must be drained first. `last_node` or `loses_majority`: the cluster cannot operate without this node."),
@@ -184,8 +225,7 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
 )]
 pub async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let name = input::node(&request)?;
-    cluster.change(&name, cluster.members.remove(&name)).await?;
-    Ok(HttpResponse::Accepted().json(ChangeAnswer { name, state: NodeState::Leaving }))
+    cluster.change((&name, NodeState::Leaving), Run::read(&request)?, cluster.members.remove(&name)).await
 }
 
 fn refused(name: &str, error: MembershipError) -> Problem {
@@ -204,13 +244,39 @@ fn answer(view: ClusterView) -> ClusterAnswer {
     // A node that was just removed can still appear in a shard's membership.
     let name = |id: NodeId| names.get(&id).cloned().unwrap_or_else(|| format!("node-{id}"));
     let shards = view.shards.into_iter().map(|shard| shard_answer(shard, &name)).collect();
-    ClusterAnswer { cluster_id: view.cluster_id, nodes: view.nodes.into_iter().map(NodeAnswer::from).collect(), shards, advice: Vec::new() }
+    let zone = |ZoneView { name: zone, nodes, shards_at_risk, is_metadata_at_risk }| ZoneAnswer {
+        name: zone,
+        nodes: nodes.into_iter().map(name).collect(),
+        shards_at_risk: shards_at_risk.into_iter().map(|shard| shard.0).collect(),
+        metadata_at_risk: is_metadata_at_risk,
+    };
+    let zones = view.zones.into_iter().map(zone).collect();
+    ClusterAnswer {
+        cluster_id: view.cluster_id,
+        nodes: view.nodes.into_iter().map(NodeAnswer::from).collect(),
+        shards,
+        zones,
+        advice: Vec::new(),
+    }
 }
 
 impl From<NodeView> for NodeAnswer {
     fn from(node: NodeView) -> NodeAnswer {
-        let NodeView { name, id, http, cluster, state, leaders, replicas, connections, clock_offset_ms } = node;
-        NodeAnswer { name, id: id.0, http, cluster, state, leaders, replicas, connections, clock_offset_ms }
+        let NodeView { name, id, http, cluster, state, leaders, replicas, connections, clock_offset_ms, zone, is_edge, is_replaced } = node;
+        NodeAnswer {
+            name,
+            id: id.0,
+            http,
+            cluster,
+            state,
+            leaders,
+            replicas,
+            connections,
+            clock_offset_ms,
+            zone,
+            edge: is_edge,
+            replaced: is_replaced,
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde_json::json;
 
-use crate::ports::members::{ClusterView, Members, ShardView};
+use crate::ports::members::{ClusterView, Members, ShardView, ZoneView};
 use crate::ports::peers::NodeId;
 use crate::ports::{Read, ShardStatus};
 use crate::protocol::code::Code;
@@ -107,8 +107,9 @@ async fn readyz(health: web::Data<Health>, request: HttpRequest) -> Result<HttpR
 }
 
 async fn metrics(health: web::Data<Health>) -> HttpResponse {
-    let mut text = telemetry::render();
-    write_shards(&mut text, &health.read.status(), &health.members.view());
+    let (mut text, cluster) = (telemetry::render(), health.members.view());
+    write_shards(&mut text, &health.read.status(), &cluster);
+    write_zones(&mut text, &cluster.zones);
     write_node(&mut text, &health);
     write_process(&mut text);
     HttpResponse::Ok().insert_header((CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")).body(text)
@@ -161,6 +162,11 @@ fn write_shards(text: &mut String, shards: &[ShardStatus], cluster: &ClusterView
     for (name, value) in OF_OWNED {
         telemetry::write_gauge(text, name, owned().map(line(value)));
     }
+}
+
+fn write_zones(text: &mut String, zones: &[ZoneView]) {
+    let at_risk = |zone: &ZoneView| zone.shards_at_risk.len() as u64 + u64::from(zone.is_metadata_at_risk);
+    telemetry::write_gauge(text, names::ZONE_GROUPS_AT_RISK, zones.iter().map(|zone| (format!("zone=\"{}\"", zone.name), at_risk(zone))));
 }
 
 fn write_node(text: &mut String, health: &Health) {

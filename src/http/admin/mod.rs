@@ -8,3 +8,4 @@ pub mod cluster;
 pub mod metrics;
 pub mod health;
 pub mod replicas;
+pub mod shed;

@@ -133,8 +133,9 @@ impl Run {
     pub fn refuse_dry(request: &HttpRequest) -> Result<(), Problem> {
         let query = Query::read_some(request, &[])?;
         let Some((name, _)) = query.pairs.iter().find(|(name, value)| means_dry_run(name) && value != "false") else { return Ok(()) };
-        let detail =
-            format!("this route does not support the parameter `{name}`, so nothing was done; hint: only publishes support dry runs");
+        let detail = format!(
+            "this route does not support the parameter `{name}`, so nothing was done; hint: only publishes, drains and node removals support dry runs"
+        );
         Err(Problem::new(Code::UnknownField, detail).field(name))
     }
 }

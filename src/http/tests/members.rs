@@ -35,6 +35,9 @@ pub fn node_of(id: u64) -> NodeView {
         replicas: 3,
         connections: Some(id),
         clock_offset_ms: Some(-3),
+        zone: None,
+        is_edge: false,
+        is_replaced: false,
     }
 }
 
@@ -50,7 +53,8 @@ impl Default for FakeMembers {
             users: 7,
             lag: Some(2),
         });
-        let view = ClusterView { cluster_id: "c1".to_owned(), nodes: (1..=3).map(node_of).collect(), shards: shards.collect() };
+        let view =
+            ClusterView { cluster_id: "c1".to_owned(), nodes: (1..=3).map(node_of).collect(), shards: shards.collect(), zones: Vec::new() };
         FakeMembers { view: Mutex::new(view), rejection: Mutex::new(None), asked: Mutex::new(Vec::new()) }
     }
 }

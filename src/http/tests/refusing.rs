@@ -94,6 +94,7 @@ async fn role_permissions_match_documentation() {
             "GET /v1/cluster/figures",
             "GET /v1/cluster/replicas",
             "POST /v1/cluster/nodes/{name}/drain",
+            "POST /v1/cluster/nodes/{name}/shed",
             "DELETE /v1/cluster/nodes/{name}",
         ]
     );

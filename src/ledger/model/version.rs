@@ -369,6 +369,9 @@ impl Version {
     /// The first version that has a response store, and that decodes the commands, queries and fields added with it.
     pub(crate) const RESPONSE_STORE: Version = Version::SEVENTH;
 
+    /// The first version whose nodes read zones and edge roles in the cluster metadata.
+    pub(crate) const NODE_PROFILES: Version = Version::SEVENTH;
+
     /// Answers to campaigns are written to the response store, and only deleted campaigns are evicted.
     pub(crate) fn stores_responses(self) -> bool {
         self >= Version::RESPONSE_STORE

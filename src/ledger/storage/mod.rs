@@ -14,6 +14,6 @@ pub(super) mod packed;
 pub(super) mod settled_records;
 pub(super) mod device_names;
 pub(super) mod content;
-pub(super) mod extensible;
+pub(crate) mod extensible;
 pub mod snapshot;
 pub mod notes;

@@ -89,9 +89,18 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// Returns any I/O error from `out`.
     pub fn finish(mut self) -> io::Result<W> {
-        self.out.write_all(&self.all.digest().to_le_bytes())?;
-        self.out.flush()?;
+        self.end()?;
         Ok(self.out)
+    }
+
+    /// Writes the overall checksum. Nothing may be written afterwards.
+    pub(crate) fn end(&mut self) -> io::Result<()> {
+        self.out.write_all(&self.all.digest().to_le_bytes())?;
+        self.out.flush()
+    }
+
+    pub(crate) fn get_mut(&mut self) -> &mut W {
+        &mut self.out
     }
 
     fn sealed(&mut self, length: u32, checksum: u64) -> io::Result<()> {

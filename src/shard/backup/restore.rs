@@ -101,13 +101,31 @@ pub struct Summary {
     pub buffered_deliveries: u64,
 }
 
+/// The bytes of a backup.
+pub struct Input {
+    /// The path or URL, for error messages.
+    pub name: PathBuf,
+    pub bytes: Box<dyn Read + Send>,
+}
+
+impl Input {
+    /// Opens a local file.
+    ///
+    /// # Errors
+    /// [`RestoreError::File`].
+    pub fn open(path: &Path) -> Result<Input, RestoreError> {
+        let file = File::open(path).map_err(|error| RestoreError::File { path: path.to_owned(), error: error.into() })?;
+        Ok(Input { name: path.to_owned(), bytes: Box::new(BufReader::with_capacity(READ_BUFFER_BYTES, file)) })
+    }
+}
+
 /// Reads a whole backup and verifies that it can be restored. Calls `done` with the number of shards read so far.
 /// Blocks.
 ///
 /// # Errors
 /// [`RestoreError::File`] and [`RestoreError::Shard`].
 pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    walk(path, |_| Ok(()), verify_responses, done)
+    check_input(Input::open(path)?, None, done)
 }
 
 /// Like [`check`], but also verifies that the backup has `shard_count` shards.
@@ -115,7 +133,15 @@ pub fn check(path: &Path, done: impl FnMut(u16)) -> Result<Summary, RestoreError
 /// # Errors
 /// The errors of [`check`], and [`RestoreError::ShardCount`].
 pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
-    walk(path, |header| fits(header, shard_count), verify_responses, done)
+    check_input(Input::open(path)?, Some(shard_count), done)
+}
+
+/// Like [`check_for`], but reads from `input`. `None` accepts any number of shards.
+///
+/// # Errors
+/// The errors of [`check_for`].
+pub fn check_input(input: Input, shard_count: Option<u16>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    walk(input, |header| shard_count.map_or(Ok(()), |shard_count| fits(header, shard_count)), verify_responses, done)
 }
 
 /// Restores a backup into a directory that contains no node data. Calls `done` with the number of shards restored so
@@ -124,6 +150,14 @@ pub fn check_for(path: &Path, shard_count: u16, done: impl FnMut(u16)) -> Result
 /// # Errors
 /// [`RestoreError`].
 pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
+    restore_input(Input::open(path)?, node, done)
+}
+
+/// Like [`restore`], but reads from `input`.
+///
+/// # Errors
+/// [`RestoreError`].
+pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result<Summary, RestoreError> {
     // Finish an interrupted set-aside first. Otherwise the next start would finish it and move the restored data too.
     set_aside::finish(node.data_dir)?;
     let _lock = FolderLock::take(node.data_dir)?;
@@ -150,7 +184,7 @@ pub fn restore(path: &Path, node: &NewNode<'_>, done: impl FnMut(u16)) -> Result
             installed => Ok(installed),
         }
     };
-    let summary = walk(path, |header| fits(header, node.shard_count), take, done)?;
+    let summary = walk(input, |header| fits(header, node.shard_count), take, done)?;
     // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
     moved.and_then(|()| files::sync_folder(&snapshots)).map_err(failed("creating", &snapshots))?;
@@ -191,18 +225,18 @@ fn failed(what: &'static str, path: &Path) -> impl Fn(io::Error) -> ShardError +
 
 /// Reads the shards one at a time, so that only one is in memory.
 fn walk(
-    path: &Path,
+    input: Input,
     fits: impl FnOnce(&BackupHeader) -> Result<(), RestoreError>,
     mut take: impl FnMut(ShardId, Ledger, &mut dyn Read) -> SectionResult,
     mut done: impl FnMut(u16),
 ) -> Result<Summary, RestoreError> {
-    let of_file = |error| RestoreError::File { path: path.to_owned(), error };
-    let input = BufReader::with_capacity(READ_BUFFER_BYTES, File::open(path).map_err(|error| of_file(error.into()))?);
-    let (mut reader, header) = BackupReader::begin(input).map_err(of_file)?;
+    let Input { name, bytes } = input;
+    let of_file = |error| RestoreError::File { path: name.clone(), error };
+    let (mut reader, header) = BackupReader::begin(bytes).map_err(of_file)?;
     fits(&header)?;
     let mut summary = Summary { users: 0, buffered_deliveries: 0, header };
     for shard in (0..summary.header.shards).map(ShardId) {
-        let unreadable = |reason: String| RestoreError::Shard { path: path.to_owned(), shard, reason };
+        let unreadable = |reason: String| RestoreError::Shard { path: name.clone(), shard, reason };
         let mut input = reader.shard();
         let (_, state) =
             format::read_before_section(&mut input, shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;

@@ -138,7 +138,7 @@ fn transfer_messages_keep_their_bytes() {
         (Err(TransferLeaderError::LogNotFlushed { expected: Some(id(6)), actual: None }), "01 01 010206 00"),
     ];
     for (response, hex) in responses {
-        check_response(&response, hex);
+        assert_eq!(check_response(&response, hex), response);
     }
 }
 

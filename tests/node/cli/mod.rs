@@ -8,6 +8,7 @@ mod inputs;
 mod trouble;
 mod first_start;
 mod backups;
+mod backup_urls;
 mod bench;
 mod members;
 mod demo;

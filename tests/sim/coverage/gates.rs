@@ -65,6 +65,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("node_joined", 1),
     ("node_removed", 1),
     ("node_drained", 1),
+    ("node_replaced", 1),
     // Campaigns go to everybody, and what a node that died left half done is finished.
     ("campaign_made", 20),
     ("campaign_edited", 20),

@@ -36,6 +36,7 @@ const LINES: &[(&str, &str)] = &[
     ("replica wiped", "replica_wiped"),
     ("node joined", "node_joined"),
     ("removing node that no longer holds replicas", "node_removed"),
+    ("node has been unreachable for cluster.replace_after; replacing its replicas where possible", "node_replaced"),
     ("replica placement updated", "replicas_placed"),
     ("node drained; clients disconnected", "node_drained"),
     ("completing interrupted campaign change", "campaign_finished"),

@@ -6,6 +6,8 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use serde::Serialize;
 
+use super::zones::ZonePlan;
+
 /// Where a node keeps its ledger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -58,6 +60,7 @@ pub struct ClusterPlan {
     pub buffer_bytes: u64,
     pub overflow: Overflow,
     pub link: LinkPlan,
+    pub zones: ZonePlan,
 }
 
 impl ClusterPlan {
@@ -102,6 +105,7 @@ pub fn draw(rng: &mut StdRng) -> ClusterPlan {
         buffer_bytes: 256 << 10,
         overflow: if rng.random_ratio(1, 2) { Overflow::Reject } else { Overflow::DropOldest },
         link: draw_link(rng),
+        zones: ZonePlan::default(),
     }
 }
 
@@ -115,7 +119,7 @@ pub fn draw_safety_ms(rng: &mut StdRng) -> u64 {
     rng.random_range(20_000..=60_000)
 }
 
-fn draw_node(rng: &mut StdRng, is_memory: bool) -> NodePlan {
+pub fn draw_node(rng: &mut StdRng, is_memory: bool) -> NodePlan {
     let skew = if rng.random_ratio(1, 4) { 60_000 } else { 50 };
     NodePlan {
         storage: if is_memory { Storage::Memory } else { Storage::Disk },

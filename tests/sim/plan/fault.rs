@@ -81,6 +81,8 @@ pub enum Fault {
     Twin { node: Place, ms: u64 },
     /// One node after the other is told to stop, and started again after `down_ms`; the next one when the last is ready again, or after `each_ms`.
     Rolling { down_ms: u64, each_ms: u64, nodes: usize },
+    /// All nodes of a zone lose their power, or are cut off from the other zones.
+    ZoneLoss { nodes: Vec<Place>, ms: u64, is_partition: bool },
 }
 
 /// The kinds, for the counts and for the arguments `--only` and `--without`.
@@ -109,11 +111,12 @@ pub enum Kind {
     Rolling,
     RollBack,
     Twin,
+    ZoneLoss,
 }
 
 impl Kind {
     /// All kinds.
-    pub const ALL: [Kind; 21] = [
+    pub const ALL: [Kind; 22] = [
         Kind::Crash,
         Kind::CrashAll,
         Kind::Pause,
@@ -135,6 +138,7 @@ impl Kind {
         Kind::Rolling,
         Kind::RollBack,
         Kind::Twin,
+        Kind::ZoneLoss,
     ];
 
     /// The name under which it is counted.
@@ -162,6 +166,7 @@ impl Kind {
             Kind::Rolling => "fault_rolling",
             Kind::RollBack => "fault_roll_back",
             Kind::Twin => "fault_twin",
+            Kind::ZoneLoss => "fault_zone_loss",
         }
     }
 }
@@ -197,6 +202,7 @@ impl Fault {
             Fault::Rolling { .. } => Kind::Rolling,
             Fault::RollBack { .. } => Kind::RollBack,
             Fault::Twin { .. } => Kind::Twin,
+            Fault::ZoneLoss { .. } => Kind::ZoneLoss,
         }
     }
 
@@ -218,6 +224,7 @@ impl Fault {
             | Fault::Loss { ms, .. }
             | Fault::SlowDisk { ms, .. }
             | Fault::Drain { ms, .. }
+            | Fault::ZoneLoss { ms, .. }
             | Fault::Twin { ms, .. } => *ms,
             Fault::Rolling { each_ms, nodes, .. } => each_ms * *nodes as u64,
             Fault::BreakLink { .. } | Fault::DropClients { .. } | Fault::ClockJump { .. } | Fault::Join | Fault::Remove { .. } => 0,
@@ -243,7 +250,7 @@ impl Fault {
             | Fault::Wipe { node, .. } => vec![*node],
             Fault::Cut { from, to, .. } => vec![*from, *to],
             Fault::CutBoth { a, b, .. } | Fault::BreakLink { a, b } => vec![*a, *b],
-            Fault::Split { side, .. } => side.clone(),
+            Fault::Split { side: nodes, .. } | Fault::ZoneLoss { nodes, .. } => nodes.clone(),
             Fault::Partial { bridge, .. } => vec![*bridge],
             Fault::CrashAll { .. } | Fault::Join | Fault::Rolling { .. } => Vec::new(),
         }

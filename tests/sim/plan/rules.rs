@@ -70,7 +70,7 @@ pub fn holds(fault: &Fault) -> Option<Option<Place>> {
     match fault {
         Fault::Crash { node, .. } | Fault::Pause { node, .. } | Fault::Drain { node, .. } | Fault::Wipe { node, .. } => Some(Some(*node)),
         Fault::Remove { node } | Fault::RollBack { node, .. } | Fault::Twin { node, .. } => Some(Some(*node)),
-        Fault::CrashAll { .. } | Fault::Rolling { .. } => Some(None),
+        Fault::CrashAll { .. } | Fault::Rolling { .. } | Fault::ZoneLoss { .. } => Some(None),
         _ => None,
     }
 }

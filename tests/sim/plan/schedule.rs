@@ -6,6 +6,7 @@ use rand::rngs::StdRng;
 use super::cluster::ClusterPlan;
 use super::fault::{Fault, Kind, Place, Timed, Way};
 use super::rules::{self, FIRST_MS};
+use super::zones::zone_of;
 
 /// Tries for each fault that is wanted.
 const TRIES: usize = 6;
@@ -81,9 +82,13 @@ const THEMES: &[&[(Kind, u32)]] = &[
     ],
 ];
 
+/// The faults of a run with zones. None destroys a disk, so the spread over the zones must never weaken.
+const ZONE_THEME: &[(Kind, u32)] =
+    &[(Kind::ZoneLoss, 8), (Kind::Crash, 6), (Kind::Isolate, 3), (Kind::Pause, 2), (Kind::CutBoth, 2), (Kind::Drain, 1), (Kind::Join, 1)];
+
 /// The schedule of a run, in the order of time.
 pub fn draw(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64) -> Vec<Timed> {
-    let theme = THEMES[[0, 0, 1, 2, 3, 4][rng.random_range(0..6)]];
+    let theme = if cluster.zones.has_zones { ZONE_THEME } else { THEMES[[0, 0, 1, 2, 3, 4][rng.random_range(0..6)]] };
     let wanted = usize::try_from(safety_ms / rng.random_range(2_000..8_000)).expect("a run is short").max(2);
     let moments: Vec<u64> = (0..3).map(|_| rng.random_range(FIRST_MS..safety_ms)).collect();
     let mut draft = Draft { rng, cluster, safety_ms, moments, faults: Vec::new() };
@@ -189,6 +194,10 @@ impl Draft<'_> {
             Kind::Wipe => Fault::Wipe { node, down_ms: ms },
             Kind::RollBack => Fault::RollBack { node, age_ms: self.rng.random_range(500..=10_000), down_ms: ms },
             Kind::Twin => Fault::Twin { node, ms: ms.max(4_000) },
+            Kind::ZoneLoss => {
+                let nodes = open.into_iter().filter(|place| zone_of(*place) == zone_of(node)).collect();
+                Fault::ZoneLoss { nodes, ms: ms.max(3_000), is_partition: self.rng.random_ratio(1, 2) }
+            }
             Kind::Rolling => {
                 let each_ms = self.rng.random_range(2_000..=5_000);
                 Fault::Rolling { down_ms: self.rng.random_range(100..=1_500), each_ms, nodes: open.len() }

@@ -37,7 +37,7 @@ struct World {
 
 impl World {
     fn of(node_count: u64, size: Size) -> World {
-        let nodes = Nodes { ready: (1..=node_count).map(NodeId).collect(), draining: BTreeSet::new() };
+        let nodes = Nodes { ready: (1..=node_count).map(NodeId).collect(), ..Nodes::default() };
         let placement = place(&nodes, size, &Placement::new());
         World { nodes, size, placement, next: node_count + 1 }
     }
@@ -74,7 +74,7 @@ impl World {
     }
 
     fn check(&self) {
-        let Nodes { ready, draining } = &self.nodes;
+        let Nodes { ready, draining, .. } = &self.nodes;
         assert_eq!(self.placement.len(), usize::from(self.size.shards));
         for (shard, Placed { voters, leader }) in &self.placement {
             let distinct: BTreeSet<_> = voters.iter().collect();
@@ -161,7 +161,7 @@ proptest! {
 
     #[test]
     fn meta_voters_are_odd_and_stable(ready in 1_u64..9, draining in 0_u64..3, current in prop::collection::btree_set(1_u64..12, 0..6)) {
-        let nodes = Nodes { ready: (1..=ready).map(NodeId).collect(), draining: (ready + 1..=ready + draining).map(NodeId).collect() };
+        let nodes = Nodes { ready: (1..=ready).map(NodeId).collect(), draining: (ready + 1..=ready + draining).map(NodeId).collect(), ..Nodes::default() };
         let current: Vec<NodeId> = current.into_iter().map(NodeId).collect();
         let voters = meta_voters(&nodes, &current);
         prop_assert!([1, 3, 5].contains(&voters.len()));
@@ -194,6 +194,114 @@ fn draining_node_keeps_replicas_and_leads_nothing() {
 #[test]
 fn placement_is_unchanged_without_ready_nodes() {
     let world = World::of(3, Size { shards: 4, replication: 3 });
-    let nodes = Nodes { ready: BTreeSet::new(), draining: world.nodes.ready.clone() };
+    let nodes = Nodes { draining: world.nodes.ready.clone(), ..Nodes::default() };
     assert_eq!(place(&nodes, world.size, &world.placement), world.placement);
+}
+
+/// Builds a world with one node per letter, in the zone of that name.
+fn in_zones(zones: &str, shards: u16) -> World {
+    let mut world = World::of(zones.len() as u64, Size { shards, replication: 3 });
+    world.nodes.zones = (1..).map(NodeId).zip(zones.chars().map(String::from)).collect();
+    world.place();
+    world
+}
+
+impl World {
+    fn place(&mut self) {
+        self.placement = place(&self.nodes, self.size, &self.placement);
+    }
+
+    fn fail(&mut self, nodes: &[u64]) {
+        self.nodes.failed = nodes.iter().copied().map(NodeId).collect();
+        self.nodes.unreachable = self.nodes.failed.clone();
+        self.place();
+    }
+
+    fn spans(&self) -> Vec<usize> {
+        self.placement.values().map(|placed| self.nodes.zones.span(&placed.voters)).collect()
+    }
+}
+
+proptest! {
+    #![proptest_config(seeded())]
+
+    #[test]
+    fn replicas_span_all_zones_through_failures(zones in "[a-d]{3,10}", shards in 1_u16..40, failed in prop::collection::vec(1_u64..11, 0..4)) {
+        let mut world = in_zones(&zones, shards);
+        let (zone_count, spans) = (world.nodes.zones.names().len(), world.spans());
+        prop_assert_eq!(&spans, &vec![zone_count.min(3); usize::from(shards)]);
+        for node in &world.nodes.ready {
+            let in_its_zone = world.loads().into_iter().filter(|(other, _)| world.nodes.zones.are_together(*node, *other)).collect();
+            prop_assert!(spread(&in_its_zone) <= 1, "{:?}", in_its_zone);
+        }
+        let before = meta_voters(&world.nodes, &[]);
+        world.fail(&failed);
+        prop_assert_eq!(world.spans(), spans);
+        prop_assert!(world.placement.values().all(|placed| placed.voters.len() == 3));
+        prop_assert_eq!(&place(&world.nodes, world.size, &world.placement), &world.placement);
+        let voters = meta_voters(&world.nodes, &before);
+        prop_assert!(zone_count < 3 || world.nodes.zones.survive_any_loss(&voters), "{:?}", voters);
+        prop_assert_eq!(meta_voters(&world.nodes, &voters), voters);
+    }
+}
+
+#[test]
+fn leaders_are_even_across_zones() {
+    let world = in_zones("aaabbbccc", 6);
+    let led_in = |zone| {
+        world.leaders().iter().filter(|(node, _)| world.nodes.zones.name_of(**node) == Some(zone)).map(|(_, count)| count).sum::<usize>()
+    };
+    assert_eq!(["a", "b", "c"].map(led_in), [2, 2, 2]);
+}
+
+#[test]
+fn failed_node_is_replaced_within_its_zone() {
+    let mut world = in_zones("abcabcabc", 16);
+    let (before, lost) = (world.replicas(), world.loads()[&NodeId(1)]);
+    world.fail(&[1]);
+    let added: Vec<_> = world.replicas().difference(&before).map(|(_, node)| node.0).collect();
+    assert_eq!((world.loads()[&NodeId(1)], added.len()), (0, lost));
+    assert!(added.iter().all(|node| [4, 7].contains(node)), "{added:?}");
+}
+
+#[test]
+fn lost_zone_keeps_its_replicas_while_it_returns() {
+    let mut world = in_zones("abcabcabc", 16);
+    let before = world.replicas();
+    world.fail(&[1, 4, 7]);
+    assert_eq!(world.replicas(), before);
+    assert!([1, 4, 7].iter().all(|node| world.leaders()[&NodeId(*node)] == 0));
+    world.nodes.on_probation.insert(NodeId(1));
+    world.fail(&[4, 7]);
+    assert_eq!(world.replicas(), before);
+}
+
+#[test]
+fn shard_without_a_quorum_is_not_moved() {
+    let mut world = World::of(5, Size { shards: 16, replication: 3 });
+    let is_stopped = |placed: &Placed| placed.voters.contains(&NodeId(1)) && placed.voters.contains(&NodeId(2));
+    let stopped = |world: &World| world.placement.values().filter(|placed| is_stopped(placed)).count();
+    let before = stopped(&world);
+    world.fail(&[1, 2]);
+    assert!(before > 0);
+    assert_eq!((stopped(&world), world.loads()[&NodeId(1)]), (before, before));
+}
+
+#[test]
+fn unreachable_node_gets_no_replicas() {
+    let mut world = World::of(4, Size { shards: 16, replication: 3 });
+    world.fail(&[4]);
+    let replaced = world.replicas();
+    // A new leader has not seen the node fail yet.
+    world.nodes.failed.clear();
+    world.place();
+    assert_eq!(world.replicas(), replaced);
+    world.fail(&[]);
+    assert_eq!(world.loads()[&NodeId(4)], 12);
+}
+
+#[test]
+fn metadata_group_shrinks_to_survive_a_zone() {
+    assert_eq!(meta_voters(&in_zones("aaabc", 1).nodes, &[]).len(), 3);
+    assert_eq!(meta_voters(&in_zones("aabbc", 1).nodes, &[]).len(), 5);
 }

@@ -71,7 +71,7 @@ fn desired(voters: &[u64], leader: u64) -> GroupTarget {
 
 fn live(reachable: &[u64]) -> Live {
     let reachable: BTreeSet<_> = ids(reachable).into_iter().collect();
-    Live { may_lead: reachable.clone(), reachable, names: BTreeMap::new() }
+    Live { may_lead: reachable.clone(), reachable, ..Live::default() }
 }
 
 #[test]
@@ -187,4 +187,21 @@ proptest! {
         prop_assert!(group.members.learners.is_empty());
         prop_assert_eq!(Some(group.leader), goal.leader);
     }
+}
+
+#[test]
+fn partial_swap_keeps_the_spread() {
+    let mut group = Model::of(&[1, 2, 3], 3);
+    let zones = (1..).map(NodeId).zip(["a", "b", "c", "a", "b"].map(String::from)).collect();
+    // Zone b is down, so node 5 cannot take over from node 2 yet.
+    let live = Live { zones, staying: (1..=5).map(NodeId).collect(), ..live(&[1, 3, 4]) };
+    group.settle(&desired(&[4, 5, 3], 3), &live);
+    assert!(same(&group.members.voters, &ids(&[4, 2, 3])), "{:?}", group.members.voters);
+}
+
+#[test]
+fn deferred_copy_does_not_delay_a_transfer() {
+    let mut group = Model::of(&[1, 2, 3], 1);
+    let live = Live { defers_copies: true, ..live(&[1, 2, 3, 4]) };
+    assert_eq!(group.settle(&desired(&[1, 2, 4], 2), &live), [Step::Transfer { to: N(2) }]);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::meta::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, Placed, Settings, TOMBSTONES_MAX};
+use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, Placed, Profile, Settings, TOMBSTONES_MAX};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -205,4 +205,20 @@ fn members_and_tombstones_are_limited() {
     // A node whose tombstone was evicted is still rejected by its ID.
     assert!(state.is_removed(N2) && !state.is_removed(NodeId(state.last_node + 1)));
     assert_eq!(announce(&mut state, N2, "m", 1), Reply::Refused(MetaRefusal::Removed));
+}
+
+#[test]
+fn edge_role_is_fixed_when_the_node_joins() {
+    let mut state = founded();
+    let profile = |zone: &str, is_edge| Profile { zone: Some(zone.to_owned()), is_edge };
+    let _ = add(&mut state, "n2", "u2");
+    assert_eq!(state.apply(Command::SetProfile { node: N2, profile: profile("a", true) }), Reply::Done);
+    let _ = announce(&mut state, N2, "n2", 1);
+    let _ = state.apply(Command::SetProfile { node: N1, profile: profile("b", true) });
+    let _ = state.apply(Command::SetProfile { node: N2, profile: profile("b", false) });
+    assert_eq!((state.profile(N1), state.profile(N2)), (&profile("b", false), &profile("b", true)));
+    assert_eq!(state.apply(Command::Drain { node: N1 }), Reply::Refused(MetaRefusal::LastNode { name: "n1".to_owned() }));
+    let _ = state.apply(Command::Remove { node: N2, reach: Reach::Unreachable });
+    let _ = state.apply(Command::Gone { node: N2 });
+    assert_eq!(state.profiles.len(), 1);
 }

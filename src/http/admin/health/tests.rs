@@ -127,6 +127,9 @@ impl Members for NotReady {
             replicas: 0,
             connections: None,
             clock_offset_ms: None,
+            zone: None,
+            is_edge: false,
+            is_replaced: false,
         };
         let shard = |(shard, leader): (u16, Option<u64>)| ShardView {
             shard: ShardId(shard),

@@ -18,7 +18,7 @@ use utoipa::openapi::{ContentBuilder, Ref, RefOr, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
 
 use super::asyncapi;
-use crate::http::admin::{backup, cluster, metrics, replicas};
+use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
     bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, merge, outcomes, publish, readers,
     user_export, user_search, users, webhooks,
@@ -68,6 +68,7 @@ use crate::http::problem;
         webhooks::rotate,
         cluster::cluster,
         cluster::drain,
+        shed::shed,
         cluster::remove,
         backup::shard,
         metrics::figures,

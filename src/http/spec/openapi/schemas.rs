@@ -345,6 +345,14 @@ pub struct NodePath {
     name: String,
 }
 
+/// Query parameters of a membership change.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct WarningsOnly {
+    /// If `true`, returns the warnings and changes nothing. It does not check whether the change would be accepted.
+    dry_run: Option<bool>,
+}
+
 /// Binary data.
 #[derive(ToSchema)]
 #[schema(value_type = String, format = Binary)]
