@@ -49,7 +49,7 @@ async fn main() -> ExitCode {
     let rejection = reject_without_quorum(cluster).await;
     let rolling = outages::rolling_restart(&mut Cluster::start(plan()).await).await;
     let killed = outages::kill_under_load(&mut Cluster::start(plan()).await).await;
-    let (mut zone_lost, mut node_lost, zones) = lose_zone_then_node().await;
+    let (zone_lost, node_lost, zones) = lose_zone_then_node().await;
 
     let node = Node::start(Settings::new().with("cluster.lease", "2s"));
     let results = [
@@ -61,8 +61,8 @@ async fn main() -> ExitCode {
         ("leader is killed: first confirm, p95", quantile_ms(&mut kills, 95), 1_500),
         ("leader is killed: first confirm, max", quantile_ms(&mut kills, 100), 3_000),
         ("node is killed under load: slowest ack", killed.longest_ack_ms.into(), 3_000),
-        ("zone of nine is killed: first confirm, max", quantile_ms(&mut zone_lost, 100), 3_000),
-        ("then one node: first confirm, max", quantile_ms(&mut node_lost, 100), 3_000),
+        ("zone of nine is killed: all served again", zone_lost.as_millis(), 3_000),
+        ("then one more node: all served again", node_lost.as_millis(), 3_000),
         ("both, under load: slowest ack", zones.longest_ack_ms.into(), 3_000),
         ("both, under load: slowest publish", zones.longest_publish_ms.into(), 3_000),
         ("rolling restart under load: slowest publish", rolling.longest_publish_ms.into(), 1_000),
@@ -79,9 +79,9 @@ fn plan() -> Plan {
     Plan::of(3).with_default_election_timeouts()
 }
 
-/// Kills one of three zones under load, restarts it, and kills one more node. Returns the time to the next confirm on
-/// each shard after each kill.
-async fn lose_zone_then_node() -> (Vec<Duration>, Vec<Duration>, Verdict) {
+/// Kills one of three zones under load, restarts it, and kills one more node. Returns the time to recover from each
+/// kill.
+async fn lose_zone_then_node() -> (Duration, Duration, Verdict) {
     let mut cluster = outages::nine_nodes_in_three_zones(Plan::of(9).with_default_election_timeouts().with("cluster.shards", "16")).await;
     let load = Load::start("zones", &cluster, Size::STEADY);
     load.in_full_swing().await;
@@ -95,7 +95,7 @@ async fn lose_zone_then_node() -> (Vec<Duration>, Vec<Duration>, Verdict) {
         }
         cluster.whole().await;
     }
-    (times.remove(0), times.remove(0), load.finish(&cluster).await)
+    (times[0], times[1], load.finish(&cluster).await)
 }
 
 /// Kills two of three nodes, and returns how long the third takes to reject a publish.

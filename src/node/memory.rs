@@ -23,7 +23,7 @@ pub(super) fn detect(config: &mut Config) {
     let ledger_bytes_per_shard = ledger_limit(config);
     info!(memory_bytes, ledger_bytes_per_shard, is_derived = is_derived(config), "ledger limit set");
     if let Some(advice) = advice(config, memory_bytes) {
-        warn!("{advice}");
+        warn!(advice, "the ledger limit exceeds the available memory");
     }
     gauge!(names::LEDGER_MAX_BYTES).set(ledger_bytes_per_shard as f64);
     if let Some(bytes) = memory_bytes {

@@ -97,21 +97,19 @@ pub async fn nine_nodes_in_three_zones(plan: Plan) -> Cluster {
     cluster
 }
 
-/// Kills nodes together under load. Returns the time from the kill to the next confirm, for each shard.
-pub async fn kill_nodes(cluster: &mut Cluster, load: &Load, nodes: &[Place]) -> Vec<Duration> {
-    let survivors: Vec<Place> = cluster.running().into_iter().filter(|node| !nodes.contains(node)).collect();
-    let mut probes = Probe::for_each_shard(cluster).await;
-    for probe in &mut probes {
-        probe.connect(cluster, survivors[probe.shard % survivors.len()]).await;
+/// Kills nodes together under load. Returns the time until every shard has a leader again and the clients of those nodes
+/// have been welcomed elsewhere.
+pub async fn kill_nodes(cluster: &mut Cluster, load: &Load, nodes: &[Place]) -> Duration {
+    let mut client_count = 0;
+    for &node in nodes {
+        let view = cluster.view_of(node).await.expect("the node is running");
+        client_count += view.node(&cluster.name(node)).and_then(|node| node["connections"].as_u64()).expect("a node knows its clients");
     }
-    let killed_at = clock::monotonic();
+    let (killed_at, welcomes) = (clock::monotonic(), load.until_more_welcomes(client_count as usize));
     for &node in nodes {
         load.fault(&cluster.name(node), Fault::Kill);
         cluster.member_mut(node).kill();
     }
-    let first_confirms = probes.iter_mut().map(|probe| async move {
-        probe.ack().await;
-        clock::monotonic() - killed_at
-    });
-    join_all(first_confirms).await
+    tokio::join!(cluster.led(), welcomes);
+    clock::monotonic() - killed_at
 }

@@ -231,6 +231,7 @@ impl Agenda {
             Fault::Remove { node } => {
                 let (name, outside) = (places.name(node), self.outside.clone());
                 places.note(now, &name, Noted::Remove);
+                places.spread.is_excused = true;
                 people.within(async { drop(tokio::task::spawn_local(operator::remove(outside, name, Rc::new(|| false)))) });
             }
             _ => unreachable!("no operator does that"),

@@ -59,7 +59,7 @@ pub struct Places {
     starts: BTreeMap<(u64, usize), ()>,
     troubles: Vec<String>,
     majorities: Majorities,
-    spread: Spread,
+    pub spread: Spread,
     had_majority: bool,
     failures: BTreeMap<String, u64>,
     /// How many faults each node has that are to be healed.

@@ -13,6 +13,8 @@ pub struct Spread {
     /// Whether each shard has spanned all zones.
     was_spread: BTreeMap<ShardId, bool>,
     violations: BTreeSet<String>,
+    /// An operator has removed a node, which may weaken the spread.
+    pub is_excused: bool,
 }
 
 impl Spread {
@@ -20,7 +22,7 @@ impl Spread {
     pub fn check(&mut self, plan: &ZonePlan, shard: ShardId, voters: &[Place]) {
         let is_spread = voters.iter().map(|place| zone_of(*place)).collect::<BTreeSet<_>>().len() == ZONE_COUNT;
         let was_spread = self.was_spread.entry(shard).or_default();
-        if *was_spread && !is_spread {
+        if *was_spread && !is_spread && !self.is_excused {
             self.violations.insert(format!("shard {shard} lost its spread over the zones: its voters are at {voters:?}"));
         }
         *was_spread |= is_spread;
@@ -31,7 +33,7 @@ impl Spread {
 
     /// Returns the violations at the end of a run.
     pub fn violations(&self) -> impl Iterator<Item = String> {
-        let never = self.was_spread.iter().filter(|(_, was_spread)| !**was_spread);
+        let never = self.was_spread.iter().filter(|(_, was_spread)| !**was_spread && !self.is_excused);
         never.map(|(shard, _)| format!("shard {shard} never spanned all zones")).chain(self.violations.iter().cloned())
     }
 }

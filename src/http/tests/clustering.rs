@@ -27,6 +27,7 @@ async fn cluster_lists_nodes_and_shards() {
             "name": "n2", "id": 2, "http": "127.0.0.1:7410", "cluster": "127.0.0.1:7411", "state": "ready", "leaders": 1, "replicas": 3,
             "connections": 2,
             "clock_offset_ms": -3,
+            "zone": null, "edge": false, "replaced": false,
         })
     );
     assert_eq!(

@@ -141,6 +141,12 @@ impl Load {
         self.until_recorded(now, count, "publishes", |what| matches!(what, What::Published { .. })).await;
     }
 
+    /// Returns a future that completes once `count` more devices have been welcomed, counting from this call.
+    pub fn until_more_welcomes(&self, count: usize) -> impl Future<Output = ()> {
+        let now = self.shared.history.since(usize::MAX, |_| {});
+        self.until_recorded(now, count, "welcomes", |what| matches!(what, What::Welcome { .. }))
+    }
+
     /// Waits until the history has `wanted` matching entries at or after index `from`.
     async fn until_recorded(&self, from: usize, wanted: usize, name: &str, matches: fn(&What) -> bool) {
         let (mut next, mut count) = (from, 0);

@@ -82,9 +82,17 @@ const THEMES: &[&[(Kind, u32)]] = &[
     ],
 ];
 
-/// The faults of a run with zones. None destroys a disk, so the spread over the zones must never weaken.
-const ZONE_THEME: &[(Kind, u32)] =
-    &[(Kind::ZoneLoss, 8), (Kind::Crash, 6), (Kind::Isolate, 3), (Kind::Pause, 2), (Kind::CutBoth, 2), (Kind::Drain, 1), (Kind::Join, 1)];
+/// The faults of a run with zones. Only a removal may weaken the spread over the zones.
+const ZONE_THEME: &[(Kind, u32)] = &[
+    (Kind::ZoneLoss, 8),
+    (Kind::Crash, 6),
+    (Kind::Isolate, 3),
+    (Kind::Pause, 2),
+    (Kind::CutBoth, 2),
+    (Kind::Drain, 1),
+    (Kind::Join, 1),
+    (Kind::Remove, 1),
+];
 
 /// The schedule of a run, in the order of time.
 pub fn draw(rng: &mut StdRng, cluster: &ClusterPlan, safety_ms: u64) -> Vec<Timed> {
