@@ -39,7 +39,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Clone, Copy, Debug)]
 struct Plan {
     user_count: usize,
-    /// Interval between rounds on one thread. `None` in a closed loop.
+    /// Interval between rounds on one thread. `None` without a fixed rate.
     every: Option<Duration>,
 }
 
@@ -165,12 +165,13 @@ async fn run_worker(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) 
         tasks.spawn_local(user.live(socket, due));
     }
     match plan.every {
-        None => {
+        None if context.is_closed_loop() => {
             for sender in &senders {
                 // The channel is still empty, so this cannot fail.
                 let _ = sender.try_send(begun);
             }
         }
+        None => {}
         Some(every) => {
             if let Err(error) = dispatch::start(Arc::clone(&context.shared), senders.clone(), (begun, every)) {
                 context.tally.borrow_mut().error(format!("the pace: {error}"));

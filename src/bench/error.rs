@@ -25,6 +25,8 @@ pub enum BenchError {
     TooSlow { what: &'static str, seconds: u64 },
     #[error("{job} must start its own nodes because it kills them or accesses their internals; hint: omit --url")]
     NeedsOwnNodes { job: &'static str },
+    #[error("{job} must start its own nodes because it creates campaigns that could reach real users; hint: omit --url")]
+    CreatesCampaigns { job: &'static str },
     #[error("cannot create a temporary directory: {0}; hint: set TMPDIR to another location")]
     Folder(io::Error),
     #[error("cannot start a generator thread: {0}")]

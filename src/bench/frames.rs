@@ -70,6 +70,11 @@ pub fn write_pong(out: &mut Vec<u8>, payload: &[u8]) {
     write(out, 0x8a, payload);
 }
 
+/// Writes a Close frame with the code for a normal closure.
+pub fn write_close(out: &mut Vec<u8>) {
+    write(out, 0x88, &1000_u16.to_be_bytes());
+}
+
 fn write(out: &mut Vec<u8>, kind: u8, payload: &[u8]) {
     out.push(kind);
     match u16::try_from(payload.len()) {

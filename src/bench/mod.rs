@@ -41,6 +41,8 @@ mod survey;
 mod growth;
 mod syncs;
 mod deliver;
+mod page_views;
+mod campaign;
 mod commit;
 mod in_process;
 mod report;

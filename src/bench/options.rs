@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use crate::config::Secret;
 
+/// The default number of page views per second in [`Job::PageViews`].
+pub const PAGE_VIEW_RATE: f64 = 400.0;
+
 /// The benchmark to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Job {
@@ -25,6 +28,10 @@ pub enum Job {
     Growth,
     /// Recovery time when owners are killed under load.
     Failover,
+    /// The cost of short connections that have nothing to receive.
+    PageViews,
+    /// The time until a campaign has reached all connected users.
+    Campaign,
 }
 
 impl Job {
@@ -40,6 +47,8 @@ impl Job {
             Job::Answers => "answers",
             Job::Growth => "growth",
             Job::Failover => "failover",
+            Job::PageViews => "page-views",
+            Job::Campaign => "campaign",
         }
     }
 }
@@ -81,6 +90,7 @@ pub struct Options {
     /// Duration of the load before measurement starts.
     pub warm_up: Duration,
     /// Rounds per second (open loop). With `None`, each user starts a round when the previous one ends (closed loop).
+    /// In `page-views` it counts views. In `campaign`, `None` means no rounds.
     pub rate: Option<f64>,
     pub payload_bytes: usize,
     /// Maximum publishes per request.

@@ -41,8 +41,17 @@ fn status_bytes(pid: u32, field: &str) -> Option<u64> {
 
 /// Returns the bytes that a process has passed to write calls, on any file system.
 pub(super) fn written_bytes(pid: u32) -> Option<u64> {
+    io_bytes(pid, "wchar:")
+}
+
+/// Returns the bytes that a process has caused to be written to storage, in whole pages. A tmpfs does not count.
+pub(super) fn disk_written_bytes(pid: u32) -> Option<u64> {
+    io_bytes(pid, "write_bytes:")
+}
+
+fn io_bytes(pid: u32, field: &str) -> Option<u64> {
     let io = fs::read_to_string(format!("/proc/{pid}/io")).ok()?;
-    io.lines().find_map(|line| line.strip_prefix("wchar:"))?.trim().parse().ok()
+    io.lines().find_map(|line| line.strip_prefix(field))?.trim().parse().ok()
 }
 
 /// Maps thread name prefixes to roles.

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
-use super::{BenchError, absent, answers, commit, deliver, failover, growth, idle, plot, recover};
+use super::{BenchError, absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, plot, recover};
 use crate::clock;
 use crate::fleet;
 
@@ -40,12 +40,15 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
     if options.job == Job::Failover && matches!(options.place, LoadTarget::Given { .. }) {
         return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
     }
+    if matches!(options.job, Job::PageViews | Job::Campaign) && matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
     match options.job {
         Job::Commit => return commit::run(options, show).await,
         Job::Absent => return absent::run(options, show).await,
         Job::Answers => return run_answers(options, options.user_count, show).await,
         Job::Growth => return growth::run(options, show).await,
-        Job::Idle | Job::Deliver | Job::Recover | Job::Failover => {}
+        Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
     }
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
     match options.job {
@@ -53,6 +56,8 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Deliver => deliver::run(&nodes, options, show).await,
         Job::Recover => recover::run(&nodes, options, show).await,
         Job::Failover => failover::run(&nodes, options, show).await,
+        Job::PageViews => page_views::run(&nodes, options, show).await,
+        Job::Campaign => campaign::run(&nodes, options, show).await,
         Job::Commit | Job::Absent | Job::Answers | Job::Growth => unreachable!("in-process jobs return above"),
     }
 }

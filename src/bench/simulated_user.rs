@@ -10,16 +10,16 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
-use super::body;
 use super::recover::{FIRST_WAIT, LONGEST_WAIT};
 use super::server_message::{self, ServerMessage};
 use super::socket::Socket;
 use super::worker_context::WorkerContext;
+use super::{body, campaign};
 use crate::backoff::Backoff;
 use crate::clock;
 
 /// Timeout for connecting and catching up.
-const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
+pub(super) const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum rounds in flight per user. Further rounds are skipped and counted.
 pub(super) const ROUNDS_MAX: usize = 16;
 
@@ -34,18 +34,29 @@ pub(super) struct SimulatedUser {
     held: BTreeMap<u64, String>,
     /// Rounds that have been confirmed.
     confirmed: BTreeSet<u64>,
+    has_campaign: bool,
 }
 
 /// An action to take after reading a frame.
 enum Todo {
     Ack { number: u64, window: String },
     Confirmed(u64),
+    ShowCampaign,
     Leave,
 }
 
 impl SimulatedUser {
     pub(super) fn new(number: usize, name: String, context: Rc<WorkerContext>) -> SimulatedUser {
-        SimulatedUser { number, name, context, begun: Rc::default(), next_number: 0, held: BTreeMap::new(), confirmed: BTreeSet::new() }
+        SimulatedUser {
+            number,
+            name,
+            context,
+            begun: Rc::default(),
+            next_number: 0,
+            held: BTreeMap::new(),
+            confirmed: BTreeSet::new(),
+            has_campaign: false,
+        }
     }
 
     /// Connects, sends a hello and waits for `caught_up`.
@@ -180,6 +191,12 @@ impl SimulatedUser {
                 }
                 Ok(())
             }
+            Todo::ShowCampaign => {
+                if !std::mem::replace(&mut self.has_campaign, true) {
+                    self.context.reached();
+                }
+                Ok(())
+            }
             Todo::Leave => Err(io::ErrorKind::ConnectionAborted.into()),
         }
     }
@@ -193,6 +210,7 @@ fn action_for(
 ) -> Option<Todo> {
     let number = message.id.as_deref().and_then(body::number);
     match message.kind.as_ref() {
+        "offer" if message.id.as_deref() == Some(campaign::ID) => Some(Todo::ShowCampaign),
         "offer" => {
             let number = number?;
             let mut tally = context.tally.borrow_mut();

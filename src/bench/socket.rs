@@ -93,6 +93,14 @@ impl Socket {
         }
     }
 
+    /// Sends a Close frame and waits for the node's response.
+    pub(super) async fn close(mut self) -> io::Result<()> {
+        let mut frame = Vec::new();
+        frames::write_close(&mut frame);
+        self.write(&frame).await?;
+        self.fill().await
+    }
+
     async fn fill(&mut self) -> io::Result<()> {
         loop {
             self.stream.readable().await?;

@@ -20,6 +20,10 @@ pub struct Tally {
     pub offered_elsewhere: Waits,
     /// Latency from the intended publish time to the confirm.
     pub confirmed: Waits,
+    /// Latency from the intended start of a page view to `caught_up`.
+    pub caught_up: Waits,
+    /// Latency from the request that creates a campaign to each user's first offer of it.
+    pub reached: Waits,
     /// Offers of deliveries that were already confirmed. Must be 0.
     pub again_after_confirm: u64,
     /// Repeated offers of unconfirmed deliveries. These are allowed only after a lost connection.
@@ -45,6 +49,8 @@ impl Tally {
             offered_on_slow_disk: Waits::new(),
             offered_elsewhere: Waits::new(),
             confirmed: Waits::new(),
+            caught_up: Waits::new(),
+            reached: Waits::new(),
             again_after_confirm: 0,
             again_before_confirm: 0,
             reconnects: 0,
@@ -72,6 +78,8 @@ impl Tally {
         self.offered_on_slow_disk.merge(&other.offered_on_slow_disk);
         self.offered_elsewhere.merge(&other.offered_elsewhere);
         self.confirmed.merge(&other.confirmed);
+        self.caught_up.merge(&other.caught_up);
+        self.reached.merge(&other.reached);
         self.again_after_confirm += other.again_after_confirm;
         self.again_before_confirm += other.again_before_confirm;
         self.reconnects += other.reconnects;

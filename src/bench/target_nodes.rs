@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
+
 use super::BenchError;
 use super::options::{LoadTarget, Options, Own};
 use super::resources;
@@ -68,6 +71,11 @@ impl TargetNodes {
         self.pids()?.into_iter().map(resources::cpu_seconds).sum()
     }
 
+    /// Returns the total bytes that the nodes have written to disk, if the benchmark started them.
+    pub(super) fn disk_written_bytes(&self) -> Option<u64> {
+        self.pids()?.into_iter().map(resources::disk_written_bytes).sum()
+    }
+
     /// Returns the nodes' thread wake-ups by role, if the benchmark started them.
     pub(super) fn wakeups(&self) -> BTreeMap<&'static str, u64> {
         let mut all = BTreeMap::new();
@@ -99,6 +107,14 @@ impl TargetNodes {
     /// Returns the cluster status from a node, which must be running.
     pub(super) async fn cluster(&self, place: usize) -> Result<Cluster, BenchError> {
         Ok(self.api(place)?.cluster().await?)
+    }
+
+    /// Creates a campaign with a payload of about `payload_bytes`.
+    pub(super) async fn put_campaign(&self, id: &str, audience: Value, payload_bytes: usize) -> Result<(), BenchError> {
+        let spec = json!({"engagement": {"payload": "x".repeat(payload_bytes)}, "audience": audience});
+        let spec = to_raw_value(&spec).expect("a JSON value serializes");
+        self.api(0)?.put_campaign(id, &spec).await?;
+        Ok(())
     }
 
     /// Fetches `/metrics` from each node. The text is empty for a node that does not respond.

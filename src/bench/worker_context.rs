@@ -56,7 +56,11 @@ impl WorkerContext {
     }
 
     pub(super) fn token(&self, user: &str) -> String {
-        let claims = Claims::new(user, None, clock::wall_ms(), TOKEN_TTL_MS);
+        self.tagged_token(user, [])
+    }
+
+    pub(super) fn tagged_token(&self, user: &str, tags: impl IntoIterator<Item = (String, String)>) -> String {
+        let claims = Claims::new(user, None, clock::wall_ms(), TOKEN_TTL_MS).with_tags(tags);
         claims.sign(self.shared.jwt_secret.expose()).expect("HS256 accepts any secret")
     }
 
@@ -90,6 +94,14 @@ impl WorkerContext {
         self.shared.round_count.fetch_add(1, Ordering::Relaxed);
         self.shared.in_flight_count.fetch_sub(1, Ordering::Relaxed);
         self.shared.served(user, intended);
+    }
+
+    /// Records a user's first offer of the campaign, which was created at the start of the measurement period.
+    pub(super) fn reached(&self) {
+        if let Some(created) = self.directive().from {
+            self.note(created, |tally| &mut tally.reached);
+        }
+        self.shared.reached_count.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Retries a publish until a node accepts it or time runs out. Returns whether it was accepted.

@@ -11,7 +11,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::LocalSet;
 
 use super::BenchError;
-use super::options::Options;
+use super::options::{Job, Options};
 use super::run::{Show, Stage};
 use super::tally::Tally;
 use super::target_nodes::TargetNodes;
@@ -48,6 +48,8 @@ pub(super) struct Shared {
     pub(super) over: watch::Sender<bool>,
     pub(super) connected_count: AtomicU64,
     pub(super) round_count: AtomicU64,
+    /// Users who have been offered the campaign.
+    pub(super) reached_count: AtomicU64,
     /// Rounds in flight.
     pub(super) in_flight_count: AtomicU64,
     /// Rounds that were skipped because their user had too many in flight.
@@ -83,11 +85,12 @@ impl Shared {
             jwt_secret: nodes.jwt_secret.clone(),
             payload_bytes: options.payload_bytes,
             batch_count: options.batch_count,
-            is_closed_loop: options.rate.is_none(),
+            is_closed_loop: options.rate.is_none() && options.job != Job::Campaign,
             directive: watch::Sender::new(Directive::default()),
             over: watch::Sender::new(false),
             connected_count: AtomicU64::new(0),
             round_count: AtomicU64::new(0),
+            reached_count: AtomicU64::new(0),
             in_flight_count: AtomicU64::new(0),
             not_begun_count: AtomicU64::new(0),
             outage: Mutex::new(None),

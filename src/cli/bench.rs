@@ -12,7 +12,7 @@ use super::greeting::not_optimised;
 use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
 use super::{input, output};
-use crate::bench::options::{Job, LoadTarget, Options, Own};
+use crate::bench::options::{Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
 use crate::bench::{self, BenchError, Report, Stage};
 use crate::config::{COMMIT_DELAY_MAX_MS, Secret, Span};
 use crate::fleet::Progress;
@@ -24,7 +24,7 @@ pub(super) struct Bench {
     #[arg(value_enum)]
     job: JobName,
     /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
-    /// and answers 100000; growth up to 1000000]
+    /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
     /// Number of responses that `answers` loads into the response store [default: 100000]
@@ -51,13 +51,14 @@ pub(super) struct Bench {
     /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url", value_parser = input::span())]
     commit_delay: Span,
-    /// Duration of the measurement; in `answers`, the time between snapshots
+    /// Duration of the measurement; in `answers`, the time between snapshots; unused in `page-views` and `campaign`
     #[arg(long, default_value = "10s", value_parser = input::span())]
     span: Span,
     /// Duration of the warm-up before the measurement
     #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
-    /// Fixed rate in deliveries per second (open loop) [default: closed loop; failover 1000]
+    /// Fixed rate in deliveries or page views per second (open loop) [default: closed loop; failover 1000; page-views
+    /// 400; campaign no deliveries]
     #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
@@ -112,12 +113,18 @@ enum JobName {
     Growth,
     /// Recovery time when owners are killed under load
     Failover,
+    /// CPU, disk writes and latency of one-second connections with nothing to receive, five per user
+    PageViews,
+    /// Time until a campaign reaches all connected users; with --rate, also the latency of other deliveries
+    Campaign,
 }
 
 /// The default node count for jobs that run nodes as separate processes.
 const NODES: usize = 3;
 const RESPONSES: usize = 100_000;
 const FAILOVER_RATE: f64 = 1_000.0;
+/// A page stays open for a second, and must be closed before the same user's next view.
+const PAGE_VIEW_GAP_MIN_S: f64 = 1.2;
 /// With slower syncs than this, a node cannot keep up with its cluster.
 const SLOWER_SYNCS_MAX: Duration = Duration::from_secs(1);
 
@@ -155,6 +162,8 @@ impl Bench {
             JobName::Answers => Job::Answers,
             JobName::Growth => Job::Growth,
             JobName::Failover => Job::Failover,
+            JobName::PageViews => Job::PageViews,
+            JobName::Campaign => Job::Campaign,
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
@@ -162,12 +171,18 @@ impl Bench {
         if self.responses.is_some() && job != Job::Answers {
             bail!("{} does not support --responses; hint: use --responses with answers", job.name());
         }
+        let view_rate = self.rate.unwrap_or(PAGE_VIEW_RATE);
         let user_count = self.users.unwrap_or(match job {
             Job::Deliver => 1_000,
             Job::Absent | Job::Answers => 100_000,
             Job::Growth => 1_000_000,
             Job::Idle | Job::Recover | Job::Commit | Job::Failover => 10_000,
+            Job::PageViews => (2.0 * view_rate).ceil() as usize,
+            Job::Campaign => 15_000,
         });
+        if job == Job::PageViews && (user_count as f64) < view_rate * PAGE_VIEW_GAP_MIN_S {
+            bail!("a user's page views would overlap; hint: set --users to at least {PAGE_VIEW_GAP_MIN_S} times --rate");
+        }
         Ok(Options {
             job,
             place: self.place(job)?,
@@ -192,7 +207,7 @@ impl Bench {
             let (nodes, shards) = match job {
                 Job::Absent | Job::Answers => (1, 16),
                 Job::Growth => (5, 64),
-                Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover => (NODES, 16),
+                Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign => (NODES, 16),
             };
             let (node_count, shard_count) = (self.nodes.unwrap_or(nodes), self.shards.unwrap_or(shards));
             if self.commit_delay.ms() > COMMIT_DELAY_MAX_MS {
@@ -215,9 +230,9 @@ impl Bench {
 impl Bench {
     fn disks(&self, job: Job) -> anyhow::Result<Vec<PathBuf>> {
         let node_count = self.nodes.unwrap_or(NODES);
-        let has_processes = matches!(job, Job::Idle | Job::Deliver | Job::Recover | Job::Failover);
+        let has_processes = matches!(job, Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign);
         if !self.data.is_empty() && !has_processes {
-            bail!("{} does not support --data; hint: use --data with idle, deliver, recover or failover", job.name());
+            bail!("{} does not support --data; hint: use --data with idle, deliver, recover, failover, page-views or campaign", job.name());
         }
         if !self.data.is_empty() && self.data.len() != node_count {
             bail!(

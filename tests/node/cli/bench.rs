@@ -102,6 +102,28 @@ fn idle_connections_are_measured() {
 }
 
 #[test]
+fn page_views_are_counted() {
+    let report = run_job(&["page-views", "--nodes", "1", "--shards", "2", "--users", "5", "--rate", "4"], SPANS[0]);
+    assert_eq!(figure(&report, "page_views"), 25.0, "{report}");
+    assert!(report["errors"]["unexpected message: offer"].is_null(), "{report}");
+    for key in ["server_cpu_ms_per_view", "disk_bytes_per_view", "hello_p99_ms"] {
+        assert!(report["figures"][key].is_number(), "{key}: {report}");
+    }
+    let rejected = bench(&["page-views", "--users", "5", "--rate", "100"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("page views would overlap"), "{}", rejected.stderr);
+}
+
+#[test]
+fn campaign_reaches_every_user() {
+    let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
+    for rate in [&[][..], &["--rate", "50"][..]] {
+        let report = run_job(&[&job[..], rate].concat(), SPANS[0]);
+        assert_eq!(figure(&report, "users_reached"), 40.0, "{report}");
+        assert_eq!(report["figures"]["publish_to_offer_p99_ms"].is_number(), !rate.is_empty(), "{report}");
+    }
+}
+
+#[test]
 fn commits_are_measured() {
     let job = ["commit", "--nodes", "1", "--shards", "2", "--users", "50", "--writers", "8"];
     expect_figures(&job, |report| figure(report, "commits_per_second") > 1.0);
