@@ -35,7 +35,8 @@ class Job:
 
     def users_of(self, name):
         users = self.fewer.get(name, self.users)
-        return max(users // 5, 200) if self.is_quick else users
+        # With fewer users at the same rate, the page views of one user would overlap.
+        return max(users // 5, 200) if self.is_quick and self.job != "page-views" else users
 
     def arguments(self, name, second=""):
         """What both are told; durations with the unit that is asked for."""
@@ -56,6 +57,9 @@ RECOVERED = [("all_confirmed_s", "all confirmed after, s"), ("not_confirmed", "n
              ("second_offers", "offers at the second return"), ("peak_mib", "MiB at the peak, largest node")]
 COMMITTED = [("commits_per_second", "commits/s"), ("server_cpu_s_per_1000", "CPU s of all servers per 1,000"), ("commit_p50_ms", "p50, ms"),
              ("commit_p99_ms", "p99, ms")]
+VIEWED = [("server_cpu_ms_per_view", "CPU ms of all servers per view"), ("disk_bytes_per_view", "bytes to disk per view"),
+          ("hello_p50_ms", "connect → ready p50, ms"), ("hello_p99_ms", "p99, ms"), ("errors", "errors")]
+REACHED = [("all_reached_s", "all reached after, s"), ("half_reached_s", "half reached after, s"), ("server_cpu_s", "CPU s of all servers")]
 USERS_OF_ALL = ["engage", "engage-1", "engage-single", "nats", "mosquitto", "mosquitto-web", "socketio"]
 
 JOBS = {
@@ -65,6 +69,8 @@ JOBS = {
     "idle": Job("`idle`, 6,000 connected users", "idle", USERS_OF_ALL, IDLE, users=6000, fewer={"nats": 2000}),
     "recover": Job("`recover`, 1,000 users × 20 waiting", "recover", USERS_OF_ALL, RECOVERED),
     "recover-many": Job("`recover`, 10,000 users × 20 waiting", "recover", ["engage", "engage-1", "mosquitto", "mosquitto-web"], RECOVERED, users=10_000),
+    "page-views": Job("`page-views`, 800 users × 5 views, 400/s", "page-views", ["engage", "engage-1", "socketio"], VIEWED, users=800, rate=400),
+    "campaign": Job("`campaign`, 15,000 connected users", "campaign", ["engage", "socketio"], REACHED, users=15_000),
     "commit": Job("`commit`, 1,024 writers", "commit", ["engage", "etcd", "nats", "nats-synced"], COMMITTED, writers=1024),
 }
 

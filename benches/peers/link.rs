@@ -53,6 +53,11 @@ impl Link {
         self.inbox.consume(count);
         self.wire.write(&out).await
     }
+
+    /// Closes the connection in an orderly way.
+    pub async fn close(self) -> io::Result<()> {
+        self.wire.close().await
+    }
 }
 
 /// One of a publisher's connections: many say things on it, one task writes them, one reads.

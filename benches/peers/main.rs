@@ -3,7 +3,7 @@
 //! The generator costs little: one thread, raw sockets, protocols by hand, as much of each as the jobs need. It judges nobody: what a server promises, and what it doesn't, stands
 //! with its protocol and in docs/operating/performance.md.
 //!
-//! `peers nats|mosquitto|mosquitto-web|socketio|etcd idle|deliver|recover|commit --door A:P … --pid N …`
+//! `peers nats|mosquitto|mosquitto-web|socketio|etcd idle|deliver|recover|commit|page-views|campaign --door A:P … --pid N …`
 
 mod ground;
 mod speech;
@@ -14,6 +14,8 @@ mod deliver;
 mod idle;
 mod recover;
 mod commit;
+mod page_views;
+mod campaign;
 mod nats;
 mod mqtt;
 mod socketio;
@@ -69,6 +71,7 @@ async fn run(asked: Asked) -> io::Result<Value> {
         "nats" => job::<nats::Nats>(&asked.job, scene).await,
         "mosquitto" => job::<mqtt::Mqtt<false>>(&asked.job, scene).await,
         "mosquitto-web" => job::<mqtt::Mqtt<true>>(&asked.job, scene).await,
+        "socketio" if asked.job == "campaign" => campaign::run(scene).await,
         "socketio" => job::<socketio::SocketIo>(&asked.job, scene).await,
         "etcd" => job::<etcd::Etcd>(&asked.job, scene).await,
         other => Err(speech::bad(format!("{other} is not known; hint: nats, mosquitto, mosquitto-web, socketio, etcd"))),
@@ -80,8 +83,9 @@ async fn job<S: Speech>(job: &str, scene: Rc<Scene>) -> io::Result<Value> {
         "deliver" => deliver::run::<S>(scene).await,
         "idle" => idle::run::<S>(scene).await,
         "recover" => recover::run::<S>(scene).await,
+        "page-views" => page_views::run::<S>(scene).await,
         "commit" => commit::run::<S>(scene).await,
-        other => Err(speech::bad(format!("{other} is no job; hint: idle, deliver, recover, commit"))),
+        other => Err(speech::bad(format!("{other} is no job; hint: idle, deliver, recover, commit, page-views, campaign (socketio only)"))),
     }
 }
 

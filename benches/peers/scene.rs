@@ -139,7 +139,7 @@ impl Scene {
                 self.tally.borrow_mut().error(what);
                 false
             }
-            Heard::Ready | Heard::Taken(_) => false,
+            Heard::Ready | Heard::Broadcast | Heard::Taken(_) => false,
         }
     }
 

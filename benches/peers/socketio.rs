@@ -60,6 +60,13 @@ impl Speech for SocketIo {
 }
 
 impl SocketIo {
+    /// Asks the server to send `body` to all users.
+    pub fn broadcast(body: &[u8], out: &mut Vec<u8>) {
+        out.extend_from_slice(br#"42["broadcast",""#);
+        out.extend_from_slice(body);
+        out.extend_from_slice(b"\"]\n");
+    }
+
     fn take(&mut self, packet: &[u8], heard: &mut Vec<Heard>, out: &mut Vec<u8>) -> io::Result<()> {
         match packet {
             [b'0', ..] => {}
@@ -72,6 +79,7 @@ impl SocketIo {
                 self.pid = pid;
                 heard.push(Heard::Ready);
             }
+            _ if packet.starts_with(br#"42["campaign","#) => heard.push(Heard::Broadcast),
             [b'4', b'2', ..] => {
                 let body = packet.strip_prefix(OFFER).ok_or_else(|| bad(packet))?;
                 let number = number_in(body).ok_or_else(|| bad(packet))?;

@@ -11,6 +11,8 @@ pub enum Heard {
     Ready,
     /// A delivery was put before its user, who has acked it at once.
     Offer(u64),
+    /// A message to all users arrived. It is not acked.
+    Broadcast,
     /// That ack is recorded.
     Confirmed(u64),
     /// A publish, or a write, is accepted.

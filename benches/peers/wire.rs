@@ -117,6 +117,17 @@ impl Wire {
         Ok(())
     }
 
+    /// Closes the connection. On a WebSocket, sends a Close frame and waits for the server's response.
+    pub async fn close(self) -> io::Result<()> {
+        if self.framing == Framing::Stream {
+            return Ok(());
+        }
+        let mut frame = Vec::new();
+        frames::write_close(&mut frame);
+        self.write_all(&frame).await?;
+        self.fill(&mut Vec::new()).await
+    }
+
     async fn unframe(&self, inbox: &mut Inbox) -> io::Result<()> {
         let mut pongs = Vec::new();
         let mut at = 0;

@@ -29,6 +29,7 @@ io.on("connection", (socket) => {
       io.to(to).emit("offer", payload);
       done();
     });
+    socket.on("broadcast", (payload) => io.emit("campaign", payload));
     return;
   }
   // A recovered socket is in its room already.
