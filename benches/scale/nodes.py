@@ -1,0 +1,1 @@
+../../tests/packaging/nodes.py
