@@ -27,7 +27,9 @@ use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
 use crate::ledger::model::reply::PublishReply;
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::view::{Counts, DeliveryView, EngagementView, FeedState, MergeView, UserView};
+use crate::ledger::model::window::Window;
 use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
@@ -62,6 +64,20 @@ pub trait Propose: Send + Sync {
     fn propose(&self, command: Command, done: Done);
     /// Like [`Propose::propose`], for a command that addresses a shard instead of a user.
     fn propose_to(&self, shard: ShardId, command: Command, done: Done);
+
+    /// Returns the user's session window and the ledger time if `command` is quiet: it would send a client nothing new.
+    /// See [`crate::ledger::Ledger::quiet_window`]. Returns `None` if that cannot be determined without waiting.
+    fn preview_quiet(&self, _command: &Command) -> Option<(Window, LedgerTime)> {
+        None
+    }
+
+    /// Like [`Propose::propose`], for a quiet command. It waits for the shard's next other command, or at most a second.
+    fn propose_quiet(&self, command: Command, done: Done) {
+        self.propose(command, done);
+    }
+
+    /// Ends the wait of the user's quiet commands.
+    fn flush_quiet(&self, _user: &UserId) {}
 }
 
 /// Receives, in order, the effects that no caller waits for (those of `Advance` and `Takeover`) and ownership changes.
@@ -69,6 +85,10 @@ pub trait CarryOut: Send + Sync {
     /// Passes effects to their users' actors. A user without an actor has no connections, so that user's effects are
     /// dropped. Never blocks.
     fn carry_out(&self, effects: Vec<Effect>);
+    /// Whether the actors have yet to run earlier effects.
+    fn has_backlog(&self) -> bool {
+        false
+    }
     /// Reports that this node now owns `shard` in `term`. Called before any effect or result of that term. Never
     /// blocks.
     fn owned(&self, shard: ShardId, term: u64);

@@ -80,6 +80,7 @@ pub(super) const RANGES: &[(&str, Range)] = &[
     ("limits.bulk_requests", Count(1, 10_000)),
     ("limits.feeds", Count(1, 100_000)),
     ("limits.connections", Count(1, 10_000_000)),
+    ("limits.connects_per_second", Count(0, 1_000_000)),
     ("limits.connections_per_user", Count(1, 1_024)),
     ("limits.messages_per_second", Count(1, 1_000_000)),
     ("limits.publishes_per_second", Count(0, 10_000_000)),

@@ -5,11 +5,12 @@ use dashmap::DashMap;
 use metrics::{counter, gauge};
 use rand::RngExt as _;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::client_queue::{ClientQueue, Due, Kind, Outgoing};
+use super::connect_rate::ConnectRate;
 use super::outbox::{Ending, Outbox};
 use super::socket_handle::SocketHandle;
 use super::wire::Violation;
@@ -70,6 +71,7 @@ pub struct Connections {
     next_number: AtomicU64,
     open_count: AtomicUsize,
     is_draining: AtomicBool,
+    rate: Option<Mutex<ConnectRate>>,
 }
 
 /// A slot in the table, released on drop.
@@ -141,6 +143,7 @@ impl Connections {
     pub fn new(edge: EdgeId, limits: Arc<Limits>) -> Arc<Connections> {
         Arc::new(Connections {
             edge,
+            rate: ConnectRate::new(limits.connects_per_second, clock::monotonic_ms()).map(Mutex::new),
             limits,
             queues: DashMap::new(),
             next_number: AtomicU64::new(1),
@@ -149,7 +152,8 @@ impl Connections {
         })
     }
 
-    /// Registers a new connection.
+    /// Registers a new connection. Above `limits.connects_per_second`, it is already closing with a retry delay. A
+    /// rejected handshake could not carry that delay to a browser.
     ///
     /// # Errors
     /// [`AdmissionError`].
@@ -166,6 +170,11 @@ impl Connections {
         let queue = Arc::new(ClientQueue::new(id, kind, handle, Arc::clone(&self.limits)));
         self.queues.insert(id, Arc::clone(&queue));
         gauge!(names::CONNECTIONS, "kind" => kind.word()).increment(1.0);
+        let delay_ms = |rate: &Mutex<ConnectRate>| rate.lock().unwrap_or_else(PoisonError::into_inner).delay_ms(clock::monotonic_ms());
+        if let Some(after_ms) = self.rate.as_ref().and_then(delay_ms) {
+            counter!(names::LIMITED_TOTAL, "limit" => "connects_per_second").increment(1);
+            queue.close(Ending::bye(Bye { code: Code::RateLimited, reason: "the node is receiving too many new connections", after_ms }));
+        }
         Ok(OpenConnection { queue, connections: Arc::clone(self), ended: "lost" })
     }
 

@@ -24,6 +24,7 @@ pub mod socket_handle;
 pub mod client_queue;
 pub mod connections;
 pub mod rate;
+mod connect_rate;
 pub mod admission;
 pub mod wire;
 pub mod assembler;

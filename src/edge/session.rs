@@ -81,6 +81,8 @@ struct Hello {
     revisions: Vec<u64>,
     answers: HelloAcks,
     came_at: Instant,
+    /// The client was welcomed early. The ledger may not know the connection yet, so the hello is still needed.
+    is_welcomed: bool,
 }
 
 /// The session's relation to its owner.
@@ -135,7 +137,7 @@ impl Session {
             tags,
             issued_at,
             visibility,
-            hello: Some(Box::new(Hello { acks, open, revisions, answers, came_at: now })),
+            hello: Some(Box::new(Hello { acks, open, revisions, answers, came_at: now, is_welcomed: false })),
             attempt: 0,
             stage: Stage::Detached { retry_at: now },
             asked: None,
@@ -159,7 +161,11 @@ impl Session {
     /// Whether the owner has responded to the hello. No other message may be sent to the client before that.
     #[must_use]
     pub fn is_welcomed(&self) -> bool {
-        self.hello.is_none()
+        self.unwelcomed().is_none()
+    }
+
+    fn unwelcomed(&self) -> Option<&Hello> {
+        self.hello.as_deref().filter(|hello| !hello.is_welcomed)
     }
 
     /// Whether the session is waiting to attach.

@@ -15,13 +15,19 @@ use super::sessions::OpenSession;
 pub struct Events {
     open: OpenConnection,
     /// Dropping this reports the connection to the owner as lost.
-    _attached: OpenSession,
+    _attached: Option<OpenSession>,
 }
 
 impl Events {
     #[must_use]
     pub fn new(open: OpenConnection, attached: OpenSession) -> Events {
-        Events { open, _attached: attached }
+        Events { open, _attached: Some(attached) }
+    }
+
+    /// Creates the stream of a connection that was closed before its hello. It carries only the reason.
+    #[must_use]
+    pub fn closed(open: OpenConnection) -> Events {
+        Events { open, _attached: None }
     }
 }
 

@@ -33,8 +33,10 @@ use super::user::state::{USER_BYTES, User};
 
 /// Maximum number of due users that one `Advance` processes.
 pub const ADVANCE_USERS_MAX: usize = 256;
-/// Limits for one step of the campaign sweep: the users that it updates, and (below) the users that it examines.
-const SWEPT_USERS_MAX: usize = 16;
+/// Maximum number of users that one step of the campaign sweep updates, with the owner's pace and with the fixed one.
+const SWEPT_USERS_MAX: usize = 64;
+const FIXED_PACE_USERS_MAX: usize = 16;
+/// Maximum number of users that one step examines.
 const LOOKED_AT_MAX: usize = 4_096;
 
 /// The state machine of one shard.
@@ -437,7 +439,7 @@ impl Ledger {
         let Some(sweep) = self.campaigns.sweep(self.now) else { return };
         let (mut concerned, mut up_to) = (self.next_connected(), None);
         // Include at least one user from the full scan, so that it advances even if campaigns change constantly.
-        let count_max = SWEPT_USERS_MAX.max(concerned.len() + 1);
+        let count_max = self.swept_users_max().max(concerned.len() + 1);
         let mut looked_at = 0;
         for kept in self.users.iter_after(sweep.after.as_ref()) {
             looked_at += 1;
@@ -464,7 +466,11 @@ impl Ledger {
         for id in concerned {
             self.with_user(&id, effects, |_, _| ());
         }
-        self.campaigns.swept(up_to, self.now);
+        self.campaigns.swept(up_to, self.moment());
+    }
+
+    fn swept_users_max(&self) -> usize {
+        if self.settings.version.owner_paces_sweep() { SWEPT_USERS_MAX } else { FIXED_PACE_USERS_MAX }
     }
 
     /// Returns the next connected users not visited since the last campaign change. The result depends only on state
@@ -472,7 +478,7 @@ impl Ledger {
     fn next_connected(&self) -> Vec<UserId> {
         let changes = if self.settings.version.sweep_visits_connected_first() { self.campaigns.changes() } else { 0 };
         let behind = self.connected.iter().take_while(|(looked_at, _)| *looked_at < changes);
-        behind.take(SWEPT_USERS_MAX).map(|(_, id)| id.clone()).collect()
+        behind.take(self.swept_users_max()).map(|(_, id)| id.clone()).collect()
     }
 
     /// Returns the users with devices, sorted by ID.

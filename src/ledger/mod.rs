@@ -59,6 +59,7 @@ pub mod outcomes;
 pub mod responses;
 pub mod privacy;
 pub mod storage;
+mod quiet;
 pub mod campaign;
 pub mod merge;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]

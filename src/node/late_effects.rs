@@ -61,6 +61,10 @@ impl CarryOut for LateEffects {
         }
     }
 
+    fn has_backlog(&self) -> bool {
+        self.led(|_| {}).is_some_and(|registry| registry.has_backlog())
+    }
+
     fn owned(&self, shard: ShardId, term: u64) {
         let early = |owned: &mut BTreeMap<ShardId, u64>| {
             owned.insert(shard, term);

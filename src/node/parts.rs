@@ -149,6 +149,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
         queue_commands_max: as_usize(limits.shard_queue_commands),
         queue_bytes_max: limits.shard_queue_bytes.bytes(),
         commit_delay_ms: cluster.commit_delay.ms(),
+        quiet_delay_ms: (config.http.request_timeout.ms() / 5).min(1_000),
         user_in_flight_max: as_usize(limits.user_in_flight),
         heartbeat_ms: cluster.heartbeat.ms(),
         election_min_ms: cluster.election_timeout_min.ms(),
@@ -171,6 +172,7 @@ pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
     owner::limits::Limits {
         frame_max_bytes: limits.max_frame.as_usize(),
         connections_max: as_usize(limits.connections),
+        connects_per_second: limits.connects_per_second,
         messages_per_second: limits.messages_per_second,
         heartbeat_ms: limits.heartbeat.ms(),
         hello_timeout_ms: limits.hello_timeout.ms(),

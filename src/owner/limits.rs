@@ -7,6 +7,8 @@ pub struct Limits {
     pub frame_max_bytes: usize,
     /// Maximum number of connections on this node.
     pub connections_max: usize,
+    /// Maximum number of new connections per second. 0 means no limit.
+    pub connects_per_second: u32,
     /// Average number of messages that a client may send per second. Bursts may be twice as large.
     pub messages_per_second: u32,
     /// Interval between server pings. A connection that is silent for two intervals is closed.
@@ -44,6 +46,7 @@ impl Default for Limits {
         Limits {
             frame_max_bytes: 64 * 1024,
             connections_max: 100_000,
+            connects_per_second: 0,
             messages_per_second: 50,
             heartbeat_ms: 25_000,
             hello_timeout_ms: 5_000,

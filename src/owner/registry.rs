@@ -75,6 +75,8 @@ pub struct Registry {
     count: AtomicUsize,
     /// The threads that run actors: those of the HTTP workers.
     threads: RwLock<Vec<(ThreadId, Arc<dyn ActorThread>)>>,
+    /// Cloned into a task that is queued behind each batch of effects, so its count shows whether a thread is behind.
+    backlog: Arc<()>,
     me: Weak<Registry>,
 }
 
@@ -86,6 +88,7 @@ impl Registry {
             mailboxes: DashMap::new(),
             count: AtomicUsize::new(0),
             threads: RwLock::default(),
+            backlog: Arc::default(),
             me: me.clone(),
         })
     }
@@ -322,6 +325,14 @@ impl CarryOut for Registry {
                 mailbox.send(ToUser::Effects(effects));
             }
         }
+        for (_, thread) in self.threads.read().unwrap_or_else(PoisonError::into_inner).iter() {
+            let marker = Arc::clone(&self.backlog);
+            thread.start(Box::new(move || drop(marker)));
+        }
+    }
+
+    fn has_backlog(&self) -> bool {
+        Arc::strong_count(&self.backlog) > 1
     }
 
     fn owned(&self, shard: ShardId, term: u64) {

@@ -22,12 +22,14 @@ use super::recent::RecentlySettled;
 use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
 use super::work::Step;
-use super::work::{ReplyGuard, ReplyTo, ToUser, Work};
+use super::work::{AttachNotice, ReplyGuard, ReplyTo, ToUser, Work};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::window::Window;
 use crate::ledger::{Applied, Command};
 use crate::ports::ProposeError;
+use crate::ports::session::Item;
 use crate::traces::Commit;
 
 /// Initial delay before retrying a command that the ledger must receive. Doubles with each retry.
@@ -52,6 +54,8 @@ pub struct User {
     queue: VecDeque<Work>,
     /// Commands of this epoch that await a result. Invariant: at most `user_in_flight_max`.
     in_flight: usize,
+    /// The number of results up to that of the last command that was not quiet.
+    urgent_left: usize,
     /// Number of scheduled retries.
     retries: usize,
     settled: RecentlySettled,
@@ -111,6 +115,7 @@ impl User {
             unsent_reattaches: Vec::new(),
             queue: VecDeque::new(),
             in_flight: 0,
+            urgent_left: 0,
             retries: 0,
             settled: RecentlySettled::default(),
             notices: UnseenNotices::default(),
@@ -132,6 +137,8 @@ impl User {
                 return;
             };
             self.in_flight += 1;
+            let quiet = self.preview_quiet(&command, &asker);
+            let early = if let ReplyTo::Attach { attempt, word: AttachNotice::Welcome } = asker { Some(attempt) } else { None };
             let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, asker);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
@@ -140,8 +147,29 @@ impl User {
                 }
                 guard.done(result);
             };
-            self.shared.propose.propose(command, Box::new(done));
+            let Some((window, at)) = quiet else {
+                self.urgent_left = self.in_flight;
+                self.shared.propose.propose(command, Box::new(done));
+                continue;
+            };
+            // Queue the command first, so that whatever the client does next is ordered after it.
+            self.shared.propose.propose_quiet(command, Box::new(done));
+            if let Some(attempt) = early {
+                self.tell_one(attempt, Item::EarlyWelcome { window, at });
+            }
         }
+    }
+
+    /// Returns the session window and the time if a command's commit may wait. That requires that it concerns the user's
+    /// only connection, and that no command in flight could create a delivery.
+    fn preview_quiet(&self, command: &Command, asker: &ReplyTo) -> Option<(Window, LedgerTime)> {
+        let is_alone = match asker {
+            ReplyTo::Attach { attempt, .. } => self.attached.len() == 1 && self.attached.of_attempt(*attempt).is_some(),
+            ReplyTo::Visible { .. } => self.attached.len() == 1,
+            ReplyTo::Gone { .. } => self.attached.is_empty(),
+            ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Nobody => false,
+        };
+        if is_alone && self.urgent_left == 0 { self.shared.propose.preview_quiet(command) } else { None }
     }
 
     /// Queues the command that detaches a connection.

@@ -236,6 +236,8 @@ pub enum Item {
     NewToken(NewToken),
     /// The device posted a visibility change. The owner reports it to the ledger.
     Visible(Visibility),
+    /// Nothing is waiting for this hello, so the client may be welcomed before its commit. A `Welcome` still follows.
+    EarlyWelcome { window: Window, at: LedgerTime },
 }
 
 /// Whether a device still holds a delivery after its ack or dismiss.

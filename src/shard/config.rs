@@ -34,6 +34,8 @@ pub struct Tuning {
     pub entries_in_flight_max: usize,
     /// Maximum time that publishes and acks wait to be batched. 0 disables the delay.
     pub commit_delay_ms: u64,
+    /// Maximum time that quiet commands wait to be batched. Edges must not time out an attach that waits this long.
+    pub quiet_delay_ms: u64,
     /// Maximum number of commands that one user's actor has in flight. A queue of this length skips the commit delay,
     /// because the actor may hold more commands that the shard cannot see.
     pub user_in_flight_max: usize,
@@ -114,6 +116,7 @@ impl Default for Tuning {
             entry_bytes_max: 64 * 1024,
             entries_in_flight_max: 4,
             commit_delay_ms: 0,
+            quiet_delay_ms: 1_000,
             user_in_flight_max: 64,
             heartbeat_ms: 100,
             election_min_ms: 300,

@@ -29,7 +29,9 @@ use crate::blocking;
 use crate::clock;
 use crate::ledger::Command;
 use crate::ledger::model::ids::{ShardId, UserId};
+use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
+use crate::ledger::model::window::Window;
 use crate::ports::peers::{NodeId, Peers, Serve};
 use crate::ports::{CarryOut, Done, Propose, ProposeError};
 
@@ -174,6 +176,29 @@ impl Propose for Shards {
         }
     }
 
+    fn preview_quiet(&self, command: &Command) -> Option<(Window, LedgerTime)> {
+        let group = self.groups.peek(hash::shard_of(command.user()?, self.count()))?;
+        // Followers elect no other leader this soon after they acknowledged this one, so the ledger is current.
+        group.owned().filter(|owned| owned.quorum_age_ms < group.core.tuning.election_min_ms)?;
+        group.ledger.try_read(|ledger| {
+            let at = ledger.now().max(LedgerTime(clock::cluster_ms()));
+            Some((ledger.quiet_window(command, at)?, at))
+        })?
+    }
+
+    fn propose_quiet(&self, command: Command, done: Done) {
+        match command.user().and_then(|user| self.groups.peek(hash::shard_of(user, self.count()))) {
+            Some(group) => group.queue.push_quiet(command, done),
+            None => done(Err(ProposeError::Unavailable)),
+        }
+    }
+
+    fn flush_quiet(&self, user: &UserId) {
+        if let Some(group) = self.groups.peek(hash::shard_of(user, self.count())) {
+            group.queue.release();
+        }
+    }
+
     fn propose_to(&self, shard: ShardId, command: Command, done: Done) {
         match self.groups.peek(shard) {
             Some(group) if command.user().is_none() => group.queue.push(command, done),
@@ -223,6 +248,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let (ownership_sender, ownership_changed) = watch::channel(0);
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
+        advance_count: Arc::default(),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
         is_founding: home.is_founding(),

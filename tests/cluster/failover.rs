@@ -2,6 +2,7 @@
 
 use crate::outages::kill_leader;
 use crate::support::cluster::{Cluster, Plan};
+use crate::support::hello::Hello;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acks_are_confirmed_after_each_leader_is_killed() {
@@ -11,4 +12,20 @@ async fn acks_are_confirmed_after_each_leader_is_killed() {
         cluster.restart(node).await;
         cluster.whole().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn early_welcome_survives_the_loss_of_its_commit() {
+    let mut cluster = Cluster::start(Plan::of(3).with("cluster.shards", "1").with("http.request_timeout", "60s")).await;
+    let owner = cluster.place_of(cluster.spread().await.leader(0).expect("the shard has a leader"));
+    let edge = cluster.member((owner + 1) % 3);
+    let (address, api) = (edge.address(), edge.admin());
+    // The first connection is committed. Its detach and the second attach are still waiting when the owner dies.
+    Hello::new("user", "laptop").say_to(&address).await.close().await;
+    let mut device = Hello::new("user", "laptop").say_to(&address).await;
+    device.expect("caught_up").await;
+    cluster.member_mut(owner).kill();
+    cluster.led().await;
+    api.queue_plain("user", "tip").await;
+    assert_eq!(device.expect("offer").await["id"], "tip");
 }

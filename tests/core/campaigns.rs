@@ -690,11 +690,11 @@ fn people_are_looked_at_some_at_a_time_and_a_snapshot_in_between_goes_on_alike()
     assert_eq!(totals(&copy).open, 300);
 }
 
-/// A campaign for those who are named, and 200 people who are, and are away.
+/// A campaign for those who are named, and 800 people who are, and are away.
 fn with_many_away() -> Person {
     let mut person = Person::new();
     change_terms(&mut person, 1);
-    for number in 0..200 {
+    for number in 0..800 {
         let user = UserId::parse(&format!("away{number}")).unwrap();
         person.apply(Command::List { user, campaign: EngagementId::parse("terms").unwrap() });
     }
@@ -718,7 +718,7 @@ fn look(person: &mut Person) -> usize {
 #[test]
 fn who_is_there_is_come_to_at_once_however_many_are_away_and_a_snapshot_in_between_goes_on_alike() {
     let mut person = with_many_away();
-    for number in 0..20 {
+    for number in 0..80 {
         person.user = UserId::parse(&format!("there{number}")).unwrap();
         person.attach("phone");
     }
@@ -738,7 +738,7 @@ fn who_is_there_is_come_to_at_once_however_many_are_away_and_a_snapshot_in_betwe
                 told
             })
             .sum();
-        assert_eq!(told, 20, "{step:?}");
+        assert_eq!(told, 80, "{step:?}");
     }
     let is_swept = |person: &Person| person.ledger.next_due().unwrap().0 > person.now + 1_000;
     assert!(!is_swept(&person));
@@ -758,23 +758,23 @@ fn who_is_away_is_not_looked_at_for_a_campaign_that_is_for_others() {
     // Those whom it names have it, and what is gone is forgotten.
     person.apply(Command::ChangeCampaign { id: EngagementId::parse("terms").unwrap(), change: Change::TakeBack });
     person.pass(HOUR);
-    assert_eq!(person.outcomes().iter().filter(|line| *line == "withdrawn terms Publisher").count(), 200);
+    assert_eq!(person.outcomes().iter().filter(|line| *line == "withdrawn terms Publisher").count(), 800);
 }
 
 #[test]
 fn who_has_no_room_for_it_holds_up_nobody_else_who_is_there() {
     let mut person = Person::with(Settings { records_max: 1, ..Settings::default() });
-    for number in 0..60 {
+    for number in 0..240 {
         // In the order in which they are come to.
-        person.user = UserId::parse(&format!("u{number:02}")).unwrap();
+        person.user = UserId::parse(&format!("u{number:03}")).unwrap();
         person.attach("phone");
-        if number < 40 {
+        if number < 160 {
             person.publish(engagement("a"));
         }
     }
     for wanted in [nps(), edited("new", 2)] {
         change(&mut person, Change::Put(Box::new(wanted)));
-        assert_eq!((0..4).map(|_| look(&mut person)).sum::<usize>(), 20);
+        assert_eq!((0..4).map(|_| look(&mut person)).sum::<usize>(), 80);
     }
 }
 

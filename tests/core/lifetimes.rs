@@ -78,6 +78,15 @@ fn past_its_time_it_ends_when_it_is_hidden_for_longer_than_a_lease_or_its_holder
 }
 
 #[test]
+fn lost_offer_is_not_resent_after_its_window() {
+    let mut person = on_tour();
+    person.pass(2 * HOUR);
+    assert!(person.attach_with(person.again("phone")).1.is_empty());
+    person.pass(1);
+    assert_eq!(person.outcomes().last().unwrap(), "expired tour WindowClosed");
+}
+
+#[test]
 fn past_its_time_it_moves_to_no_other_device() {
     let mut person = on_tour();
     person.attach_hidden("laptop");

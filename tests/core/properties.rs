@@ -480,7 +480,12 @@ impl World {
             ..Attach::new(device_id(device), connection)
         };
         let (at, is_attach) = (self.now, Command::Attach { user: user_id(user), attach });
+        let quiet = self.ledger.quiet_window(&is_attach, LedgerTime(at));
         let applied = self.ledger.apply(is_attach, LedgerTime(at));
+        if let Some(window) = quiet {
+            assert_eq!(applied.reply, Reply::Attach(AttachReply::Attached { window, acks: Vec::new() }), "a quiet attach is accepted");
+            assert!(applied.effects.iter().all(|effect| matches!(effect.action, Action::CaughtUp | Action::Close(_))), "{applied:?}");
+        }
         self.ledger.check().unwrap();
         // What the hello's acks settled must not be offered on this very connection (G9): they are heard before the effects.
         let Reply::Attach(reply) = &applied.reply else { panic!("{:?}", applied.reply) };

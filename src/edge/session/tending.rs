@@ -45,7 +45,7 @@ impl Session {
         if self.is_over() {
             return None;
         }
-        if self.hello.as_ref().is_some_and(|hello| observed.now >= hello.came_at + observed.request_timeout()) {
+        if self.unwelcomed().is_some_and(|hello| observed.now >= hello.came_at + observed.request_timeout()) {
             output.end(Ending::unavailable());
             return None;
         }
@@ -79,7 +79,7 @@ impl Session {
             Stage::Attaching { since, .. } => Some(since + request_timeout),
             Stage::Detached { retry_at } => Some(retry_at),
         };
-        let hello = self.hello.as_ref().map(|hello| hello.came_at + request_timeout);
+        let hello = self.unwelcomed().map(|hello| hello.came_at + request_timeout);
         let acks = self.pending.oldest().map(|taken_at| taken_at + request_timeout);
         let lease = self.kept_until.filter(|_| self.held.is_holding());
         [stage, hello, acks, lease].into_iter().flatten().min()

@@ -233,8 +233,8 @@ fn pending_ack_is_resent_and_confirmed_once() {
     assert_eq!(fixture.take(vec![confirmed(0, "a", State::Completed), confirmed(1, "b", State::Shown)]), ["confirm a 7", "confirm b 8"]);
     assert!(fixture.take(vec![confirmed(0, "a", State::Completed)]).is_empty());
     // The attach listed `a` before its ack was confirmed.
-    let taken_back = fixture.take(vec![Item::Resumed, withdraw("a", WithdrawReason::DoneElsewhere), Item::Do(Action::CaughtUp)]);
-    assert_eq!(taken_back, ["caught_up"]);
+    let taken_back = fixture.take(vec![Item::Resumed, withdraw("a", WithdrawReason::DoneElsewhere)]);
+    assert!(taken_back.is_empty(), "{taken_back:?}");
     fixture.tend(Some(owner(ME, 3)));
     assert_eq!((fixture.asked().2, again(&fixture.asked().1).0), (Vec::new(), Vec::new()));
 }

@@ -47,8 +47,19 @@ impl Session {
                 self.mark_attached();
                 self.hear(at, told);
                 // A second welcome would be a bug in the owner, and is ignored.
-                if let Some(hello) = self.hello.take() {
-                    self.welcome(*hello, (window, acks), told, output);
+                match self.hello.take() {
+                    Some(hello) if !hello.is_welcomed => self.welcome(*hello, (window, acks), told, output),
+                    Some(_) if self.held.window != Some(window.id) => self.act(&Action::Window(window), told, output),
+                    Some(_) | None => {}
+                }
+            }
+            Item::EarlyWelcome { window, at } => {
+                if let Some(hello) = self.hello.as_mut().filter(|hello| !hello.is_welcomed) {
+                    hello.is_welcomed = true;
+                    let answers = std::mem::take(&mut hello.answers);
+                    self.hear(at, told);
+                    self.send_welcome((window, Vec::new()), answers, told, output);
+                    self.act(&Action::CaughtUp, told, output);
                 }
             }
             Item::Resumed => {
@@ -93,14 +104,18 @@ impl Session {
 
     fn welcome(&mut self, hello: Hello, (window, acks): (Window, Vec<AckReply>), told: &TellContext<'_>, output: &mut Output) {
         self.held.open(hello.open, hello.revisions);
-        self.held.window = Some(window.id);
         for ack in &acks {
             if let AckReply::Confirm(confirm) = ack {
                 self.held.confirmed(confirm, Hold::Kept);
                 traces::confirmed(&self.user, confirm, told.now);
             }
         }
-        let acks = answers(acks, hello.answers);
+        self.send_welcome((window, acks), hello.answers, told, output);
+    }
+
+    fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), asked: HelloAcks, told: &TellContext<'_>, output: &mut Output) {
+        self.held.window = Some(window.id);
+        let acks = answers(acks, asked);
         let welcome = Welcome {
             user: &self.user,
             device: &self.device,
@@ -211,8 +226,9 @@ impl Session {
                 output.tell(&ServerMessage::Window(*window));
             }
             Action::CaughtUp => {
-                self.held.is_caught_up = true;
-                output.tell(&ServerMessage::CaughtUp);
+                if !std::mem::replace(&mut self.held.is_caught_up, true) {
+                    output.tell(&ServerMessage::CaughtUp);
+                }
             }
             Action::Close(reason) => {
                 self.stage = if *reason == CloseReason::Merged { Stage::Merged } else { Stage::Ended };

@@ -40,6 +40,9 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
     let hello = read_hello(&edge.body(payload).await?)?;
     let socket = request.conn_data::<Arc<SocketHandle>>().cloned();
     let open = edge.edge.connections.open(Kind::Stream, socket)?;
+    if open.queue.is_closing() {
+        return Ok(Events::closed(open));
+    }
     let arrival = HelloOrigin { connection: open.queue.id, bearer: bearer.as_ref(), wall_ms: clock::cluster_ms() };
     if let Some(answered) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
         // The hello has arrived, so the hello timeout must not fire while the keys are refreshed.

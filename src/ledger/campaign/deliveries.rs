@@ -140,7 +140,7 @@ impl User {
     }
 
     /// Returns whether an open delivery or a record of this ID blocks the campaign.
-    fn has_had(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
+    pub(crate) fn has_had(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
         let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.is_from_before(id, record, version);
         // A campaign delivery has its own window, so no carry applies.

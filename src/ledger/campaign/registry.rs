@@ -22,8 +22,7 @@ use crate::ledger::user::settled::Settled;
 
 /// Maximum number of campaigns that have not ended.
 pub const RUNNING_MAX: usize = 256;
-/// The interval between sweep steps, which keeps campaign offers from delaying other commands. With 16 shards, the
-/// sweep updates about 4,000 users per second.
+/// The interval between sweep steps under rule versions in which the owner does not set the pace.
 const SWEEP_EVERY: Millis = Millis(60);
 /// The maximum assumed clock skew between two shards.
 const CLOCKS_APART: Millis = Millis(3_600_000);
@@ -261,8 +260,8 @@ impl Campaigns {
     }
 
     /// Records that the sweep reached `up_to`. `None` means that it reached the last user.
-    pub fn swept(&mut self, up_to: Option<UserId>, now: LedgerTime) {
-        let next_at = now.plus(SWEEP_EVERY);
+    pub fn swept(&mut self, up_to: Option<UserId>, Moment { at, version, .. }: Moment) {
+        let next_at = if version.owner_paces_sweep() { at } else { at.plus(SWEEP_EVERY) };
         self.meta.sweep = match (self.meta.sweep.take(), up_to) {
             (Some(sweep), Some(after)) => Some(Sweep { after: Some(after), next_at, ..sweep }),
             (Some(Sweep { is_repeated: true, .. }), None) => Some(Sweep { after: None, is_repeated: false, next_at }),

@@ -372,6 +372,21 @@ impl Version {
     /// The first version whose nodes read zones and edge roles in the cluster metadata.
     pub(crate) const NODE_PROFILES: Version = Version::SEVENTH;
 
+    /// Every edge accepts a welcome that precedes the commit of its hello.
+    pub(crate) fn welcomes_early(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
+    /// An offer that was lost is not resent after its delivery's window has closed.
+    pub(crate) fn lost_offer_ends_with_window(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
+    /// The campaign sweep takes larger steps, and the owner sets their pace.
+    pub(crate) fn owner_paces_sweep(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
     /// Answers to campaigns are written to the response store, and only deleted campaigns are evicted.
     pub(crate) fn stores_responses(self) -> bool {
         self >= Version::RESPONSE_STORE

@@ -55,7 +55,8 @@ impl User {
     /// not counted or reported again.
     ///
     /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more. Deferred
-    /// deliveries are released too, because a resent offer would bypass their group.
+    /// deliveries are released too, because a resent offer would bypass their group, and so are those whose window has
+    /// closed, which may only stay on a screen.
     fn offer_lost(&mut self, context: &mut Context<'_>, attach: &Attach) {
         let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
         for index in 0..self.replay.len() {
@@ -66,10 +67,11 @@ impl User {
             }
             let is_in_place = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
             let is_deferred = holder.deferral.is_some();
+            let is_late = delivery.is_past_its_time(context.at) && context.settings.version.lost_offer_ends_with_window();
             if delivery.is_for_active() && !is_in_place && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
                 self.replay.get_mut(index).take_back_offer(&attach.device);
-            } else if is_deferred || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
+            } else if is_deferred || is_late || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {

@@ -22,6 +22,7 @@ impl User {
             return late(asker, result);
         }
         self.in_flight -= 1;
+        self.urgent_left = self.urgent_left.saturating_sub(1);
         match result {
             Ok(applied) => self.applied(asker, applied, context),
             Err(error) => self.failed(asker, error, context),

@@ -91,6 +91,9 @@ impl User {
     fn show(&mut self, connection: ConnectionId, visibility: Visibility) {
         if self.attached.show(connection, visibility) {
             self.tell_visible(connection, 0);
+        } else {
+            // This change waits for the previous one, and must not wait long.
+            self.shared.propose.flush_quiet(&self.user);
         }
     }
 
@@ -121,7 +124,7 @@ impl User {
             }
         }
         self.epoch += 1;
-        (self.in_flight, self.retries) = (0, 0);
+        (self.in_flight, self.urgent_left, self.retries) = (0, 0, 0);
         self.unsent_reattaches = Vec::new();
     }
 
@@ -175,6 +178,7 @@ impl User {
         let targets = self.attached.targets(targets);
         if targets.is_empty() && !self.attached.is_empty() {
             // All connections are still attaching, so a retry will succeed shortly.
+            self.shared.propose.flush_quiet(&self.user);
             let _ = answer.send(Err(CallError::Unavailable));
             return;
         }

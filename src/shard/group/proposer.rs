@@ -4,6 +4,7 @@
 //! term, it proposes nothing else until that term's `Takeover` is applied. It proposes `Advance` when a ledger timer is
 //! due. It is the only source of ownership notifications for the actors.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
@@ -19,7 +20,7 @@ use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::limits::{HashKey, Settings};
-use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::{Command, Ledger};
 use crate::ports::peers::Peers;
@@ -39,6 +40,10 @@ const TAKEOVER_RETRY_FIRST: Duration = Duration::from_millis(2);
 const TAKEOVER_RETRY_MAX: Duration = Duration::from_millis(250);
 /// The pause after an `Advance` that was not applied.
 const ADVANCE_PAUSE: Duration = Duration::from_millis(100);
+/// A due `Advance` waits while another shard's is in flight or the actors have a backlog of effects. This paces campaign
+/// sweeps by the node's spare capacity. These are the poll interval and the longest wait.
+const YIELD_INTERVAL: Duration = Duration::from_millis(1);
+const YIELD_MAX: Duration = Duration::from_millis(100);
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
@@ -72,6 +77,8 @@ pub struct ProposerParts {
     pub serving: watch::Sender<Option<Leadership>>,
     /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
+    /// The number of shards of this node with an `Advance` in flight.
+    pub advance_count: Arc<AtomicUsize>,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
@@ -95,9 +102,11 @@ pub struct Proposer {
     in_flight: InFlight,
     /// Total number of proposed entries.
     entry_count: u64,
-    is_advance_in_flight: bool,
+    advance_in_flight: Option<AdvanceInFlight>,
     /// Earliest time for the next `Advance`, unless a reader requests one.
     advance_not_before: Instant,
+    /// Since when a due `Advance` has been waiting for other work.
+    yielding_since: Option<Instant>,
     holding: Option<Hold>,
     /// The applied rule version of the ledger.
     version: Version,
@@ -107,6 +116,22 @@ pub struct Proposer {
     upgrade_delay: UpgradeDelay,
     /// This node has owned the shard before.
     has_served: bool,
+}
+
+/// Counts an `Advance` in [`ProposerParts::advance_count`] until dropped.
+struct AdvanceInFlight(Arc<AtomicUsize>);
+
+impl AdvanceInFlight {
+    fn new(count: &Arc<AtomicUsize>) -> AdvanceInFlight {
+        count.fetch_add(1, Ordering::Relaxed);
+        AdvanceInFlight(Arc::clone(count))
+    }
+}
+
+impl Drop for AdvanceInFlight {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 /// Counts forward jumps of the wall clock, and the jumps for which leases have been renewed.
@@ -167,8 +192,9 @@ impl Proposer {
             is_ahead: false,
             in_flight,
             entry_count: 0,
-            is_advance_in_flight: false,
+            advance_in_flight: None,
             advance_not_before: clock::monotonic(),
+            yielding_since: None,
             holding: None,
             version: Version::RELEASED,
             is_upgrading: false,
@@ -236,7 +262,7 @@ impl Proposer {
     fn until_something_is_to_do(&mut self) -> Option<Duration> {
         match self.stage {
             Stage::Elected { delay, .. } => Some(delay),
-            Stage::Serving { .. } if self.has_capacity() && !self.is_advance_in_flight => {
+            Stage::Serving { .. } if self.has_capacity() && self.advance_in_flight.is_none() => {
                 let due = self.parts.ledger.next_due()?;
                 let pause = self.advance_not_before.saturating_duration_since(clock::monotonic());
                 Some(Duration::from_millis(due.since(self.stamper.stamp()).0).min(DUE_SLEEP_MAX).max(pause))
@@ -419,11 +445,6 @@ impl Proposer {
             commands.push(Command::RenewLeases);
             answers.push(Waiter::RenewLeases { jump: self.jumps.seen });
         }
-        if let Some(readers) = advance {
-            self.is_advance_in_flight = true;
-            commands.push(Command::Advance);
-            answers.push(Waiter::Advance(readers));
-        }
         if let Some(version) = upgrade {
             commands.push(Command::Upgrade { settings: self.settings_for(version) });
             answers.push(Waiter::Upgrade { version });
@@ -431,12 +452,21 @@ impl Proposer {
         // An entry is applied atomically, so the commands after the upgrade run under the new rules.
         let version = upgrade.unwrap_or(self.version);
         for queued in waiting {
-            let Some(command) = queued.command.for_version(version) else {
+            let Some(mut command) = queued.command.for_version(version) else {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             };
+            if let (Command::Attach { attach, .. }, Some(since)) = (&mut command, queued.quiet_since) {
+                attach.waited.0 += Millis::from(clock::monotonic().saturating_duration_since(since)).0;
+            }
             commands.push(self.in_ledger_time(command));
             answers.push(Waiter::Caller(queued.done));
+        }
+        // Last, so that a sweep makes no offer to a connection whose detach was waiting.
+        if let Some(readers) = advance {
+            self.advance_in_flight = Some(AdvanceInFlight::new(&self.parts.advance_count));
+            commands.push(Command::Advance);
+            answers.push(Waiter::Advance(readers));
         }
         if commands.is_empty() {
             return true;
@@ -481,12 +511,24 @@ impl Proposer {
 
     /// Returns the waiting readers, possibly none, if an `Advance` should be proposed.
     fn take_advance(&mut self, now: LedgerTime) -> Option<Vec<oneshot::Sender<()>>> {
-        if self.is_advance_in_flight {
+        if self.advance_in_flight.is_some() {
             return None;
         }
         let readers = self.parts.queue.take_readers();
-        let is_due = self.parts.ledger.next_due().is_some_and(|due| due <= now) && clock::monotonic() >= self.advance_not_before;
+        let moment = clock::monotonic();
+        let is_due = self.parts.ledger.next_due().is_some_and(|due| due <= now) && moment >= self.advance_not_before;
+        if is_due && readers.is_empty() && self.yields(moment) {
+            self.advance_not_before = moment + YIELD_INTERVAL;
+            return None;
+        }
         (is_due || !readers.is_empty()).then_some(readers)
+    }
+
+    /// Whether a due `Advance` should wait for the node's other work.
+    fn yields(&mut self, now: Instant) -> bool {
+        let is_busy = self.parts.advance_count.load(Ordering::Relaxed) > 0 || self.parts.effects.has_backlog();
+        self.yielding_since = self.yielding_since.or(Some(now)).filter(|since| is_busy && now < *since + YIELD_MAX);
+        self.yielding_since.is_some()
     }
 
     async fn propose(&mut self, (term, at): (u64, LedgerTime), commands: Vec<Command>, mut answers: Vec<Waiter>) {
@@ -525,7 +567,7 @@ impl Proposer {
         for note in self.in_flight.finish(result) {
             match (note, self.stage) {
                 (Note::Advanced { effects, readers }, stage) => {
-                    self.is_advance_in_flight = false;
+                    self.advance_in_flight = None;
                     // Discard the effects if ownership was lost, because the connections were lost with it.
                     if matches!(stage, Stage::Serving { .. }) {
                         self.carry_out(effects);
@@ -536,7 +578,7 @@ impl Proposer {
                     }
                 }
                 (Note::NotAdvanced, _) => {
-                    self.is_advance_in_flight = false;
+                    self.advance_in_flight = None;
                     // Back off: a leader without a quorum rejects writes immediately, possibly for a long time.
                     self.advance_not_before = clock::monotonic() + ADVANCE_PAUSE;
                 }

@@ -1,11 +1,13 @@
 //! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately.
 //!
 //! With a commit delay, publishes and acks wait until a deadline common to all shards of the node, so that they share
-//! entries, messages and a sync.
+//! entries, messages and a sync. Quiet commands, which no client waits for, always wait for a later deadline. Any other
+//! command takes the waiting ones along, so the order never changes.
 
 use std::collections::VecDeque;
 use std::mem;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
 use tokio::sync::{Notify, oneshot};
@@ -20,6 +22,8 @@ use crate::shard::types::command_bytes;
 pub struct Queued {
     pub command: Command,
     pub done: Done,
+    /// When the command was queued, if it is quiet.
+    pub quiet_since: Option<Instant>,
     bytes: u64,
 }
 
@@ -31,6 +35,9 @@ pub struct Queue {
     commands_max: usize,
     bytes_max: u64,
     delay_ms: u64,
+    quiet_delay_ms: u64,
+    /// The number of quiet commands that are queued or in flight.
+    quiet_count: Arc<AtomicUsize>,
     /// The count and size that end the commit delay early: a full entry, half the queue, or an actor's in-flight limit.
     enough: (usize, u64),
 }
@@ -39,7 +46,7 @@ pub struct Queue {
 struct Waiting {
     commands: VecDeque<Queued>,
     bytes: u64,
-    /// The end of the commit delay. The first command sets it, and later ones do not extend it.
+    /// The earliest deadline of the queued commands. `None` if one of them may not wait.
     held_until: Option<Instant>,
     /// Readers waiting for an `Advance`.
     readers: Vec<oneshot::Sender<()>>,
@@ -51,12 +58,41 @@ impl Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
         let enough_count = tuning.entry_commands_max.min(commands_max / 2).min(tuning.user_in_flight_max);
         let enough = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
-        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms: tuning.commit_delay_ms, enough }
+        let (delay_ms, quiet_delay_ms, quiet_count) = (tuning.commit_delay_ms, tuning.quiet_delay_ms, Arc::default());
+        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet_count, enough }
     }
 
     /// Queues a command, or calls `done` with an error before returning.
     pub fn push(&self, command: Command, done: Done) {
-        let (bytes, is_urgent) = (command_bytes(&command), !may_wait(&command));
+        let delay_ms = if may_wait(&command) { self.delay_ms } else { 0 };
+        self.push_delayed(command, done, (delay_ms, None));
+    }
+
+    /// Like [`Queue::push`], for a command that no client waits for.
+    pub fn push_quiet(&self, command: Command, done: Done) {
+        let count = Arc::clone(&self.quiet_count);
+        count.fetch_add(1, Ordering::AcqRel);
+        let done = Box::new(move |result| {
+            count.fetch_sub(1, Ordering::AcqRel);
+            done(result);
+        });
+        self.push_delayed(command, done, (self.quiet_delay_ms, Some(clock::monotonic())));
+    }
+
+    /// Whether a quiet command has not been applied yet.
+    pub fn has_quiet(&self) -> bool {
+        self.quiet_count.load(Ordering::Acquire) > 0
+    }
+
+    /// Ends the wait of all queued commands.
+    pub fn release(&self) {
+        if self.waiting().held_until.take().is_some() {
+            self.ready.notify_one();
+        }
+    }
+
+    fn push_delayed(&self, command: Command, done: Done, (delay_ms, quiet_since): (u64, Option<Instant>)) {
+        let bytes = command_bytes(&command);
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;
         // An empty queue accepts an oversized command, which could otherwise never be sent.
@@ -67,14 +103,15 @@ impl Queue {
         }
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
-        waiting.commands.push_back(Queued { command, done, bytes });
-        if was_empty {
-            waiting.held_until = (self.delay_ms > 0).then(|| clock::next_multiple(self.delay_ms));
-        }
+        waiting.commands.push_back(Queued { command, done, quiet_since, bytes });
         let is_enough = waiting.commands.len() >= self.enough.0 || waiting.bytes >= self.enough.1;
-        let is_released = (is_urgent || is_enough) && waiting.held_until.take().is_some();
+        let deadline = (delay_ms > 0 && !is_enough).then(|| clock::next_multiple(delay_ms));
+        let is_earliest = was_empty || deadline < waiting.held_until;
+        if is_earliest {
+            waiting.held_until = deadline;
+        }
         drop(waiting);
-        if was_empty || is_released {
+        if is_earliest {
             self.ready.notify_one();
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -50,6 +50,8 @@ pub struct Common {
     pub effects: Arc<dyn CarryOut>,
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
+    /// The number of shards with an `Advance` in flight.
+    pub advance_count: Arc<AtomicUsize>,
     pub snapshot_turns: Arc<Semaphore>,
     pub refused: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,

@@ -38,6 +38,15 @@ impl Shards {
         tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
     }
 
+    /// Commits the shard's quiet commands, so that a read of the user's devices includes every welcomed connection.
+    async fn apply_quiet_commands(&self, user: &UserId) -> Result<(), ReadError> {
+        let group = self.served(self.shard_of(user))?;
+        if !group.queue.has_quiet() {
+            return Ok(());
+        }
+        tokio::time::timeout(self.read_timeout, group.queue.request_advance()).await.map_err(|_| ReadError)?.map_err(|_| ReadError)
+    }
+
     async fn read_shard<T>(&self, shard: ShardId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
         let group = self.served(shard)?;
         tokio::time::timeout(self.read_timeout, confirm_ownership(&group)).await.unwrap_or(Err(ReadError))?;
@@ -80,6 +89,7 @@ impl Read for Shards {
     }
 
     async fn user(&self, user: &UserId) -> Result<Option<UserView>, ReadError> {
+        self.apply_quiet_commands(user).await?;
         self.read_user(user, |ledger| ledger.user(user)).await
     }
 
@@ -158,6 +168,7 @@ impl Read for Shards {
     }
 
     async fn export(&self, user: &UserId, after: u64) -> Result<Option<ExportPage>, ReadError> {
+        self.apply_quiet_commands(user).await?;
         let read = |ledger: &Ledger| (if after == 0 { ledger.user_state(user) } else { None }, ledger.outcomes().clone());
         let ((state, outcomes), user) = (self.read_user(user, read).await?, user.clone());
         blocking::run(move || Some(ExportPage::new(state, &outcomes, &user, after))).await.map_err(|_| ReadError)

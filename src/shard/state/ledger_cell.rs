@@ -72,6 +72,11 @@ impl LedgerCell {
         read(&self.ledger())
     }
 
+    /// Like [`LedgerCell::read`], but returns `None` instead of waiting for the lock.
+    pub fn try_read<T>(&self, read: impl FnOnce(&Ledger) -> T) -> Option<T> {
+        self.ledger.try_lock().ok().map(|ledger| read(&ledger))
+    }
+
     /// The ledger's rule version, or `None` if an apply has panicked.
     pub fn version(&self) -> Option<Version> {
         self.ledger.lock().ok().map(|ledger| ledger.settings().version)

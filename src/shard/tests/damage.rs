@@ -151,6 +151,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let (committer, thread) = Committer::start(store.clone()).unwrap();
     let config = config(Some(folder.path()));
     let common = Common {
+        advance_count: Arc::default(),
         raft: raft_config(&config.tuning).unwrap(),
         me: NodeId(1),
         is_founding: true,

@@ -89,6 +89,7 @@ impl Held {
         let mut config = config(Some(folder));
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
+            advance_count: Arc::default(),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
             is_founding: true,

@@ -5,3 +5,4 @@ mod all;
 mod lease;
 mod open;
 mod own;
+mod page_views;

@@ -10,5 +10,6 @@ mod origins;
 mod providers;
 mod silence;
 mod slow;
+mod storm;
 mod streams;
 mod tokens;

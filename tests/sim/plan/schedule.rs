@@ -204,7 +204,7 @@ impl Draft<'_> {
             Kind::Twin => Fault::Twin { node, ms: ms.max(4_000) },
             Kind::ZoneLoss => {
                 let nodes = open.into_iter().filter(|place| zone_of(*place) == zone_of(node)).collect();
-                Fault::ZoneLoss { nodes, ms: ms.max(3_000), is_partition: self.rng.random_ratio(1, 2) }
+                Fault::ZoneLoss { nodes, ms: ms.max(6_000), is_partition: self.rng.random_ratio(1, 2) }
             }
             Kind::Rolling => {
                 let each_ms = self.rng.random_range(2_000..=5_000);

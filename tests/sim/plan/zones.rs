@@ -26,7 +26,7 @@ pub fn zone_of(place: Place) -> usize {
 /// One seed in thirteen gets a larger cluster in three zones. Half of the others also replace unreachable nodes.
 pub fn add(rng: &mut StdRng, seed: u64, mut cluster: ClusterPlan) -> ClusterPlan {
     let has_zones = seed % 13 == 7;
-    cluster.zones.replace_after_ms = (has_zones || rng.random_ratio(1, 2)).then(|| rng.random_range(2_000..=6_000));
+    cluster.zones.replace_after_ms = (has_zones || rng.random_ratio(1, 2)).then(|| rng.random_range(500..=3_000));
     if has_zones {
         let (holder_count, has_edge) = (rng.random_range(5..=6), rng.random_ratio(1, 2));
         cluster.nodes = (0..holder_count + usize::from(has_edge)).map(|_| cluster::draw_node(rng, false)).collect();

@@ -1,0 +1,63 @@
+//! Predicts which commands would send a client nothing new, so that their commit can wait and share a log entry.
+//!
+//! The prediction decides only when a command is committed. The command is then applied like any other.
+
+use super::campaign::registry::Presence;
+use super::ledger::Ledger;
+use super::model::command::{Attach, Command, Greeting};
+use super::model::time::LedgerTime;
+use super::model::window::Window;
+use super::user::profile::Profile;
+use super::user::state::User;
+
+impl Ledger {
+    /// Returns the user's session window if `command` is an attach, detach or visibility change that would succeed at
+    /// `at` without offering or releasing anything.
+    #[must_use]
+    pub fn quiet_window(&self, command: &Command, at: LedgerTime) -> Option<Window> {
+        let id = command.user().filter(|_| self.settings.version.welcomes_early())?;
+        let user = self.users.hot(id)?;
+        let is_idle = user.replay.is_empty()
+            && user.spreads.is_empty()
+            && user.due.is_none_or(|due| due > at)
+            && user.merged_into().is_none()
+            && user.open_merges().next().is_none();
+        let is_quiet = match command {
+            Command::Attach { attach, .. } => {
+                let is_signed_out = !self.erased_sign_outs.is_empty()
+                    && self.erased_sign_outs.before(self.settings.hash_key, id, at).is_some_and(|before| attach.issued_at < before);
+                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(user, attach, at)
+            }
+            Command::Detach { .. } | Command::Visible { .. } => is_idle,
+            _ => false,
+        };
+        user.window.filter(|window| is_quiet && !window.is_closed(at))
+    }
+
+    fn has_campaign_for(&self, user: &User, attach: &Attach, at: LedgerTime) -> bool {
+        let listed = user.profile.as_ref().map(|profile| profile.listed.clone()).unwrap_or_default();
+        let profile = Profile { tags: Some(attach.tags.clone()).filter(|tags| !tags.is_empty()), listed, ..Profile::default() };
+        let campaigns = self.campaigns.for_user(at, Some(&profile), Presence::Connected);
+        campaigns.iter().any(|id| !user.has_had(&self.campaigns, (at, self.settings.version), id))
+    }
+}
+
+/// Whether an attach is an empty hello or a token renewal from the user's only device, and would be accepted.
+fn is_plain(user: &User, attach: &Attach, at: LedgerTime) -> bool {
+    let known = user.devices.get(&attach.device);
+    let is_accepted = match attach.greeting {
+        Greeting::Hello => known.is_none_or(|known| at.since(known.connected_at) >= attach.waited),
+        Greeting::Again { window, is_caught_up, .. } => {
+            let is_attached = user.devices.connection_of(&attach.device) == Some(attach.connection);
+            is_attached && is_caught_up && window == user.window.map(|window| window.id)
+        }
+    };
+    // The ledger would ignore the tags of a token that is older than the last one.
+    let has_newest_token = attach.issued_at >= user.tags_issued_at.max(known.map_or(0, |known| known.issued_at));
+    is_accepted
+        && has_newest_token
+        && user.devices.len() == usize::from(known.is_some())
+        && attach.acks.is_empty()
+        && attach.open.is_empty()
+        && !user.is_signed_out(attach.issued_at)
+}
