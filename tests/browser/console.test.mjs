@@ -126,6 +126,10 @@ test("the overview shows how much goes on, by the second, as charts and as table
   await page.getByText("8 of 8").waitFor();
   const plot = flow.getByRole("slider");
   await plot.focus();
+  // The arrow key needs an earlier point to move to.
+  const shownSecond = async () => (await plot.getAttribute("aria-valuetext")).slice(0, 8);
+  const first = await shownSecond();
+  await until("the chart has a later point", async () => (await shownSecond()) !== first);
   const newest = await plot.getAttribute("aria-valuetext");
   assert.match(newest, /^\d\d:\d\d:\d\d: publishes .*, offers .*, confirmed acks /);
   // New moments come in meanwhile, and each press goes one back.

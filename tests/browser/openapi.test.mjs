@@ -158,6 +158,8 @@ test("what readers and operators are answered is as described", async () => {
   await ask("GET /v1/cluster/backup", {}, 400);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "nobody" }, 404);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1" }, 409);
+  await ask("POST /v1/cluster/nodes/{name}/drain", { name: "n1", query: "?dry_run=true" }, 200);
+  await ask("DELETE /v1/cluster/nodes/{name}", { name: "n1", query: "?dry_run=true" }, 200);
   await ask("POST /v1/cluster/nodes/{name}/drain", { name: "%ff" }, 400);
   await ask("POST /v1/cluster/nodes/{name}/shed", { name: "n1", query: "?count=1" }, 200);
   await ask("POST /v1/cluster/nodes/{name}/shed", { name: "nobody", query: "?count=1" }, 404);

@@ -39,6 +39,7 @@ const COUNTED: [(&str, &str, &[&str]); 7] = [
             "batches",
             "feeds",
             "publishes",
+            "connects_per_second",
             "messages_per_second",
             "user_queue",
             "connections",
