@@ -21,6 +21,8 @@ pub mod rng;
 pub mod backoff;
 #[doc(hidden)]
 pub mod blocking;
+#[doc(hidden)]
+pub mod in_progress;
 mod outbound;
 #[doc(hidden)]
 pub mod ports;

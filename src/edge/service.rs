@@ -8,28 +8,42 @@ use tracing::warn;
 use super::sessions::Sessions;
 use crate::ledger::model::time::Millis;
 use crate::owner::edge_sender::{EdgeSender, LinkSender};
+use crate::owner::payload_cache::{PayloadCache, PayloadId};
 use crate::owner::registry::Registry;
 use crate::owner::session_message::SessionMessage;
 use crate::ports::owners::Owners;
 use crate::ports::peers::{NodeId, PeerAnswer, Peers, Serve};
-use crate::ports::session::{Attempt, ToEdge, ToOwner};
+use crate::ports::session::{Attempt, Item, ToEdge, ToOwner};
 
 /// Shorter transit delays are ignored, because clock drift can cause an error of half this value.
 const DELAY_MIN: Millis = Millis(100);
 
 /// Serves [`crate::ports::peers::Service::Session`].
 pub struct SessionService {
-    pub registry: Arc<Registry>,
-    pub sessions: Arc<Sessions>,
-    pub peers: Arc<dyn Peers>,
-    pub owners: Arc<dyn Owners>,
+    registry: Arc<Registry>,
+    sessions: Arc<Sessions>,
+    peers: Arc<dyn Peers>,
+    owners: Arc<dyn Owners>,
+    sent_payloads: Arc<PayloadCache>,
+    received_payloads: PayloadCache,
 }
 
 impl SessionService {
+    #[must_use]
+    pub fn new(registry: Arc<Registry>, sessions: Arc<Sessions>, peers: Arc<dyn Peers>, owners: Arc<dyn Owners>) -> SessionService {
+        SessionService { registry, sessions, peers, owners, sent_payloads: Arc::default(), received_payloads: PayloadCache::default() }
+    }
+
+    /// Passes a message to its session. If the payload is unknown, the session re-attaches and is offered it again.
+    fn take_cached(&self, from: NodeId, payload: PayloadId, message: ToEdge) {
+        let items = self.received_payloads.receive(from, message.items, payload).unwrap_or_else(|| vec![Item::NotNow]);
+        self.sessions.take(ToEdge { items, ..message });
+    }
+
     fn take(&self, from: NodeId, message: ToOwner) {
         let attempt = attempt_of(&message);
         let (shard, term) = self.registry.reign_over(message.user());
-        let sender = || Arc::new(LinkSender::new(Arc::clone(&self.peers), from)) as Arc<dyn EdgeSender>;
+        let sender = || Arc::new(LinkSender::new(Arc::clone(&self.peers), Arc::clone(&self.sent_payloads), from)) as Arc<dyn EdgeSender>;
         if let (Err(items), Some(attempt)) = (self.registry.take(from, &sender, message), attempt) {
             // A failed send means that the link is down or full. The edge re-attaches when the link is back up or its
             // attach times out.
@@ -53,6 +67,7 @@ impl Serve for SessionService {
             Ok(SessionMessage::ToOwner(message)) => self.take(from, message),
             Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => self.take(from, self.dated(from, sent_at_ms, message)),
             Ok(SessionMessage::ToEdge(to_edge)) => self.sessions.take(to_edge),
+            Ok(SessionMessage::ToEdgeCached { payload, message }) => self.take_cached(from, payload, message),
             Err(error) => warn!(node = from.0, %error, "dropped an undecodable session message"),
         }
     }

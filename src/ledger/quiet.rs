@@ -26,7 +26,7 @@ impl Ledger {
             Command::Attach { attach, .. } => {
                 let is_signed_out = !self.erased_sign_outs.is_empty()
                     && self.erased_sign_outs.before(self.settings.hash_key, id, at).is_some_and(|before| attach.issued_at < before);
-                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(user, attach, at)
+                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(Some(user), attach, at)
             }
             Command::Detach { .. } | Command::Visible { .. } => is_idle,
             _ => false,
@@ -34,11 +34,23 @@ impl Ledger {
         user.window.filter(|window| is_quiet && !window.is_closed(at))
     }
 
-    fn has_campaign_for(&self, user: &User, attach: &Attach, at: LedgerTime) -> bool {
-        let listed = user.profile.as_ref().map(|profile| profile.listed.clone()).unwrap_or_default();
+    /// Whether `command` is a hello that will probably get only a welcome, even if it has to open a session window.
+    #[must_use]
+    pub fn is_empty_hello(&self, command: &Command, at: LedgerTime) -> bool {
+        let Command::Attach { user, attach } = command else { return false };
+        let user = self.users.hot(user);
+        attach.greeting == Greeting::Hello
+            && attach.acks.is_empty()
+            && attach.open.is_empty()
+            && user.is_none_or(|user| user.replay.is_empty() && user.spreads.is_empty())
+            && !self.has_campaign_for(user, attach, at)
+    }
+
+    fn has_campaign_for(&self, user: Option<&User>, attach: &Attach, at: LedgerTime) -> bool {
+        let listed = user.and_then(|user| user.profile.as_ref()).map(|profile| profile.listed.clone()).unwrap_or_default();
         let profile = Profile { tags: Some(attach.tags.clone()).filter(|tags| !tags.is_empty()), listed, ..Profile::default() };
         let campaigns = self.campaigns.for_user(at, Some(&profile), Presence::Connected);
-        campaigns.iter().any(|id| !user.has_had(&self.campaigns, (at, self.settings.version), id))
+        campaigns.iter().any(|id| user.is_none_or(|user| !user.has_had(&self.campaigns, (at, self.settings.version), id)))
     }
 }
 

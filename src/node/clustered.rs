@@ -305,5 +305,5 @@ fn heartbeats(components: &ClusterParts) -> Arc<Heartbeats> {
 
 fn sessions(components: &ClusterParts) -> SessionService {
     let (registry, sessions) = (Arc::clone(&components.registry), Arc::clone(&components.sessions));
-    SessionService { registry, sessions, peers: components.links.clone(), owners: components.directory.clone() }
+    SessionService::new(registry, sessions, components.links.clone(), components.directory.clone())
 }

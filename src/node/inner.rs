@@ -168,8 +168,9 @@ impl Inner {
             }
             app.app_data(api.clone()).app_data(cluster.clone()).app_data(health.clone()).app_data(clients.clone());
             app.app_data(hooks.clone()).app_data(campaigns.clone()).app_data(merges.clone()).app_data(shed.clone());
-            app.configure(routes::routes)
-                .configure(edge::routes)
+            // Routes are tried in order. The clients' are the most frequent, and need no pattern matching.
+            app.configure(edge::routes)
+                .configure(routes::routes)
                 .configure(health::routes)
                 .configure(console::routes)
                 .configure(kit::routes);

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use std::sync::Arc;
 
+use super::payload_cache::PayloadCache;
 use super::session_message::SessionMessage;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::version::Version;
@@ -35,18 +36,27 @@ pub enum NotDelivered {
 /// Sends to the connections on another node.
 pub struct LinkSender {
     peers: Arc<dyn Peers>,
+    payloads: Arc<PayloadCache>,
     node: NodeId,
 }
 
 impl LinkSender {
     #[must_use]
-    pub fn new(peers: Arc<dyn Peers>, node: NodeId) -> LinkSender {
-        LinkSender { peers, node }
+    pub fn new(peers: Arc<dyn Peers>, payloads: Arc<PayloadCache>, node: NodeId) -> LinkSender {
+        LinkSender { peers, payloads, node }
     }
 
     fn tell(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
-        let body = Bytes::from(SessionMessage::ToEdge(to_edge).encode());
-        self.peers.tell(self.node, Lane::Session, Service::Session, body).map_err(|_| NotDelivered::NotSent)
+        let ToEdge { attempt, shard, term, items } = to_edge;
+        let send = |items, payload| {
+            let message = ToEdge { attempt, shard, term, items };
+            let message = match payload {
+                Some(payload) => SessionMessage::ToEdgeCached { payload, message },
+                None => SessionMessage::ToEdge(message),
+            };
+            self.peers.tell(self.node, Lane::Session, Service::Session, Bytes::from(message.encode())).map_err(|_| NotDelivered::NotSent)
+        };
+        if self.peers.version_of(self.node).caches_payloads() { self.payloads.send(self.node, items, send) } else { send(items, None) }
     }
 }
 

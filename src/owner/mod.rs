@@ -9,6 +9,7 @@
 pub mod limits;
 pub mod session_message;
 pub mod edge_sender;
+pub mod payload_cache;
 pub mod mailbox;
 pub mod registry;
 pub mod work;

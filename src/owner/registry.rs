@@ -22,6 +22,7 @@ use super::mailbox::{Mailbox, NotSent};
 use super::user::User;
 use super::work::{AttachRequest, Call, Notice, ToUser};
 use crate::clock;
+use crate::in_progress::InProgress;
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::{Payload, Targets};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -75,8 +76,8 @@ pub struct Registry {
     count: AtomicUsize,
     /// The threads that run actors: those of the HTTP workers.
     threads: RwLock<Vec<(ThreadId, Arc<dyn ActorThread>)>>,
-    /// Cloned into a task that is queued behind each batch of effects, so its count shows whether a thread is behind.
-    backlog: Arc<()>,
+    /// Counts a marker task that is queued on each thread behind each batch of effects.
+    backlog: InProgress,
     me: Weak<Registry>,
 }
 
@@ -88,7 +89,7 @@ impl Registry {
             mailboxes: DashMap::new(),
             count: AtomicUsize::new(0),
             threads: RwLock::default(),
-            backlog: Arc::default(),
+            backlog: InProgress::default(),
             me: me.clone(),
         })
     }
@@ -326,13 +327,13 @@ impl CarryOut for Registry {
             }
         }
         for (_, thread) in self.threads.read().unwrap_or_else(PoisonError::into_inner).iter() {
-            let marker = Arc::clone(&self.backlog);
+            let marker = self.backlog.enter();
             thread.start(Box::new(move || drop(marker)));
         }
     }
 
     fn has_backlog(&self) -> bool {
-        Arc::strong_count(&self.backlog) > 1
+        self.backlog.is_busy()
     }
 
     fn owned(&self, shard: ShardId, term: u64) {

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::payload_cache::PayloadId;
 use crate::ports::session::{ToEdge, ToOwner};
 
 /// The first byte of every message. A node rejects unknown versions.
@@ -17,6 +18,11 @@ pub enum SessionMessage {
     ToOwnerAt {
         sent_at_ms: u64,
         message: ToOwner,
+    },
+    /// `ToEdge` whose first payload goes through the [`super::payload_cache`].
+    ToEdgeCached {
+        payload: PayloadId,
+        message: ToEdge,
     },
 }
 

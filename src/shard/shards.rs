@@ -27,11 +27,12 @@ use super::state::replicated::Replicated;
 use super::state::spill;
 use crate::blocking;
 use crate::clock;
-use crate::ledger::Command;
+use crate::in_progress::InProgress;
 use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
+use crate::ledger::{Command, Ledger};
 use crate::ports::peers::{NodeId, Peers, Serve};
 use crate::ports::{CarryOut, Done, Propose, ProposeError};
 
@@ -171,6 +172,7 @@ impl Propose for Shards {
         let shard = command.user().map(|user: &UserId| hash::shard_of(user, self.count()));
         // A command without a user has no shard to route to and is rejected.
         match shard.and_then(|shard| self.groups.peek(shard)) {
+            Some(group) if group.queue.has_quiet() && is_empty_hello(&group, &command) => group.queue.push_empty_hello(command, done),
             Some(group) => group.queue.push(command, done),
             None => done(Err(ProposeError::Unavailable)),
         }
@@ -181,7 +183,7 @@ impl Propose for Shards {
         // Followers elect no other leader this soon after they acknowledged this one, so the ledger is current.
         group.owned().filter(|owned| owned.quorum_age_ms < group.core.tuning.election_min_ms)?;
         group.ledger.try_read(|ledger| {
-            let at = ledger.now().max(LedgerTime(clock::cluster_ms()));
+            let at = next_time(ledger);
             Some((ledger.quiet_window(command, at)?, at))
         })?
     }
@@ -205,6 +207,17 @@ impl Propose for Shards {
             _ => done(Err(ProposeError::Unavailable)),
         }
     }
+}
+
+/// Whether a command is an empty hello. Returns `false` instead of waiting for the ledger's lock.
+fn is_empty_hello(group: &Group, command: &Command) -> bool {
+    matches!(command, Command::Attach { .. })
+        && group.ledger.try_read(|ledger| ledger.is_empty_hello(command, next_time(ledger))) == Some(true)
+}
+
+/// Estimates the timestamp of the ledger's next entry.
+fn next_time(ledger: &Ledger) -> LedgerTime {
+    ledger.now().max(LedgerTime(clock::cluster_ms()))
 }
 
 fn scans_max() -> usize {
@@ -248,7 +261,7 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
     let (ownership_sender, ownership_changed) = watch::channel(0);
     let ShardPorts { peers, effects, meta } = ports;
     let common = Arc::new(Common {
-        advance_count: Arc::default(),
+        advances: InProgress::default(),
         raft: raft_config(&config.tuning)?,
         me: identity.node_id,
         is_founding: home.is_founding(),

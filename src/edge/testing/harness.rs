@@ -209,8 +209,7 @@ impl TestNode {
         let registry = registry(ledger.clone(), owners.clone(), limits);
         let sessions = Sessions::new(Routes::new(owners.clone(), peers.clone(), registry.clone(), "n1".to_owned()), 1);
         actix_rt::spawn(Sessions::tend(Arc::downgrade(&sessions)));
-        let service =
-            SessionService { registry: registry.clone(), sessions: sessions.clone(), peers: peers.clone(), owners: owners.clone() };
+        let service = SessionService::new(registry.clone(), sessions.clone(), peers.clone(), owners.clone());
         TestNode { ledger, owners, peers, registry, sessions, service }
     }
 

@@ -372,6 +372,11 @@ impl Version {
     /// The first version whose nodes read zones and edge roles in the cluster metadata.
     pub(crate) const NODE_PROFILES: Version = Version::SEVENTH;
 
+    /// The edge keeps recent payloads, so an owner can refer to them by ID.
+    pub(crate) fn caches_payloads(self) -> bool {
+        self >= Version::SEVENTH
+    }
+
     /// Every edge accepts a welcome that precedes the commit of its hello.
     pub(crate) fn welcomes_early(self) -> bool {
         self >= Version::SEVENTH

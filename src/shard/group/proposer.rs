@@ -4,7 +4,6 @@
 //! term, it proposes nothing else until that term's `Takeover` is applied. It proposes `Advance` when a ledger timer is
 //! due. It is the only source of ownership notifications for the actors.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
@@ -16,6 +15,7 @@ use tracing::{debug, info, warn};
 use super::in_flight::{InFlight, Note, Waiter};
 use super::queue::{Queue, Queued};
 use crate::clock::{self, Stamper};
+use crate::in_progress::{InProgress, InProgressGuard};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::engagement::Engagement;
 use crate::ledger::model::ids::ShardId;
@@ -77,8 +77,8 @@ pub struct ProposerParts {
     pub serving: watch::Sender<Option<Leadership>>,
     /// Changes whenever this node gains or loses ownership of any shard.
     pub ownership_changed: Arc<watch::Sender<u64>>,
-    /// The number of shards of this node with an `Advance` in flight.
-    pub advance_count: Arc<AtomicUsize>,
+    /// The `Advance` commands that the shards of this node have in flight.
+    pub advances: InProgress,
     /// Requests to pause proposing.
     pub holds: mpsc::Receiver<Hold>,
 }
@@ -102,7 +102,7 @@ pub struct Proposer {
     in_flight: InFlight,
     /// Total number of proposed entries.
     entry_count: u64,
-    advance_in_flight: Option<AdvanceInFlight>,
+    advance_in_flight: Option<InProgressGuard>,
     /// Earliest time for the next `Advance`, unless a reader requests one.
     advance_not_before: Instant,
     /// Since when a due `Advance` has been waiting for other work.
@@ -116,22 +116,6 @@ pub struct Proposer {
     upgrade_delay: UpgradeDelay,
     /// This node has owned the shard before.
     has_served: bool,
-}
-
-/// Counts an `Advance` in [`ProposerParts::advance_count`] until dropped.
-struct AdvanceInFlight(Arc<AtomicUsize>);
-
-impl AdvanceInFlight {
-    fn new(count: &Arc<AtomicUsize>) -> AdvanceInFlight {
-        count.fetch_add(1, Ordering::Relaxed);
-        AdvanceInFlight(Arc::clone(count))
-    }
-}
-
-impl Drop for AdvanceInFlight {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
-    }
 }
 
 /// Counts forward jumps of the wall clock, and the jumps for which leases have been renewed.
@@ -456,7 +440,7 @@ impl Proposer {
                 (queued.done)(Err(ProposeError::TooNew));
                 continue;
             };
-            if let (Command::Attach { attach, .. }, Some(since)) = (&mut command, queued.quiet_since) {
+            if let (Command::Attach { attach, .. }, Some(since)) = (&mut command, queued.held_since) {
                 attach.waited.0 += Millis::from(clock::monotonic().saturating_duration_since(since)).0;
             }
             commands.push(self.in_ledger_time(command));
@@ -464,7 +448,7 @@ impl Proposer {
         }
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
         if let Some(readers) = advance {
-            self.advance_in_flight = Some(AdvanceInFlight::new(&self.parts.advance_count));
+            self.advance_in_flight = Some(self.parts.advances.enter());
             commands.push(Command::Advance);
             answers.push(Waiter::Advance(readers));
         }
@@ -526,7 +510,7 @@ impl Proposer {
 
     /// Whether a due `Advance` should wait for the node's other work.
     fn yields(&mut self, now: Instant) -> bool {
-        let is_busy = self.parts.advance_count.load(Ordering::Relaxed) > 0 || self.parts.effects.has_backlog();
+        let is_busy = self.parts.advances.is_busy() || self.parts.effects.has_backlog();
         self.yielding_since = self.yielding_since.or(Some(now)).filter(|since| is_busy && now < *since + YIELD_MAX);
         self.yielding_since.is_some()
     }

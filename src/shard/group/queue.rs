@@ -1,29 +1,33 @@
 //! A shard's command queue, limited by count and by size. When it is full, commands are rejected immediately.
 //!
 //! With a commit delay, publishes and acks wait until a deadline common to all shards of the node, so that they share
-//! entries, messages and a sync. Quiet commands, which no client waits for, always wait for a later deadline. Any other
-//! command takes the waiting ones along, so the order never changes.
+//! entries, messages and a sync. Quiet commands, which no client waits for, always wait for a later deadline. While
+//! there are any, the shard is busy, and an empty hello waits briefly too. Any other command takes the waiting ones
+//! along, so the order never changes.
 
 use std::collections::VecDeque;
 use std::mem;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use tokio::sync::{Notify, oneshot};
 
 use crate::clock;
+use crate::in_progress::InProgress;
 use crate::ledger::Command;
 use crate::ports::{Done, ProposeError};
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 
+/// The number of deadlines for empty hellos within one quiet delay.
+const EMPTY_HELLO_TICKS: u64 = 10;
+
 /// A command and its completion callback.
 pub struct Queued {
     pub command: Command,
     pub done: Done,
-    /// When the command was queued, if it is quiet.
-    pub quiet_since: Option<Instant>,
+    /// When the command was queued, if it is quiet or an empty hello.
+    pub held_since: Option<Instant>,
     bytes: u64,
 }
 
@@ -36,8 +40,8 @@ pub struct Queue {
     bytes_max: u64,
     delay_ms: u64,
     quiet_delay_ms: u64,
-    /// The number of quiet commands that are queued or in flight.
-    quiet_count: Arc<AtomicUsize>,
+    /// The quiet commands that are queued or in flight.
+    quiet: InProgress,
     /// The count and size that end the commit delay early: a full entry, half the queue, or an actor's in-flight limit.
     enough: (usize, u64),
 }
@@ -58,8 +62,8 @@ impl Queue {
         let (commands_max, bytes_max) = (tuning.queue_commands_max, tuning.queue_bytes_max);
         let enough_count = tuning.entry_commands_max.min(commands_max / 2).min(tuning.user_in_flight_max);
         let enough = (enough_count, tuning.entry_bytes_max.min(bytes_max / 2));
-        let (delay_ms, quiet_delay_ms, quiet_count) = (tuning.commit_delay_ms, tuning.quiet_delay_ms, Arc::default());
-        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet_count, enough }
+        let (delay_ms, quiet_delay_ms, quiet) = (tuning.commit_delay_ms, tuning.quiet_delay_ms, InProgress::default());
+        Queue { waiting: Mutex::default(), ready: Notify::new(), commands_max, bytes_max, delay_ms, quiet_delay_ms, quiet, enough }
     }
 
     /// Queues a command, or calls `done` with an error before returning.
@@ -70,18 +74,22 @@ impl Queue {
 
     /// Like [`Queue::push`], for a command that no client waits for.
     pub fn push_quiet(&self, command: Command, done: Done) {
-        let count = Arc::clone(&self.quiet_count);
-        count.fetch_add(1, Ordering::AcqRel);
+        let guard = self.quiet.enter();
         let done = Box::new(move |result| {
-            count.fetch_sub(1, Ordering::AcqRel);
+            drop(guard);
             done(result);
         });
         self.push_delayed(command, done, (self.quiet_delay_ms, Some(clock::monotonic())));
     }
 
+    /// Like [`Queue::push`], for a hello whose client waits, but has nothing to show.
+    pub fn push_empty_hello(&self, command: Command, done: Done) {
+        self.push_delayed(command, done, (self.quiet_delay_ms / EMPTY_HELLO_TICKS, Some(clock::monotonic())));
+    }
+
     /// Whether a quiet command has not been applied yet.
     pub fn has_quiet(&self) -> bool {
-        self.quiet_count.load(Ordering::Acquire) > 0
+        self.quiet.is_busy()
     }
 
     /// Ends the wait of all queued commands.
@@ -91,7 +99,7 @@ impl Queue {
         }
     }
 
-    fn push_delayed(&self, command: Command, done: Done, (delay_ms, quiet_since): (u64, Option<Instant>)) {
+    fn push_delayed(&self, command: Command, done: Done, (delay_ms, held_since): (u64, Option<Instant>)) {
         let bytes = command_bytes(&command);
         let mut waiting = self.waiting();
         let is_full = waiting.commands.len() >= self.commands_max || waiting.bytes.saturating_add(bytes) > self.bytes_max;
@@ -103,7 +111,7 @@ impl Queue {
         }
         let was_empty = waiting.commands.is_empty();
         waiting.bytes += bytes;
-        waiting.commands.push_back(Queued { command, done, quiet_since, bytes });
+        waiting.commands.push_back(Queued { command, done, held_since, bytes });
         let is_enough = waiting.commands.len() >= self.enough.0 || waiting.bytes >= self.enough.1;
         let deadline = (delay_ms > 0 && !is_enough).then(|| clock::next_multiple(delay_ms));
         let is_earliest = was_empty || deadline < waiting.held_until;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,6 +15,7 @@ use tracing::warn;
 
 use super::maintenance::Maintenance;
 use crate::blocking;
+use crate::in_progress::InProgress;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::CarryOut;
 use crate::ports::peers::{NodeId, Peers};
@@ -50,8 +51,8 @@ pub struct Common {
     pub effects: Arc<dyn CarryOut>,
     pub outcomes_changed: Arc<watch::Sender<u64>>,
     pub ownership_changed: Arc<watch::Sender<u64>>,
-    /// The number of shards with an `Advance` in flight.
-    pub advance_count: Arc<AtomicUsize>,
+    /// The `Advance` commands that the shards have in flight.
+    pub advances: InProgress,
     pub snapshot_turns: Arc<Semaphore>,
     pub refused: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,

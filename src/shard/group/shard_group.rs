@@ -84,7 +84,7 @@ impl Group {
             leading,
             serving: serving_sender,
             ownership_changed: common.ownership_changed.clone(),
-            advance_count: common.advance_count.clone(),
+            advances: common.advances.clone(),
             holds: holds_receiver,
         });
         let (stop, stopped) = oneshot::channel();

@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
 use super::support::*;
+use crate::in_progress::InProgress;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::Read;
 use crate::ports::peers::NodeId;
@@ -151,7 +152,7 @@ async fn disk_failure_stops_the_group_without_committing() {
     let (committer, thread) = Committer::start(store.clone()).unwrap();
     let config = config(Some(folder.path()));
     let common = Common {
-        advance_count: Arc::default(),
+        advances: InProgress::default(),
         raft: raft_config(&config.tuning).unwrap(),
         me: NodeId(1),
         is_founding: true,

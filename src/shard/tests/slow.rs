@@ -12,6 +12,7 @@ use tokio::sync::{Semaphore, watch};
 use super::cluster::{Cluster, try_propose, user_of};
 use super::support::*;
 use crate::clock::{self, Clocks};
+use crate::in_progress::InProgress;
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 use crate::shard::ShardError;
@@ -89,7 +90,7 @@ impl Held {
         let mut config = config(Some(folder));
         config.tuning.stop_timeout_ms = SHORT.as_millis() as u64;
         let common = Arc::new(Common {
-            advance_count: Arc::default(),
+            advances: InProgress::default(),
             raft: raft_config(&config.tuning).unwrap(),
             me: NodeId(1),
             is_founding: true,
