@@ -51,7 +51,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::cluster::meta::Profile;
+    use crate::cluster::meta::NodeProfile;
     use crate::cluster::meta::command::Command;
     use crate::cluster::testing::{SHARDS, do_to, meta_of};
 
@@ -59,7 +59,7 @@ mod tests {
     fn cluster(zones: &str) -> Arc<MetaState> {
         let meta = meta_of(zones.len() as u64);
         for (node, zone) in (1..).map(NodeId).zip(zones.chars()) {
-            let _ = do_to(&meta, Command::SetProfile { node, profile: Profile { zone: Some(zone.to_string()), is_edge: false } });
+            let _ = do_to(&meta, Command::SetProfile { node, profile: NodeProfile { zone: Some(zone.to_string()), is_edge: false } });
         }
         let nodes = Nodes::of(&meta.state());
         let placement = placement::place(&nodes, Size { shards: SHARDS, replication: 3 }, &placement::Placement::new());

@@ -27,7 +27,7 @@ use crate::cluster::membership::addresses::{Addresses, speak_up};
 use crate::cluster::membership::wipe::wipe_leftovers;
 use crate::cluster::membership::{Membership, MembershipParts, Roster as _, ServeMembership};
 use crate::cluster::meta::command::{Introduction, MetaRefusal};
-use crate::cluster::meta::{MemberStatus, Profile};
+use crate::cluster::meta::{MemberStatus, NodeProfile};
 use crate::cluster::metrics::{AllFigures, ServeFigures};
 use crate::cluster::shed::ShedRouter;
 use crate::cluster::status::ClusterStatus;
@@ -269,8 +269,8 @@ impl Clustered {
     }
 }
 
-fn profile(config: &Config) -> Profile {
-    Profile { zone: config.node.zone().map(str::to_owned), is_edge: config.node.is_edge }
+fn profile(config: &Config) -> NodeProfile {
+    NodeProfile { zone: config.node.zone().map(str::to_owned), is_edge: config.node.is_edge }
 }
 
 fn router(config: &Config, components: &ClusterParts) -> Router {

@@ -157,14 +157,14 @@ impl Balancer {
         if directory.lacks_majority(&state.meta_voters) {
             return self.absences.restart();
         }
-        let absent = state.holders().map(|(node, _)| node).filter(|node| !directory.is_linked_to_any(*node)).collect();
+        let absent = state.storage_nodes().map(|(node, _)| node).filter(|node| !directory.is_linked_to_any(*node)).collect();
         self.absences.observe(&absent, clock::monotonic());
     }
 
     /// Returns the nodes to plan with, and logs those that have just failed.
     fn nodes(&mut self, state: &MetaState) -> Nodes {
         let failed = self.absences.failed(clock::monotonic());
-        for (node, member) in state.holders().filter(|(node, _)| failed.contains(node) && !self.reported_failed.contains(node)) {
+        for (node, member) in state.storage_nodes().filter(|(node, _)| failed.contains(node) && !self.reported_failed.contains(node)) {
             warn!(
                 node = node.0,
                 name = member.name,
@@ -172,7 +172,7 @@ impl Balancer {
             );
         }
         self.reported_failed.clone_from(&failed);
-        let unreachable = state.holders().map(|(node, _)| node).filter(|node| !self.context.directory.is_reachable(*node)).collect();
+        let unreachable = state.storage_nodes().map(|(node, _)| node).filter(|node| !self.context.directory.is_reachable(*node)).collect();
         Nodes { unreachable, failed, on_probation: self.absences.on_probation().collect(), ..Nodes::of(state) }
     }
 

@@ -48,7 +48,7 @@ impl Nodes {
     /// Collects the ready and draining members, except edge nodes. All count as reachable.
     #[must_use]
     pub fn of(state: &MetaState) -> Nodes {
-        let with = |standing| state.holders().filter(|(_, member)| member.standing == standing).map(|(id, _)| id).collect();
+        let with = |standing| state.storage_nodes().filter(|(_, member)| member.standing == standing).map(|(id, _)| id).collect();
         Nodes { ready: with(MemberStatus::Ready), draining: with(MemberStatus::Draining), zones: Zones::of(state), ..Nodes::default() }
     }
 
@@ -153,7 +153,7 @@ impl<'a> PlacementBuilder<'a> {
         if 2 * voters.iter().filter(|node| nodes.unreachable.contains(node)).count() >= voters.len() {
             return None;
         }
-        voters.sort_by_key(|node| Reverse(self.dispensability(shard, *node)));
+        voters.sort_by_key(|node| Reverse(self.removal_rank(shard, *node)));
         voters.iter().find_map(|&from| {
             let is_failed = nodes.failed.contains(&from);
             if !is_failed && nodes.zones.count_with(from, &voters) == 1 {
@@ -214,13 +214,13 @@ impl<'a> PlacementBuilder<'a> {
     }
 
     fn drop_one(&mut self, shard: ShardId) {
-        if let Some(node) = self.voters[&shard].iter().copied().max_by_key(|node| self.dispensability(shard, *node)) {
+        if let Some(node) = self.voters[&shard].iter().copied().max_by_key(|node| self.removal_rank(shard, *node)) {
             self.take(shard, node);
         }
     }
 
     /// Orders the replicas of a shard. The greatest is moved or dropped first.
-    fn dispensability(&self, shard: ShardId, node: NodeId) -> impl Ord + use<> {
+    fn removal_rank(&self, shard: ShardId, node: NodeId) -> impl Ord + use<> {
         let Nodes { zones, failed, draining, .. } = self.nodes;
         let is_follower = self.leaders.get(&shard) != Some(&node);
         (zones.count_with(node, &self.voters[&shard]), failed.contains(&node), draining.contains(&node), is_follower, self.loads[&node])

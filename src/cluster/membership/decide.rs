@@ -54,7 +54,7 @@ fn was_removed(state: &MetaState, name: &str) -> Decision {
 fn loses_majority(directory: &Directory, state: &MetaState, node: NodeId) -> Option<ShardId> {
     let fits =
         |(id, member): &(NodeId, &crate::cluster::meta::Member)| member.standing == MemberStatus::Ready && directory.is_reachable(*id);
-    let spare: Vec<NodeId> = state.holders().filter(fits).map(|(id, _)| id).collect();
+    let spare: Vec<NodeId> = state.storage_nodes().filter(fits).map(|(id, _)| id).collect();
     let held = state.placement.iter().filter(|(_, placed)| placed.voters.contains(&node)).map(|(shard, _)| *shard);
     held.into_iter().find(|shard| match directory.members_of(*shard) {
         Some((_, members)) => !does_without(directory, &members, node, &spare),

@@ -8,7 +8,7 @@ use tracing::warn;
 use super::Membership;
 use super::wire::{NotDecided, Request};
 use crate::cluster::meta::command::Reply;
-use crate::cluster::meta::{MemberStatus, Profile};
+use crate::cluster::meta::{MemberStatus, NodeProfile};
 use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
 
@@ -17,8 +17,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 impl Membership {
     /// Reports the profile before the node announces itself, so that its first placement is already right. An edge node
     /// waits until the cluster has recorded its role, because it would otherwise get replicas. A zone can follow later.
-    pub async fn report_profile(&self, profile: &Profile) {
-        if *profile == Profile::default() {
+    pub async fn report_profile(&self, profile: &NodeProfile) {
+        if *profile == NodeProfile::default() {
             return;
         }
         let mut has_warned = false;
@@ -36,7 +36,7 @@ impl Membership {
     }
 
     /// Corrects this node's recorded zone whenever it differs from the configured one. Runs until dropped.
-    pub async fn keep_profile(self: Arc<Self>, profile: Profile) {
+    pub async fn keep_profile(self: Arc<Self>, profile: NodeProfile) {
         let directory = &self.parts.directory;
         let (me, mut states) = (directory.node(), directory.meta().watch());
         let (mut has_warned_of_version, mut has_warned_of_role) = (false, false);
@@ -60,7 +60,7 @@ impl Membership {
     }
 
     /// A rejection means that this node was removed, which its announcement reports.
-    async fn set_profile(&self, profile: &Profile) -> Result<Reply, NotDecided> {
+    async fn set_profile(&self, profile: &NodeProfile) -> Result<Reply, NotDecided> {
         self.request(Request::SetProfile { node: self.parts.directory.node(), profile: profile.clone() }).await
     }
 

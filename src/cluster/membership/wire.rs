@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::format;
 use crate::cluster::meta::command::{Introduction, MetaRefusal, Reply};
-use crate::cluster::meta::{Profile, Settings};
+use crate::cluster::meta::{NodeProfile, Settings};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::NodeId;
 
@@ -111,7 +111,7 @@ pub(crate) enum Request {
     Announce { node: NodeId, introduction: Introduction, settings: Settings },
     Drain { name: String },
     Remove { name: String },
-    SetProfile { node: NodeId, profile: Profile },
+    SetProfile { node: NodeId, profile: NodeProfile },
 }
 
 /// The response to a [`Request`].

@@ -1,7 +1,7 @@
 //! Applies commands to the cluster metadata. Pure and deterministic.
 
 use super::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use super::{Member, MemberStatus, MetaState, NODES_MAX, Profile, Settings, TOMBSTONES_MAX};
+use super::{Member, MemberStatus, MetaState, NODES_MAX, NodeProfile, Settings, TOMBSTONES_MAX};
 use crate::ports::peers::NodeId;
 
 impl MetaState {
@@ -108,7 +108,7 @@ impl MetaState {
         Ok(Reply::Announced { changed })
     }
 
-    fn set_profile(&mut self, node: NodeId, mut profile: Profile) -> Result<Reply, MetaRefusal> {
+    fn set_profile(&mut self, node: NodeId, mut profile: NodeProfile) -> Result<Reply, MetaRefusal> {
         if self.is_removed(node) {
             return Err(MetaRefusal::Removed);
         }
@@ -117,7 +117,7 @@ impl MetaState {
         }
         if profile != *self.profile(node) {
             self.profiles.insert(node, profile);
-            self.profiles.retain(|_, profile| *profile != Profile::default());
+            self.profiles.retain(|_, profile| *profile != NodeProfile::default());
             self.nodes_revision += 1;
         }
         Ok(Reply::Done)
@@ -170,7 +170,7 @@ impl MetaState {
     }
 
     fn may_lead_without(&self, node: NodeId) -> bool {
-        self.holders().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
+        self.storage_nodes().any(|(id, member)| id != node && member.standing == MemberStatus::Ready)
     }
 
     fn set_standing(&mut self, node: NodeId, standing: MemberStatus) {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-use super::{Difference, Placed, Profile, Settings};
+use super::{Difference, NodeProfile, Placed, Settings};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -25,7 +25,7 @@ pub enum Command {
     /// Sets the target placement. Rejected if nodes or settings have changed since `nodes_revision`.
     SetPlacement { nodes_revision: u64, placement: BTreeMap<ShardId, Placed>, meta_voters: Vec<NodeId> },
     /// Records a member's profile. Only a joining node can become an edge node. Needs the extended format.
-    SetProfile { node: NodeId, profile: Profile },
+    SetProfile { node: NodeId, profile: NodeProfile },
 }
 
 /// The identity and addresses that a node reports.

@@ -119,7 +119,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::meta::command::Introduction;
-    use crate::cluster::meta::{Profile, Settings};
+    use crate::cluster::meta::{NodeProfile, Settings};
     use crate::ledger::model::ids::EdgeId;
 
     fn found() -> Command {
@@ -155,7 +155,7 @@ mod tests {
         let (meta, other) = (Meta::default(), Meta::default());
         let _ = meta.apply(&format::encode(&found()));
         assert!(!format::is_extended(&meta.save()));
-        let profile = Profile { zone: Some("a".to_owned()), is_edge: false };
+        let profile = NodeProfile { zone: Some("a".to_owned()), is_edge: false };
         let _ = meta.apply(&format::encode_extended(&Command::SetProfile { node: NodeId(1), profile: profile.clone() }));
         assert!(format::is_extended(&meta.save()));
         other.restore(&meta.save()).unwrap();

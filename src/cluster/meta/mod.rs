@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::profile::Profile;
+pub use self::profile::NodeProfile;
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ledger::model::version::Version;
 use crate::ports::peers::NodeId;
@@ -41,7 +41,7 @@ pub struct MetaState {
     pub placement_revision: u64,
     /// The members whose profile is not the default. Stored after the other fields, in the extended format.
     #[serde(skip)]
-    pub profiles: BTreeMap<NodeId, Profile>,
+    pub profiles: BTreeMap<NodeId, NodeProfile>,
 }
 
 /// A node's entry in the cluster metadata.
@@ -142,13 +142,13 @@ impl MetaState {
     }
 
     /// Returns the members that may hold replicas, which are all except edge nodes.
-    pub fn holders(&self) -> impl Iterator<Item = (NodeId, &Member)> {
+    pub fn storage_nodes(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         self.members().filter(|(node, _)| !self.profile(*node).is_edge)
     }
 
     #[must_use]
-    pub fn profile(&self, node: NodeId) -> &Profile {
-        static DEFAULT: Profile = Profile { zone: None, is_edge: false };
+    pub fn profile(&self, node: NodeId) -> &NodeProfile {
+        static DEFAULT: NodeProfile = NodeProfile { zone: None, is_edge: false };
         self.profiles.get(&node).unwrap_or(&DEFAULT)
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::meta::command::{Command, Introduction, MetaRefusal, Reach, Reply};
-use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, Placed, Profile, Settings, TOMBSTONES_MAX};
+use crate::cluster::meta::{Difference, MemberStatus, MetaState, NODES_MAX, NodeProfile, Placed, Settings, TOMBSTONES_MAX};
 use crate::ledger::model::ids::{EdgeId, ShardId};
 use crate::ports::peers::NodeId;
 
@@ -210,7 +210,7 @@ fn members_and_tombstones_are_limited() {
 #[test]
 fn edge_role_is_fixed_when_the_node_joins() {
     let mut state = founded();
-    let profile = |zone: &str, is_edge| Profile { zone: Some(zone.to_owned()), is_edge };
+    let profile = |zone: &str, is_edge| NodeProfile { zone: Some(zone.to_owned()), is_edge };
     let _ = add(&mut state, "n2", "u2");
     assert_eq!(state.apply(Command::SetProfile { node: N2, profile: profile("a", true) }), Reply::Done);
     let _ = announce(&mut state, N2, "n2", 1);
