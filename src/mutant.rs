@@ -149,8 +149,6 @@ mutants! {
     EndNotHeeded,
     /// A node is removed although a shard needs it for a quorum.
     RemovalRisksMajority,
-    /// A commit waits for a slow follower although a deferred follower is available.
-    ReserveNotCalled,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

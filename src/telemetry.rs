@@ -147,7 +147,7 @@ pub mod names {
     pub const APPLY_SECONDS: &str = "engage_apply_seconds";
     /// Time to sync the log to disk, in seconds. One sync covers all shards.
     pub const LOG_SYNC_SECONDS: &str = "engage_log_sync_seconds";
-    /// Number of overdue commits that needed a deferred follower.
+    /// Always 0. Kept for existing dashboards.
     pub const RESERVE_NEEDED_TOTAL: &str = "engage_reserve_needed_total";
     /// Number of snapshots built.
     pub const SNAPSHOTS_TOTAL: &str = "engage_snapshots_total";

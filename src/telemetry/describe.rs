@@ -82,7 +82,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::COMMIT_SECONDS, "Time from proposing a log entry to its result, in seconds."),
     (names::APPLY_SECONDS, "Time to apply one batch of log entries, in seconds."),
     (names::LOG_SYNC_SECONDS, "Time to sync the log to disk, in seconds. One sync covers all shards."),
-    (names::RESERVE_NEEDED_TOTAL, "Number of overdue commits that needed a deferred follower."),
+    (names::RESERVE_NEEDED_TOTAL, "Always 0. Kept for existing dashboards."),
     (names::SNAPSHOTS_TOTAL, "Number of snapshots built."),
     (names::SNAPSHOTS_SENT_TOTAL, "Number of snapshots sent to other nodes."),
     (names::SNAPSHOTS_INSTALLED_TOTAL, "Number of snapshots received from other nodes and installed."),

@@ -13,7 +13,6 @@ use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::model::version::Version;
 use crate::ports::{Done, ProposeError};
-use crate::shard::replication::deferred_follower::CommitDeadline;
 use crate::shard::types::{Replies, WriteReceiver, WriteResult, group_name};
 use crate::telemetry::names;
 
@@ -50,7 +49,6 @@ pub enum Note {
 /// One shard's in-flight entries, oldest first.
 pub struct InFlight {
     entries: VecDeque<Entry>,
-    deadline: CommitDeadline,
     commit_seconds: Histogram,
     entry_commands: Histogram,
     applied: Counter,
@@ -66,7 +64,6 @@ impl InFlight {
     pub fn new(shard: ShardId) -> InFlight {
         InFlight {
             entries: VecDeque::new(),
-            deadline: CommitDeadline::default(),
             commit_seconds: histogram!(names::COMMIT_SECONDS, "shard" => group_name(shard)),
             entry_commands: histogram!(names::ENTRY_COMMANDS),
             applied: proposals("applied"),
@@ -80,11 +77,6 @@ impl InFlight {
 
     pub fn len(&self) -> usize {
         self.entries.len()
-    }
-
-    /// The time at which the oldest entry becomes overdue.
-    pub fn overdue_at(&self) -> Option<Instant> {
-        self.entries.front().map(|oldest| oldest.proposed_at + self.deadline.limit())
     }
 
     /// Waits for the result of the oldest entry, or forever if there is none. Cancel safe.
@@ -123,9 +115,7 @@ impl InFlight {
         let asked = entry.answers.iter().filter(|answer| matches!(answer, Waiter::Caller(_))).count();
         counter.increment(asked as u64);
         if let Ok(Replies::Applied(applied)) = result {
-            let took = clock::monotonic().saturating_duration_since(entry.proposed_at);
-            self.commit_seconds.record(took);
-            self.deadline.note(took);
+            self.commit_seconds.record(clock::monotonic().saturating_duration_since(entry.proposed_at));
             assert_eq!(applied.len(), entry.answers.len(), "every command has one result");
         }
         entry.answers

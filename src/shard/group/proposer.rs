@@ -28,7 +28,6 @@ use crate::ports::{CarryOut, ProposeError};
 use crate::rng::rng;
 use crate::shard::config::Tuning;
 use crate::shard::log::raft_log::LogShared;
-use crate::shard::replication::deferred_follower::{Deferral, HELD_ENTRIES_MAX};
 use crate::shard::replication::hand_over::Hold;
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::state::machine::MachineShared;
@@ -66,7 +65,6 @@ pub struct ProposerParts {
     pub machine: Arc<MachineShared>,
     pub ledger: Arc<LedgerCell>,
     pub queue: Arc<Queue>,
-    pub deferral: Deferral,
     pub effects: Arc<dyn CarryOut>,
     pub peers: Arc<dyn Peers>,
     pub settings: Settings,
@@ -100,8 +98,6 @@ pub struct Proposer {
     /// Ledger time is ahead of cluster time, and that has been reported.
     is_ahead: bool,
     in_flight: InFlight,
-    /// Total number of proposed entries.
-    entry_count: u64,
     advance_in_flight: Option<InProgressGuard>,
     /// Earliest time for the next `Advance`, unless a reader requests one.
     advance_not_before: Instant,
@@ -155,7 +151,7 @@ enum Stage {
 enum Event {
     Finished(Result<Replies, ProposeError>),
     Leading(Option<u64>),
-    /// There may be something to propose, or an entry is overdue.
+    /// There may be something to propose.
     Ready,
     /// The sleep computed by [`Proposer::until_something_is_to_do`] has elapsed.
     Slept,
@@ -175,7 +171,6 @@ impl Proposer {
             jumps: ClockJumps::default(),
             is_ahead: false,
             in_flight,
-            entry_count: 0,
             advance_in_flight: None,
             advance_not_before: clock::monotonic(),
             yielding_since: None,
@@ -194,7 +189,6 @@ impl Proposer {
         loop {
             self.propose_what_waits().await;
             self.tell_held();
-            self.update_deferral();
             match self.next_event(&mut stop).await {
                 Event::Finished(result) => self.finish(result),
                 Event::Leading(term) => self.lead(term),
@@ -208,7 +202,6 @@ impl Proposer {
         self.leave();
         self.stage = Stage::Following;
         self.parts.queue.close();
-        self.parts.deferral.suspend();
         while self.in_flight.len() > 0 {
             let result = self.in_flight.result().await;
             self.finish(result);
@@ -223,7 +216,6 @@ impl Proposer {
             Stage::Elected { .. } | Stage::TakingOver { .. } => false,
         };
         let sleep = self.until_something_is_to_do();
-        let overdue_at = self.in_flight.overdue_at().filter(|_| self.parts.deferral.can_suspend());
         let held_until = self.parts.queue.held_until().filter(|_| wakes_for_commands);
         tokio::select! {
             biased;
@@ -237,7 +229,6 @@ impl Proposer {
             Some(hold) = self.parts.holds.recv(), if self.holding.is_none() => Event::Hold(hold),
             () = self.parts.queue.ready(), if wakes_for_commands => Event::Ready,
             () = tokio::time::sleep(sleep.unwrap_or_default()), if sleep.is_some() => Event::Slept,
-            () = until(overdue_at) => Event::Ready,
             () = until(held_until) => Event::Ready,
         }
     }
@@ -261,17 +252,6 @@ impl Proposer {
         let Tuning { entries_in_flight_max, entry_commands_max, entry_bytes_max, .. } = self.parts.tuning;
         let may_follow = || self.in_flight.len() < entries_in_flight_max && self.parts.queue.fills(entry_commands_max, entry_bytes_max);
         self.holding.is_none() && (self.in_flight.len() == 0 || may_follow())
-    }
-
-    /// Suspends deferral while a commit is overdue, and during a leadership transfer, whose successor needs every
-    /// entry.
-    fn update_deferral(&self) {
-        let is_overdue = self.in_flight.overdue_at().is_some_and(|at| at <= clock::monotonic());
-        if is_overdue || self.holding.is_some() {
-            self.parts.deferral.suspend();
-        } else {
-            self.parts.deferral.resume();
-        }
     }
 
     /// Notifies the requester of a hold once nothing is in flight.
@@ -528,10 +508,6 @@ impl Proposer {
             debug!(shard = self.parts.shard.0, %error, "the group has stopped");
         }
         self.in_flight.push(result, answers);
-        self.entry_count += 1;
-        if self.entry_count.is_multiple_of(HELD_ENTRIES_MAX) {
-            self.parts.deferral.flush();
-        }
     }
 
     /// A deliberate bug for mutation tests: treats the entry as already committed.

@@ -25,7 +25,6 @@ use crate::shard::error::ShardError;
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
 use crate::shard::log::recovery::{Recovery, is_behind};
-use crate::shard::replication::deferred_follower::Deferral;
 use crate::shard::replication::network::Network;
 use crate::shard::replication::rejoin_guard::{LeftAt, RejoinGuard};
 use crate::shard::replication::service::GroupEndpoint;
@@ -91,7 +90,6 @@ pub struct RaftGroup {
     pub log: Arc<LogShared>,
     pub snapshots: Arc<SnapshotStore>,
     pub guard: Arc<RejoinGuard>,
-    pub deferral: Deferral,
     pub tuning: Tuning,
     /// Serializes membership changes and leadership transfers.
     pub changing: tokio::sync::Mutex<()>,
@@ -155,14 +153,8 @@ impl RaftGroup {
         }
         let log_shared = log.shared();
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
-        let (sending, deferral) = (Sending::default(), Deferral::new(log.shared()));
-        let network = Network {
-            group: id,
-            peers: common.peers.clone(),
-            sending: sending.clone(),
-            deferral: deferral.clone(),
-            refused: common.refused.clone(),
-        };
+        let sending = Sending::default();
+        let network = Network { group: id, peers: common.peers.clone(), sending: sending.clone(), refused: common.refused.clone() };
         let raft = Raft::build(common.me.0, common.raft.clone(), network, log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
         let guard = Arc::new(guard);
@@ -178,7 +170,6 @@ impl RaftGroup {
             log: log_shared,
             snapshots,
             guard,
-            deferral,
             tuning: common.config.tuning.clone(),
             changing: tokio::sync::Mutex::new(()),
             sending,

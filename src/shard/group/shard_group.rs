@@ -76,7 +76,6 @@ impl Group {
             machine: core.machine.clone(),
             ledger: ledger.clone(),
             queue: queue.clone(),
-            deferral: core.deferral.clone(),
             effects: common.effects.clone(),
             peers: common.peers.clone(),
             settings: common.config.settings.clone(),

@@ -1,7 +1,7 @@
 //! Replication between nodes, membership and leadership.
 //!
 //! - Messages (start here): `network` sends, `service` receives, and `wire` defines the encoding.
-//! - Batching: `deferred_follower` and `postpone` delay messages that no commit is waiting for.
+//! - Batching: `postpone` delays messages that no commit is waiting for.
 //! - Membership: [`members`] reports it and `changes` modifies it. `wipe` deletes a removed replica, and `rejoin_guard`
 //!   keeps that replica safe if it rejoins.
 //! - Leadership: `transfer` moves it on request, `hand_over` before a shutdown, and `succession` after the leader's
@@ -11,7 +11,6 @@ pub(super) mod network;
 pub(super) mod service;
 pub(super) mod wire;
 pub(super) mod postpone;
-pub(super) mod deferred_follower;
 pub(super) mod changes;
 pub mod members;
 pub(super) mod transfer;

@@ -17,7 +17,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tracing::warn;
 
-use super::deferred_follower::{Deferral, FollowerRole};
 use super::postpone::postponed;
 use super::wire::{self, GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
@@ -43,7 +42,6 @@ pub struct Network {
     pub peers: Arc<dyn Peers>,
     /// Shared with the group's maintenance task.
     pub sending: Sending,
-    pub deferral: Deferral,
     pub refused: Arc<LogThrottle>,
 }
 
@@ -51,8 +49,6 @@ pub struct Network {
 pub struct Client {
     network: Network,
     target: NodeId,
-    /// The replica's role in the latest append stream.
-    role: Option<FollowerRole>,
 }
 
 /// A failed request to another replica.
@@ -72,7 +68,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, target: u64, _node: &Node) -> Client {
-        Client { network: self.clone(), target: NodeId(target), role: None }
+        Client { network: self.clone(), target: NodeId(target) }
     }
 }
 
@@ -127,9 +123,6 @@ impl RaftNetworkV2<TypeConfig> for Client {
         }
         let factor = if rpc.entries.is_empty() { 1 } else { APPEND_TIMEOUT_FACTOR };
         let answer: WireAppendResponse = self.ask(Kind::Append, &rpc, option.hard_ttl() * factor).await?;
-        if let (WireAppendResponse::Success, Some(role), Some(last)) = (&answer, &self.role, rpc.entries.last()) {
-            role.answered(last.log_id);
-        }
         Ok(answer.into())
     }
 
@@ -141,8 +134,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         if self.network.group == META_GROUP {
             return stream_append_sequential(self, input, option);
         }
-        let role = self.role.insert(self.network.deferral.role()).clone();
-        stream_append_sequential(self, postponed(input, role), option)
+        stream_append_sequential(self, postponed(input), option)
     }
 
     async fn vote(&mut self, rpc: VoteRequest<TypeConfig>, option: RPCOption) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {

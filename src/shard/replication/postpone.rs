@@ -1,8 +1,5 @@
-//! Delays and merges appends that a follower does not need immediately.
-//!
-//! - Commit index updates. openraft sends each one immediately, which costs a round trip per follower and delays the
-//!   next entries.
-//! - Entries for a [deferred follower](super::deferred_follower).
+//! Delays and merges commit index updates. openraft sends each one immediately, which costs a round trip per follower
+//! and delays the next entries.
 //!
 //! An append is dropped only if a later one carries the same information.
 
@@ -10,29 +7,27 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use futures_util::stream::{self, BoxStream, Fuse};
-use futures_util::{FutureExt as _, Stream, StreamExt as _};
+use futures_util::{Stream, StreamExt as _};
 use openraft::raft::AppendEntriesRequest;
 
-use super::deferred_follower::FollowerRole;
 use crate::clock;
 use crate::shard::runtime;
 use crate::shard::types::{LogId, TypeConfig};
 
-/// Minimum delay. It is extended to the next aligned tick, so that the delayed appends of all groups share a write and
-/// a sync. The delay is harmless because followers serve no reads.
+/// Minimum delay. It is extended to the next aligned tick, so that the delayed appends of all groups share a write.
+/// The delay is harmless because followers serve no reads.
 const POSTPONE_DELAY: Duration = Duration::from_millis(50);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
 /// Wraps the append stream to one follower. Poll the next append only after the response to the previous one.
-pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static, role: FollowerRole) -> BoxStream<'static, Append> {
-    let postponed = Postponed { appends: appends.fuse(), role, told: None };
+pub fn postponed(appends: impl Stream<Item = Append> + Send + Unpin + 'static) -> BoxStream<'static, Append> {
+    let postponed = Postponed { appends: appends.fuse(), told: None };
     stream::unfold(postponed, |mut postponed| async move { Some((postponed.next().await?, postponed)) }).boxed()
 }
 
 struct Postponed<S> {
     appends: Fuse<S>,
-    role: FollowerRole,
     /// The last commit index sent to the follower, and when. `None` before the first append.
     told: Option<(Option<LogId>, Instant)>,
 }
@@ -55,21 +50,7 @@ impl<S: Stream<Item = Append> + Unpin> Postponed<S> {
             let Some(later) = later else { return Some(self.with_commit(append)) };
             append = later;
         }
-        if !self.role.may_hold(append.entries[0].log_id.index) {
-            return Some(self.with_throttled_commit(append));
-        }
-        // Do not poll openraft while waiting, so that new entries do not wake this task.
-        tokio::select! {
-            biased;
-            () = self.role.released() => {}
-            () = due => {}
-        }
-        if let Some(Some(later)) = self.appends.next().now_or_never() {
-            assert_eq!(later.prev_log_id, append.entries.last().map(|last| last.log_id), "appends in a stream are consecutive");
-            append.entries.extend(later.entries);
-            append.leader_commit = later.leader_commit;
-        }
-        Some(self.with_commit(append))
+        Some(self.with_throttled_commit(append))
     }
 
     /// Repeats the previous commit index unless it was sent long ago. openraft sends the index again once these entries
@@ -94,12 +75,8 @@ impl<S: Stream<Item = Append> + Unpin> Postponed<S> {
 mod tests {
     use super::*;
     use openraft::entry::RaftEntry as _;
-    use openraft::storage::{IOFlushed, RaftLogStorage as _};
     use tokio::sync::mpsc;
 
-    use crate::ledger::model::ids::ShardId;
-    use crate::shard::log::raft_log::GroupLog;
-    use crate::shard::replication::deferred_follower::{Deferral, HELD_ENTRIES_MAX};
     use crate::shard::types::{CommittedLeader, Entry, LogId, Vote};
 
     fn at(index: u64) -> LogId {
@@ -119,59 +96,10 @@ mod tests {
 
     type Ends = (mpsc::UnboundedSender<Append>, BoxStream<'static, Append>);
 
-    /// A stream to a follower that is not deferred.
     fn stream() -> Ends {
-        stream_with(Deferral::new(GroupLog::in_memory(ShardId(0), None).shared()).role())
-    }
-
-    /// A stream to a deferred follower, which acknowledged entry 1 after it was committed. The log ends at `last`.
-    async fn deferred_stream(last: u64) -> (Deferral, FollowerRole, Ends) {
-        let mut log = GroupLog::in_memory(ShardId(0), None);
-        log.append((0..=last).map(|index| Entry::new_blank(at(index))), IOFlushed::noop()).await.unwrap();
-        log.save_committed(Some(at(1))).await.unwrap();
-        let deferral = Deferral::new(log.shared());
-        let role = deferral.role();
-        let (sender, mut postponed) = stream_with(role.clone());
-        sender.send(append(0, 1, 0)).unwrap();
-        postponed.next().await.unwrap();
-        role.answered(at(1));
-        (deferral, role, (sender, postponed))
-    }
-
-    fn stream_with(role: FollowerRole) -> Ends {
         let (sender, receiver) = mpsc::unbounded_channel();
         let appends = Box::pin(futures_util::stream::unfold(receiver, async |mut receiver| Some((receiver.recv().await?, receiver))));
-        (sender, postponed(appends, role))
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn deferred_follower_gets_batched_entries() {
-        let (_deferral, _, (sender, mut postponed)) = deferred_stream(4).await;
-        sender.send(append(1, 1, 1)).unwrap();
-        assert!(futures_util::poll!(postponed.next()).is_pending());
-        sender.send(append(2, 2, 4)).unwrap();
-        let all = tokio::time::timeout(4 * POSTPONE_DELAY, postponed.next()).await.unwrap().unwrap();
-        assert_eq!((all.prev_log_id, summary(&all)), (Some(at(1)), (3, 4)));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn suspending_deferral_releases_entries() {
-        let (deferral, role, (sender, mut postponed)) = deferred_stream(3).await;
-        sender.send(append(1, 1, 1)).unwrap();
-        assert!(futures_util::poll!(postponed.next()).is_pending());
-        deferral.suspend();
-        assert!(futures_util::poll!(postponed.next()).is_ready());
-        role.answered(at(2));
-        deferral.resume();
-        sender.send(append(2, 1, 2)).unwrap();
-        assert!(futures_util::poll!(postponed.next()).is_ready());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn lagging_follower_is_not_deferred() {
-        let (_deferral, _, (sender, mut postponed)) = deferred_stream(1 + HELD_ENTRIES_MAX).await;
-        sender.send(append(1, 1, 1)).unwrap();
-        assert!(futures_util::poll!(postponed.next()).is_ready());
+        (sender, postponed(appends))
     }
 
     #[tokio::test(start_paused = true)]

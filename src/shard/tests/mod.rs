@@ -18,7 +18,7 @@ mod upgrades;
 mod snapshots;
 mod homes;
 mod replicas;
-mod thrift;
+mod batching;
 mod delay;
 mod failover;
 mod transfers;

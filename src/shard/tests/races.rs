@@ -21,7 +21,6 @@ use crate::ports::peers::{Lane, NodeId};
 use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::ram_disk::RamDisk;
 use crate::shard::log::store::LogStore;
-use crate::shard::replication::deferred_follower::Deferral;
 use crate::shard::replication::network::Network;
 use crate::shard::replication::wire::{self, Kind, WireAppendResponse};
 use crate::shard::snapshot::data::SnapshotData;
@@ -55,7 +54,6 @@ impl Leader {
             group: SHARD,
             peers: Arc::new(Port { net: cluster.net.clone(), me: NodeId(1) }),
             sending: Default::default(),
-            deferral: Deferral::new(GroupLog::in_memory(SHARD, None).shared()),
             refused: Arc::default(),
         };
         Leader { network, vote: Vote::new_committed(term, 1) }

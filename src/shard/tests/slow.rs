@@ -165,8 +165,6 @@ async fn slow_leader_disk_at_most_doubles_p99() {
         took.sort();
         (owner.id, took[COMMITS * 99 / 100 - 1])
     };
-    // Warm up until each shard has a deferred follower.
-    tokio::join!(p99_of(SHARD, "before"), p99_of(ShardId(1), "before"));
     disks[0].slow_down(SLOW_SYNC);
     let ((slow_owner, on_slow_disk), (_, elsewhere)) = tokio::join!(p99_of(SHARD, "after"), p99_of(ShardId(1), "after"));
     assert_eq!(slow_owner, NodeId(1));

@@ -17,8 +17,6 @@ pub const PATHS: &[(&str, u64)] = &[
     ("leader_transferred", 1),
     ("ran_for_ended", 5),
     ("log_truncated", 1),
-    // The follower that commits rest on fails them, and the one in reserve steps in.
-    ("reserve_needed", 20),
     // Clients live through it.
     ("session_attaches_again", 20),
     ("leases_run_out", 1),
