@@ -15,7 +15,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 from nodes import Node, binary, free_ports, wait_for
 
-HOLDERS = 3
+STORAGE_NODES = 3
 # The packaging tests change these settings. Measurements use the product's defaults.
 TEST_SETTINGS = ("SHARDS", "LEASE", "HEARTBEAT", "ELECTION_TIMEOUT_MIN", "ELECTION_TIMEOUT_MAX", "SHUTDOWN_GRACE")
 REQUEST_TIMEOUT_S = 30
@@ -38,23 +38,23 @@ def raise_file_limit() -> int:
 
 @contextlib.contextmanager
 def start_cluster(edge_count: int, settings: dict[str, str]) -> Iterator[list[Node]]:
-    """Runs three holders and some edge nodes. ENGAGE_<SECTION>__<KEY> in the environment overrides `settings`."""
+    """Runs three storage nodes and some edge nodes. ENGAGE_<SECTION>__<KEY> in the environment overrides `settings`."""
     if "ENGAGE_BIN" not in os.environ:
         sys.exit("ENGAGE_BIN is not set; hint: set it to the path of an optimised engage binary")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     overrides = {key: value for key, value in os.environ.items() if key.startswith("ENGAGE_") and ("__" in key or key == "ENGAGE_LOG")}
-    count = HOLDERS + edge_count
+    count = STORAGE_NODES + edge_count
     http_ports, cluster_ports = free_ports(count), free_ports(count)
     with tempfile.TemporaryDirectory(prefix="engage-scale-") as folder, contextlib.ExitStack() as running:
-        nodes = [Node(pathlib.Path(folder), f"n{index + 1}", http_ports[index], cluster_ports[:HOLDERS], cluster_ports[index]) for index in range(count)]
+        nodes = [Node(pathlib.Path(folder), f"n{index + 1}", http_ports[index], cluster_ports[:STORAGE_NODES], cluster_ports[index]) for index in range(count)]
         for node in nodes:
             # A node's own name, addresses, directory and secrets cannot be overridden.
             own = {key: value for key, value in node.env.items() if key.partition("__")[2] not in TEST_SETTINGS}
             node.env = settings | overrides | own
-        for node in nodes[HOLDERS:]:
+        for node in nodes[STORAGE_NODES:]:
             node.command = [str(binary()), "join", "--edge", f"127.0.0.1:{cluster_ports[0]}"]
         try:
-            for group in (nodes[:HOLDERS], nodes[HOLDERS:]):
+            for group in (nodes[:STORAGE_NODES], nodes[STORAGE_NODES:]):
                 for node in group:
                     node.start()
                     running.callback(node.end)
@@ -76,7 +76,7 @@ def wait_until_ready(node: Node) -> None:
 def is_balanced(node: Node) -> bool:
     shards = node.call("/v1/cluster")["shards"]
     leaders = [shard["leader"] for shard in shards]
-    return all(leaders.count(f"n{index + 1}") >= len(shards) // HOLDERS for index in range(HOLDERS))
+    return all(leaders.count(f"n{index + 1}") >= len(shards) // STORAGE_NODES for index in range(STORAGE_NODES))
 
 
 def pid_of(node: Node) -> int:
@@ -118,9 +118,9 @@ class Publisher:
     def close(self) -> None:
         self.threads.shutdown(cancel_futures=True)
 
-    def deliver(self, user: str, due: float) -> None:
+    def deliver(self, user: str, due: float, text: str = "") -> None:
         """Publishes an engagement whose payload holds its intended start time on the monotonic clock."""
-        self.send("POST", f"/v1/users/{user}/engagements", {"id": f"d{self.request_count}", "payload": {"due": due}})
+        self.send("POST", f"/v1/users/{user}/engagements", {"id": f"d{self.request_count}", "payload": {"due": due, "text": text}})
 
     def start_campaign(self, name: str) -> None:
         self.send("PUT", f"/v1/campaigns/{name}", {"engagement": {"payload": {"text": "x" * 200}}, "audience": "everyone"})

@@ -23,8 +23,11 @@ use crate::protocol::server_message::Bye;
 use crate::rng::rng;
 use crate::telemetry::names;
 
-/// Interval between sweeps, and therefore the precision of all timeouts.
-const SWEEP_EVERY: Duration = Duration::from_millis(200);
+/// The interval between sweeps, and therefore the precision of all timeouts. It grows with the number of connections,
+/// because a sweep visits each of them.
+const SWEEP_INTERVAL_MIN: Duration = Duration::from_millis(200);
+const SWEEP_INTERVAL_MAX: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL_PER_CONNECTION: Duration = Duration::from_micros(100);
 /// How often a drain closes a group of connections and checks whether all are gone.
 const DRAIN_POLL: Duration = Duration::from_millis(20);
 /// Gap between two closes when there are few connections. Other nodes easily absorb reconnects at this rate.
@@ -202,14 +205,11 @@ impl Connections {
     /// Sweeps until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
     /// connections.
     pub async fn sweep(connections: Weak<Connections>) {
-        let mut ticks = tokio::time::interval(SWEEP_EVERY);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        loop {
-            ticks.tick().await;
-            match connections.upgrade() {
-                Some(connections) => connections.sweep_once(),
-                None => return,
-            }
+        while let Some(connections) = connections.upgrade() {
+            connections.sweep_once();
+            let interval = SWEEP_INTERVAL_PER_CONNECTION.saturating_mul(u32::try_from(connections.count()).unwrap_or(u32::MAX));
+            drop(connections);
+            tokio::time::sleep(interval.clamp(SWEEP_INTERVAL_MIN, SWEEP_INTERVAL_MAX)).await;
         }
     }
 

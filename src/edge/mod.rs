@@ -32,6 +32,7 @@ pub mod frames;
 pub mod socket;
 pub mod session;
 pub mod routes;
+pub mod schedule;
 pub mod session_handle;
 pub mod sessions;
 pub mod shed;

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 use tokio::sync::Notify;
 
+use super::schedule::Schedule;
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::owner::edge_sender::EdgeSender;
@@ -28,6 +29,7 @@ pub struct Routes {
     pub limits: Arc<Limits>,
     /// The name of this node.
     pub node: String,
+    pub schedule: Schedule,
     me: NodeId,
     started_at: Instant,
     woken: Notify,
@@ -45,7 +47,7 @@ impl Routes {
     pub fn new(owners: Arc<dyn Owners>, peers: Arc<dyn Peers>, registry: Arc<Registry>, node: String) -> Routes {
         let (me, limits) = (owners.me(), registry.limits());
         let (started_at, woken, pending_detaches) = (clock::monotonic(), Notify::new(), Mutex::default());
-        Routes { owners, peers, registry, limits, node, me, started_at, woken, pending_detaches }
+        Routes { owners, peers, registry, limits, node, schedule: Schedule::default(), me, started_at, woken, pending_detaches }
     }
 
     /// Sends a message to an owner. A local owner is called directly on this thread.

@@ -4,7 +4,7 @@
 //! never calls back into the handle.
 
 use metrics::counter;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Instant;
 
@@ -30,8 +30,10 @@ pub struct SessionHandle {
     routes: Arc<Routes>,
     outbox: Arc<dyn Outbox>,
     session: Mutex<Session>,
-    /// The next deadline, in ms since the routes were created, or `u64::MAX` if there is none.
-    due_ms: AtomicU64,
+    /// The session's earliest deadline in the schedule, or `u64::MAX`. Written under the session's lock, as are the flags.
+    scheduled_ms: AtomicU64,
+    has_slot: AtomicBool,
+    waits_for_slot: AtomicBool,
     /// Used by the task that forwards late requests.
     me: Weak<SessionHandle>,
 }
@@ -41,7 +43,17 @@ impl SessionHandle {
     pub(super) fn new(routes: Arc<Routes>, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
         let (connection, shard) = (admitted.attach.connection, routes.owners.shard_of(&admitted.user));
         let session = Mutex::new(Session::new(admitted, clock::monotonic()));
-        Arc::new_cyclic(|me| SessionHandle { connection, shard, routes, outbox, session, due_ms: AtomicU64::new(0), me: me.clone() })
+        Arc::new_cyclic(|me| SessionHandle {
+            connection,
+            shard,
+            routes,
+            outbox,
+            session,
+            scheduled_ms: AtomicU64::new(u64::MAX),
+            has_slot: AtomicBool::new(false),
+            waits_for_slot: AtomicBool::new(false),
+            me: me.clone(),
+        })
     }
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
@@ -114,6 +126,8 @@ impl SessionHandle {
         let of = |vouched: Owner| self.routes.owners.lease_left(self.shard, vouched.term);
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(of).unwrap_or_default();
         let mut output = Output::default();
+        // Until its turn, a session behaves as if the shard had no owner.
+        let owner = owner.filter(|owner| !session.can_wait_for(*owner) || self.take_slot());
         let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
         if let Some(to_owner) = session.tend(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
@@ -131,14 +145,33 @@ impl SessionHandle {
 
     /// Closes the session and notifies the owner.
     pub(super) fn close(&self, departure: Departure) {
-        let detach = self.session().close(departure);
-        self.due_ms.store(u64::MAX, Relaxed);
+        let mut session = self.session();
+        let detach = session.close(departure);
+        self.note_due(&session);
+        drop(session);
         self.say_goodbye(detach);
     }
 
-    /// Returns the next deadline, in ms since the routes were created.
-    pub(super) fn due_ms(&self) -> u64 {
-        self.due_ms.load(Relaxed)
+    /// Records that a deadline has left the schedule. Returns `false` if an earlier deadline had replaced it.
+    pub(super) fn take_deadline(&self, due_ms: u64) -> bool {
+        let _session = self.session();
+        self.scheduled_ms.compare_exchange(due_ms, u64::MAX, Relaxed, Relaxed).is_ok()
+    }
+
+    /// Records that the session has left the queue for a re-attach slot.
+    pub(super) fn stop_waiting(&self) {
+        let _session = self.session();
+        self.waits_for_slot.store(false, Relaxed);
+    }
+
+    /// Takes a re-attach slot, or else queues for one.
+    fn take_slot(&self) -> bool {
+        let has_slot = self.has_slot.load(Relaxed) || self.routes.schedule.take_slot(self.shard);
+        self.has_slot.store(has_slot, Relaxed);
+        if !has_slot && !self.waits_for_slot.swap(true, Relaxed) {
+            self.routes.schedule.wait_for_slot(self.shard, self.connection);
+        }
+        has_slot
     }
 
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
@@ -205,11 +238,18 @@ impl SessionHandle {
         }
     }
 
+    /// Updates the schedule after a change. A deadline that has moved back or gone is found to be early when it fires.
     fn note_due(&self, session: &Session) {
+        if !session.is_attaching() && self.has_slot.swap(false, Relaxed) {
+            self.routes.schedule.release_slot(self.shard);
+        }
         let due_ms = session.due(&self.routes.limits).map_or(u64::MAX, |due| self.routes.ms(due));
-        let before_ms = self.due_ms.swap(due_ms, Relaxed);
-        if session.is_adrift() && due_ms < before_ms {
-            self.routes.wake();
+        if due_ms < self.scheduled_ms.load(Relaxed) {
+            self.scheduled_ms.store(due_ms, Relaxed);
+            self.routes.schedule.add_deadline(due_ms, self.connection);
+            if session.is_adrift() {
+                self.routes.wake();
+            }
         }
     }
 

@@ -70,16 +70,14 @@ impl Sessions {
 
     /// Routes a message from another node to its session. Drops it if the session is gone.
     pub fn take(&self, to_edge: ToEdge) {
-        let handle = self.handles.get(&to_edge.attempt.connection).map(|handle| Arc::clone(&handle));
-        if let Some(handle) = handle {
+        if let Some(handle) = self.get(to_edge.attempt.connection) {
             handle.take_remote(to_edge);
         }
     }
 
     /// Whether the client of a connection holds a delivery.
     pub(super) fn is_holding(&self, connection: ConnectionId) -> bool {
-        let handle = self.handles.get(&connection).map(|handle| Arc::clone(&handle));
-        handle.is_some_and(|handle| handle.is_holding())
+        self.get(connection).is_some_and(|handle| handle.is_holding())
     }
 
     /// Runs maintenance until the table is dropped. Spawn once per node, on a runtime with timers that does not serve
@@ -102,27 +100,25 @@ impl Sessions {
 
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
     pub async fn tend_once(&self) -> Duration {
-        let now_ms = self.routes.ms(clock::monotonic());
+        let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
         let (owners, has_changed) = self.look_at_owners();
-        let mut next_ms = u64::MAX;
-        let mut due = Vec::new();
-        for handle in &self.handles {
-            let shard = usize::from(handle.shard.0);
-            if has_changed[shard] || handle.due_ms() <= now_ms {
-                due.push(Arc::clone(&handle));
-            } else {
-                next_ms = next_ms.min(handle.due_ms());
-            }
+        let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
+        due.iter().for_each(|handle| handle.stop_waiting());
+        due.extend(schedule.take_due(now_ms).into_iter().filter_map(|(ms, id)| self.get(id).filter(|handle| handle.take_deadline(ms))));
+        if has_changed.contains(&true) {
+            due.extend(self.handles.iter().filter(|handle| has_changed[usize::from(handle.shard.0)]).map(|handle| Arc::clone(&handle)));
         }
         for chunk in due.chunks(CHUNK) {
-            for handle in chunk {
-                handle.tend(owners[usize::from(handle.shard.0)]);
-                next_ms = next_ms.min(handle.due_ms());
-            }
+            chunk.iter().for_each(|handle| handle.tend(owners[usize::from(handle.shard.0)]));
             tokio::task::yield_now().await;
         }
         self.routes.say_goodbyes();
-        Duration::from_millis(next_ms.saturating_sub(now_ms)).min(TEND_EVERY)
+        Duration::from_millis(schedule.next_ms().saturating_sub(now_ms)).min(TEND_EVERY)
+    }
+
+    /// Returns a clone, so that the caller does not hold the table's lock.
+    fn get(&self, connection: ConnectionId) -> Option<Arc<SessionHandle>> {
+        self.handles.get(&connection).map(|handle| Arc::clone(&handle))
     }
 
     /// Returns each shard's owner, and whether it changed since the last call.

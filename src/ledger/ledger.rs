@@ -34,7 +34,7 @@ use super::user::state::{USER_BYTES, User};
 /// Maximum number of due users that one `Advance` processes.
 pub const ADVANCE_USERS_MAX: usize = 256;
 /// Maximum number of users that one step of the campaign sweep updates, with the owner's pace and with the fixed one.
-const SWEPT_USERS_MAX: usize = 64;
+pub const SWEPT_USERS_MAX: usize = 24;
 const FIXED_PACE_USERS_MAX: usize = 16;
 /// Maximum number of users that one step examines.
 const LOOKED_AT_MAX: usize = 4_096;
@@ -587,6 +587,12 @@ impl Ledger {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    /// Returns whether campaign changes are still being applied to users.
+    #[must_use]
+    pub fn is_sweeping(&self) -> bool {
+        self.campaigns.sweep(self.now).is_some()
     }
 
     /// Returns the next due time of one user.

@@ -57,3 +57,30 @@ async fn a_node_that_dies_while_a_campaign_begins_leaves_nothing_half_done() {
         assert_eq!(totals["completed"], PEOPLE, "{totals}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn payload_crosses_a_link_once() {
+    const PAYLOAD_BYTES: usize = 16_000;
+    let cluster = Cluster::start(Plan::of(3).with("cluster.shards", "1")).await;
+    let owner = cluster.place_of(cluster.spread().await.leader(0).expect("the shard has a leader"));
+    let (address, api) = (cluster.member((owner + 1) % 3).address(), cluster.member((owner + 1) % 3).admin());
+    let mut devices = Vec::new();
+    for number in 0..PEOPLE {
+        let mut device = Hello::new(&format!("user-{number}"), "laptop").say_to(&address).await;
+        device.expect("caught_up").await;
+        devices.push(device);
+    }
+    let session_bytes = async || {
+        let metrics = api.get("/metrics").await.text;
+        let samples = metrics.lines().filter(|line| line.starts_with("engage_link_bytes_total") && line.contains("lane=\"session\""));
+        samples.map(|line| line.rsplit(' ').next().unwrap().parse::<usize>().unwrap()).sum::<usize>()
+    };
+    let (before, payload) = (session_bytes().await, "x".repeat(PAYLOAD_BYTES));
+    let body = json!({"engagement": {"payload": payload}, "audience": "everyone"});
+    api.send(api.request(Method::PUT, "/v1/campaigns/news").json(&body)).await.ok(201);
+    for device in &mut devices {
+        assert_eq!(device.expect("offer").await["payload"], payload);
+    }
+    let bytes = session_bytes().await - before;
+    assert!((PAYLOAD_BYTES..PEOPLE / 2 * PAYLOAD_BYTES).contains(&bytes), "{bytes} bytes for {PEOPLE} offers");
+}

@@ -20,7 +20,7 @@ async fn early_welcome_survives_the_loss_of_its_commit() {
     let owner = cluster.place_of(cluster.spread().await.leader(0).expect("the shard has a leader"));
     let edge = cluster.member((owner + 1) % 3);
     let (address, api) = (edge.address(), edge.admin());
-    // The first connection is committed. Its detach and the second attach are still waiting when the owner dies.
+    // The first connection is committed. Its detach and the second attach normally still wait when the owner dies.
     Hello::new("user", "laptop").say_to(&address).await.close().await;
     let mut device = Hello::new("user", "laptop").say_to(&address).await;
     device.expect("caught_up").await;

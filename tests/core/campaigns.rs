@@ -8,6 +8,7 @@ use engage::ledger::campaigns::{CampaignView, Which};
 use engage::ledger::command::Attach;
 use engage::ledger::engagement::{Engagement, Payload, Targets};
 use engage::ledger::ids::{EngagementId, GroupName, UserId};
+use engage::ledger::ledger::SWEPT_USERS_MAX;
 use engage::ledger::limits::Settings;
 use engage::ledger::reply::{AckReply, ListReply, PublishReply, Reply};
 use engage::ledger::tags::Tags;
@@ -685,6 +686,9 @@ fn people_are_looked_at_some_at_a_time_and_a_snapshot_in_between_goes_on_alike()
         reached += first.effects.len();
     }
     assert_eq!(reached, 300);
+    // A full last step has not seen the end of the users yet.
+    let at = LedgerTime(person.now);
+    assert_eq!(copy.apply(Command::Advance, at), person.ledger.apply(Command::Advance, at));
     assert!(person.ledger.next_due().unwrap().0 > person.now, "then there is nothing more to do");
     assert_eq!(bytes_of(&copy), bytes_of(&person.ledger));
     assert_eq!(totals(&copy).open, 300);
@@ -731,7 +735,7 @@ fn who_is_there_is_come_to_at_once_however_many_are_away_and_a_snapshot_in_betwe
         change(&mut person, step.clone());
         copy.apply(Command::ChangeCampaign { id: id(), change: step.clone() }, LedgerTime(person.now));
         copy = restored(&bytes_of(&copy)).unwrap();
-        let told: usize = (0..2)
+        let told: usize = (0..80_usize.div_ceil(SWEPT_USERS_MAX))
             .map(|_| {
                 let told = look(&mut person);
                 assert_eq!(copy.apply(Command::Advance, LedgerTime(person.now)).effects.len(), told);
@@ -774,7 +778,7 @@ fn who_has_no_room_for_it_holds_up_nobody_else_who_is_there() {
     }
     for wanted in [nps(), edited("new", 2)] {
         change(&mut person, Change::Put(Box::new(wanted)));
-        assert_eq!((0..4).map(|_| look(&mut person)).sum::<usize>(), 80);
+        assert_eq!((0..240_usize.div_ceil(SWEPT_USERS_MAX)).map(|_| look(&mut person)).sum::<usize>(), 80);
     }
 }
 

@@ -85,6 +85,20 @@ impl Session {
         [stage, hello, acks, lease].into_iter().flatten().min()
     }
 
+    /// Whether the session still has to re-attach to `owner`, and loses nothing by waiting: it has no hello, request or
+    /// lease outstanding.
+    #[must_use]
+    pub fn can_wait_for(&self, owner: Owner) -> bool {
+        let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
+        is_idle && self.vouched != Some(owner) && !matches!(self.stage, Stage::Attaching { owner: asked, .. } if asked == owner)
+    }
+
+    /// Whether an attach awaits its response.
+    #[must_use]
+    pub fn is_attaching(&self) -> bool {
+        matches!(self.stage, Stage::Attaching { .. })
+    }
+
     /// Whether the client holds deliveries, so that its lease matters.
     #[must_use]
     pub fn is_on_lease(&self) -> bool {

@@ -178,6 +178,19 @@ fn owner_change_before_welcome_repeats_hello() {
 }
 
 #[test]
+fn early_welcomed_hello_is_repeated_to_the_next_owner() {
+    let mut fixture = Fixture::new(&[]);
+    fixture.tend(Some(owner(ME, 1)));
+    let Item::Welcome { window, at, .. } = welcome() else { unreachable!() };
+    assert_eq!(fixture.take(vec![Item::EarlyWelcome { window, at }]), ["welcome", "caught_up"]);
+
+    assert!(fixture.tend(Some(owner(OTHER, 2))).is_empty());
+    let Some((_, ToOwner::Attach { attach, .. })) = &fixture.to_owner else { panic!("no attach was sent") };
+    assert_eq!(attach.greeting, Greeting::Hello);
+    assert!(fixture.take(vec![welcome(), Item::Do(Action::CaughtUp)]).is_empty(), "the client is welcomed once");
+}
+
+#[test]
 fn owner_change_reports_held_state_silently() {
     let mut fixture = Fixture::welcomed(&["x"]);
     fixture.take(vec![offered("a", 1), offered("b", 1), offered("c", 1), offered("d", 1), progress("a", 2)]);

@@ -1,6 +1,7 @@
 //! Tests of sessions and user actors together, with local and remote owners.
 
 use super::*;
+use crate::edge::schedule::REATTACHES_MAX;
 use crate::edge::session::ClientRequest;
 use crate::edge::testing::fakes::{
     FakeLedger, ack, attach, connection, device, effect, engagement, offer, until, user, window, yes, yes_and,
@@ -15,6 +16,7 @@ use crate::ledger::model::ids::EdgeId;
 use crate::ledger::model::limits::Settings;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::owner::limits::Limits;
+use crate::owner::payload_cache::PayloadCache;
 use crate::owner::session_message::SessionMessage;
 use crate::ports::calls::CallError;
 use crate::ports::calls::Users;
@@ -194,6 +196,59 @@ async fn session_follows_owner_to_other_node_and_back() {
     node.registry.owned(SHARD, 4);
     node.owners.set(Some(owner(ME, 4)));
     until("the local owner confirms the ack", || outbox.kinds().last().unwrap() == "confirm").await;
+}
+
+/// Returns the attaches that were sent to the other node since the last call.
+fn sent_attaches(node: &TestNode) -> Vec<Attempt> {
+    let of = |(_, message)| if let SessionMessage::ToOwner(ToOwner::Attach { attempt, .. }) = message { Some(attempt) } else { None };
+    node.peers.take().into_iter().filter_map(of).collect()
+}
+
+#[actix_web::test]
+async fn idle_sessions_reattach_in_turns() {
+    const COUNT: usize = 2 * REATTACHES_MAX + 5;
+    tokio::time::pause();
+    let node = TestNode::new(FakeLedger::new(|command| Some(Ok(yes(command)))));
+    let sessions: Vec<_> = (1..=COUNT as u64 + 1).map(|number| node.connect(attach(&format!("d{number}"), number))).collect();
+    until("all are welcomed", || sessions.iter().all(|(outbox, _)| outbox.kinds() == ["welcome"])).await;
+    node.registry.carry_out(vec![effect(connection(1), offer("a", Scope::User, 5))]);
+    until("one holds a delivery", || sessions[0].0.kinds().len() == 2).await;
+
+    node.registry.disowned(SHARD);
+    node.owners.set(Some(owner(OTHER, 2)));
+    for (turn, expected) in [REATTACHES_MAX + 1, REATTACHES_MAX, 5, 0].into_iter().enumerate() {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        let attempts = sent_attaches(&node);
+        assert_eq!(attempts.len(), expected);
+        assert_eq!(attempts.iter().any(|attempt| attempt.connection == connection(1)), turn == 0, "a holder does not wait");
+        for attempt in attempts {
+            node.sessions.take(ToEdge { attempt, shard: SHARD, term: 2, items: vec![Item::Resumed] });
+        }
+    }
+}
+
+#[actix_web::test]
+async fn unknown_payload_causes_a_reattach() {
+    tokio::time::pause();
+    let node = TestNode::new(offering());
+    let (outbox, _) = node.welcomed().await;
+    node.registry.disowned(SHARD);
+    node.owners.set(Some(owner(OTHER, 2)));
+    node.sessions.tend_once().await;
+    let [attempt] = sent_attaches(&node)[..] else { panic!("expected one attach") };
+    let Action::Offer(mut large) = offer("b", Scope::User, 5) else { unreachable!() };
+    large.payload = Payload(format!("\"{}\"", "x".repeat(500)).into());
+    let (cache, items) = (PayloadCache::default(), vec![Item::Resumed, Item::Do(Action::Offer(large))]);
+
+    cache.send(ME, items.clone(), |_, _| Ok::<(), ()>(())).unwrap();
+    let arrive = |items, payload: Option<_>| {
+        let message = SessionMessage::ToEdgeCached { payload: payload.unwrap(), message: ToEdge { attempt, shard: SHARD, term: 2, items } };
+        node.service.told(OTHER, message.encode().into());
+        Ok::<(), ()>(())
+    };
+    cache.send(ME, items, arrive).unwrap();
+    until("the session re-attaches", || !sent_attaches(&node).is_empty()).await;
+    assert_eq!(outbox.kinds(), ["welcome", "offer"]);
 }
 
 #[actix_web::test]

@@ -4,6 +4,7 @@
 //! term, it proposes nothing else until that term's `Takeover` is applied. It proposes `Advance` when a ledger timer is
 //! due. It is the only source of ownership notifications for the actors.
 
+use std::iter::{repeat_n, repeat_with};
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
@@ -43,6 +44,10 @@ const ADVANCE_PAUSE: Duration = Duration::from_millis(100);
 /// sweeps by the node's spare capacity. These are the poll interval and the longest wait.
 const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 const YIELD_MAX: Duration = Duration::from_millis(100);
+/// A publish waits behind the sweep steps in flight. A shard without a publish for this long therefore takes several
+/// steps per entry, and other shards take one.
+const PUBLISH_PAUSE: Duration = Duration::from_secs(10);
+const UNDISTURBED_SWEEP_STEPS: usize = 8;
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
 const OUTCOMES_BEHIND: std::ops::Range<u64> = 1 << 14..1 << 21;
@@ -103,6 +108,7 @@ pub struct Proposer {
     advance_not_before: Instant,
     /// Since when a due `Advance` has been waiting for other work.
     yielding_since: Option<Instant>,
+    last_publish_at: Option<Instant>,
     holding: Option<Hold>,
     /// The applied rule version of the ledger.
     version: Version,
@@ -174,6 +180,7 @@ impl Proposer {
             advance_in_flight: None,
             advance_not_before: clock::monotonic(),
             yielding_since: None,
+            last_publish_at: None,
             holding: None,
             version: Version::RELEASED,
             is_upgrading: false,
@@ -401,7 +408,11 @@ impl Proposer {
         }
         let renews = self.jumps.renewed < self.jumps.seen;
         let upgrade = self.upgrade_for(&waiting);
-        let count = waiting.len() + [advance.is_some(), renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
+        if waiting.iter().any(|queued| matches!(queued.command, Command::Publish { .. })) {
+            self.last_publish_at = Some(clock::monotonic());
+        }
+        let advance_count = if advance.is_some() { self.advances_per_entry() } else { 0 };
+        let count = waiting.len() + advance_count + [renews, upgrade.is_some()].into_iter().map(usize::from).sum::<usize>();
         // Allocate exactly: the log keeps this vector, and most entries have few commands.
         let (mut commands, mut answers) = (Vec::with_capacity(count), Vec::with_capacity(count));
         if renews {
@@ -429,7 +440,8 @@ impl Proposer {
         // Last, so that a sweep makes no offer to a connection whose detach was waiting.
         if let Some(readers) = advance {
             self.advance_in_flight = Some(self.parts.advances.enter());
-            commands.push(Command::Advance);
+            commands.extend(repeat_n(Command::Advance, advance_count));
+            answers.extend(repeat_with(|| Waiter::Advance(Vec::new())).take(advance_count - 1));
             answers.push(Waiter::Advance(readers));
         }
         if commands.is_empty() {
@@ -486,6 +498,15 @@ impl Proposer {
             return None;
         }
         (is_due || !readers.is_empty()).then_some(readers)
+    }
+
+    fn advances_per_entry(&self) -> usize {
+        let is_undisturbed = self.last_publish_at.is_none_or(|at| at + PUBLISH_PAUSE <= clock::monotonic());
+        if is_undisturbed && self.version.owner_paces_sweep() && self.parts.ledger.read(Ledger::is_sweeping) {
+            UNDISTURBED_SWEEP_STEPS
+        } else {
+            1
+        }
     }
 
     /// Whether a due `Advance` should wait for the node's other work.

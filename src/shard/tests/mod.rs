@@ -20,6 +20,7 @@ mod homes;
 mod replicas;
 mod batching;
 mod delay;
+mod quiet;
 mod failover;
 mod transfers;
 mod leaving;
