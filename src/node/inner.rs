@@ -217,6 +217,12 @@ impl Inner {
         self.registry.place(place);
     }
 
+    /// Returns whether this node has a working link to another node.
+    #[must_use]
+    pub fn reaches(&self, node: NodeId) -> bool {
+        self.clustered.directory.is_reachable(node)
+    }
+
     /// Whether the node has all its assigned replicas and is ready.
     #[must_use]
     pub fn has_caught_up(&self) -> bool {

@@ -316,7 +316,9 @@ impl Places {
             .filter_map(|other| self.places[other].status.borrow().inner.clone())
             .collect();
         let me = self.places[at].status.borrow().inner.as_ref().map(|inner| inner.shards.node_id());
-        let well: Vec<_> = inners.iter().map(|inner| inner.shards.node_id()).chain(me).collect();
+        // A node that has restarted and is not linked yet lacks the latest entries.
+        let well: Vec<_> =
+            inners.iter().filter(|inner| me.is_none_or(|me| inner.reaches(me))).map(|inner| inner.shards.node_id()).chain(me).collect();
         let is_held = |group: &dyn Fn(&Shards) -> Option<Members>| {
             let mut known = inners.iter().filter_map(|inner| group(&inner.shards));
             let members = known.find(|members| members.is_leader || me.is_some_and(|me| members.leader == Some(me)));
