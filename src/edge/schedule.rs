@@ -1,7 +1,7 @@
 //! Decides which sessions need maintenance next, so that a pass does not have to visit all of them.
 //!
-//! It also paces re-attaches. After a failover, all connections of a shard need its new owner at once. Such a burst would
-//! delay the owner's Raft heartbeats and cause the next failover.
+//! It also paces re-attaches. After a failover, all connections of a shard need its new owner at once. Such a burst
+//! would delay the owner's Raft heartbeats and cause the next failover.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};

@@ -30,7 +30,8 @@ pub struct SessionHandle {
     routes: Arc<Routes>,
     outbox: Arc<dyn Outbox>,
     session: Mutex<Session>,
-    /// The session's earliest deadline in the schedule, or `u64::MAX`. Written under the session's lock, as are the flags.
+    /// The session's earliest deadline in the schedule, or `u64::MAX`. This and the flags change only under the
+    /// session's lock.
     scheduled_ms: AtomicU64,
     has_slot: AtomicBool,
     waits_for_slot: AtomicBool,
@@ -238,7 +239,7 @@ impl SessionHandle {
         }
     }
 
-    /// Updates the schedule after a change. A deadline that has moved back or gone is found to be early when it fires.
+    /// Updates the schedule after a change. A postponed deadline stays in it, and is renewed when it fires.
     fn note_due(&self, session: &Session) {
         if !session.is_attaching() && self.has_slot.swap(false, Relaxed) {
             self.routes.schedule.release_slot(self.shard);

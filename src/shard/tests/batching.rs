@@ -1,4 +1,4 @@
-//! Batching saves entries and messages without delaying commits. Time is paused, so only deliberate waits take any time.
+//! Batching saves entries and messages without delaying commits. Time is paused, so only deliberate waits take time.
 
 use std::time::Duration;
 
