@@ -98,9 +98,12 @@ impl Crowd {
         *latest = at_ms.max(*latest);
     }
 
-    /// The time of a user's ledger, as it was told last; none before it was.
+    /// Returns the last known time of a user's ledger, as the basis for a `not_before`. After a clock jump the ledger can
+    /// be far ahead of the clock, by which `not_before` is measured, so the result is capped.
     pub fn ledger_ms(&self, user: &str) -> Option<u64> {
-        self.0.ledger_ms.borrow().get(user).copied()
+        const AHEAD_MAX_MS: u64 = 30_000;
+        let wall_ms = crate::places::WALL_MS.cast_unsigned() + self.now_us() / 1_000;
+        self.0.ledger_ms.borrow().get(user).map(|ledger_ms| (wall_ms + AHEAD_MAX_MS).min(*ledger_ms))
     }
 
     /// From then on, a publisher gives up what it tries in vain.
