@@ -1,4 +1,6 @@
 //! The owner, as far as it reads bytes.
 
+#[path = "../../src/owner/payload_cache.rs"]
+pub mod payload_cache;
 #[path = "../../src/owner/session_message.rs"]
 pub mod session_message;
