@@ -128,7 +128,7 @@ impl SessionHandle {
         let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(of).unwrap_or_default();
         let mut output = Output::default();
         // Until its turn, a session behaves as if the shard had no owner.
-        let owner = owner.filter(|owner| !session.can_wait_for(*owner) || self.take_slot());
+        let owner = owner.filter(|owner| !session.may_queue_to_reattach(*owner) || self.take_slot());
         let observed = ShardObservation { owner, lease_left, now, limits: &self.routes.limits };
         if let Some(to_owner) = session.tend(&observed, &mut output) {
             self.send(&mut session, to_owner, now);

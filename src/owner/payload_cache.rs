@@ -113,6 +113,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::clock::testing::SimulatedClocks;
     use crate::edge::testing::fakes::offer;
     use crate::ledger::model::engagement::Scope;
 
@@ -140,6 +141,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn payload_is_sent_once_per_node() {
+        let _clocks = SimulatedClocks::start();
         let owner = PayloadCache::default();
         for node in [EDGE, NodeId(3)] {
             let edge = PayloadCache::default();
@@ -152,6 +154,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn lost_messages_never_cause_a_wrong_payload() {
+        let _clocks = SimulatedClocks::start();
         let (owner, edge) = (PayloadCache::default(), PayloadCache::default());
         let mut miss_count = 0;
         for round in 0..2_000_usize {
@@ -168,6 +171,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn payload_is_sent_again_after_a_failure_or_a_second() {
+        let _clocks = SimulatedClocks::start();
         let owner = PayloadCache::default();
         assert_eq!(owner.send(EDGE, items_with("x"), |_, _| Err("link down")), Err("link down"));
         assert_eq!(sent(&owner, EDGE, "x").2, PAYLOAD_MIN_BYTES);

@@ -88,7 +88,7 @@ impl Session {
     /// Whether the session still has to re-attach to `owner`, and loses nothing by waiting: it has no hello, request or
     /// lease outstanding.
     #[must_use]
-    pub fn can_wait_for(&self, owner: Owner) -> bool {
+    pub fn may_queue_to_reattach(&self, owner: Owner) -> bool {
         let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
         is_idle && self.vouched != Some(owner) && !matches!(self.stage, Stage::Attaching { owner: asked, .. } if asked == owner)
     }

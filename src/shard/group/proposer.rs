@@ -46,7 +46,7 @@ const YIELD_INTERVAL: Duration = Duration::from_millis(1);
 const YIELD_MAX: Duration = Duration::from_millis(100);
 /// A publish waits behind the sweep steps in flight. A shard without a publish for this long therefore takes several
 /// steps per entry, and other shards take one.
-const PUBLISH_PAUSE: Duration = Duration::from_secs(10);
+const UNDISTURBED_AFTER: Duration = Duration::from_secs(10);
 const UNDISTURBED_SWEEP_STEPS: usize = 8;
 /// Range of the random initial outcome number of a new shard. It is small because a cursor contains one number per
 /// shard. Restored shards start far above it.
@@ -501,7 +501,7 @@ impl Proposer {
     }
 
     fn advances_per_entry(&self) -> usize {
-        let is_undisturbed = self.last_publish_at.is_none_or(|at| at + PUBLISH_PAUSE <= clock::monotonic());
+        let is_undisturbed = self.last_publish_at.is_none_or(|at| at + UNDISTURBED_AFTER <= clock::monotonic());
         if is_undisturbed && self.version.owner_paces_sweep() && self.parts.ledger.read(Ledger::is_sweeping) {
             UNDISTURBED_SWEEP_STEPS
         } else {

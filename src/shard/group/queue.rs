@@ -19,8 +19,8 @@ use crate::ports::{Done, ProposeError};
 use crate::shard::config::Tuning;
 use crate::shard::types::command_bytes;
 
-/// The number of deadlines for empty hellos within one quiet delay.
-const EMPTY_HELLO_TICKS: u64 = 10;
+/// An empty hello waits for at most the quiet delay divided by this: 100 ms by default.
+const EMPTY_HELLO_DELAY_DIVISOR: u64 = 10;
 
 /// A command and its completion callback.
 pub struct Queued {
@@ -84,7 +84,7 @@ impl Queue {
 
     /// Like [`Queue::push`], for a hello whose client waits, but has nothing to show.
     pub fn push_empty_hello(&self, command: Command, done: Done) {
-        self.push_delayed(command, done, (self.quiet_delay_ms / EMPTY_HELLO_TICKS, Some(clock::monotonic())));
+        self.push_delayed(command, done, (self.quiet_delay_ms / EMPTY_HELLO_DELAY_DIVISOR, Some(clock::monotonic())));
     }
 
     /// Whether a quiet command has not been applied yet.
