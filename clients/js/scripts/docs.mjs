@@ -10,10 +10,10 @@ const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
   { title: "@engage/client", files: ["types.ts"] },
   { title: "@engage/client/react", files: ["react.ts"] },
-  { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts"] },
+  { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts", "fake/events.ts"] },
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */
-const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Stored", "Connection"];
+const TESTING = ["FakeServer", "FakeOptions", "Engagement", "Stored", "Connection", "TrackedEvent"];
 /** Shapes of things of the platform: named where they are used, of interest to nobody else. */
 const PLATFORM = /^(Handler|SocketLike|LocksLike|ChannelLike|RequestLike|IndexedDbLike|Target|Connect)$/;
 
@@ -57,7 +57,7 @@ function sectionOf(node, source) {
 
 function entryOf({ title, files }) {
   const lines = [`## ${title}`, ""];
-  if (title === "@engage/client") lines.push("### connect", "", "Creates a client. It connects once it has a listener, and reconnects automatically until it is closed.", "", "```ts", "connect(options: Options): Engage", "```", "");
+  if (title === "@engage/client") lines.push("### connect", "", "Creates a client. It connects once it has a listener or tracks an event, and reconnects until it is closed.", "", "```ts", "connect(options: Options): Engage", "```", "");
   for (const file of files) {
     const text = readFileSync(`${root}src/${file}`, "utf8");
     const source = ts.createSourceFile(file, text, ts.ScriptTarget.ES2022, true);

@@ -2,7 +2,7 @@
  * One delivery, as an app holds it. It says what the person does with it, and changes as the server says.
  */
 import { createEmitter } from "./emitter.ts";
-import { failure } from "./error.ts";
+import { failure, quiet } from "./error.ts";
 import type { Word } from "./outbox.ts";
 import type { Confirmed, Delivery, DeliveryEvents, WithdrawReason } from "./types.ts";
 import { advanced, changed, DATA_MAX_BYTES, type OfferMessage, type ProgressMessage, sizeOf, type UpdateMessage } from "./wire.ts";
@@ -38,12 +38,6 @@ export interface Shown {
 }
 
 type Changing = { -readonly [Name in keyof Delivery]: Delivery[Name] };
-
-/** Who does not look at the promise does not have to catch it: what went wrong is an `error` event, too. */
-function quiet<T>(promise: Promise<T>): Promise<T> {
-  promise.catch(() => {});
-  return promise;
-}
 
 export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const { id, window, step, steps, settle_on } = message;

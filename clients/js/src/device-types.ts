@@ -1,7 +1,7 @@
 /**
  * The interface between a device and the tab that runs it.
  */
-import type { FromTab, ToTab } from "./hub.ts";
+import type { FromTab, QueuedEvent, ToTab } from "./hub.ts";
 import type { Line } from "./line.ts";
 import type { Kept } from "./storage.ts";
 
@@ -19,6 +19,8 @@ export interface Device {
   readonly line: Line;
   /** A tab says something. */
   receive(from: string, message: FromTab): void;
+  /** Stores and sends an event that was tracked in this tab. */
+  submit(event: QueuedEvent): void;
   /** The page goes: says what has no confirm in the one way that outlives it. No answer will be heard, so all of it stays in the outbox. */
   farewell(): void;
   /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */

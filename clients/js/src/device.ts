@@ -5,11 +5,12 @@
 import { createDeferrals } from "./deferrals.ts";
 import type { Device, DeviceEvents } from "./device-types.ts";
 import type { Found } from "./environment.ts";
+import { createEventQueue, type EventQueue, EVENTS_KEY, trackMessageOf } from "./event-queue.ts";
 import { ALL } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
 import { type Answer, createOutbox, fitting, KEPT, messageOf, type Word, wordOf } from "./outbox.ts";
 import { createScreen } from "./screen.ts";
-import { openStore } from "./storage.ts";
+import { createWriter, openStore, readList } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
 import { addressOf } from "./websocket.ts";
@@ -21,6 +22,8 @@ export type { Device };
 /** How fast messages may leave: under what a node takes from one connection (50 a second, 256 at once), so that it never refuses one for that. */
 const BURST = 200;
 const PER_MS = 0.04;
+/** The part of the burst that events may not use, so that acks never wait for them. */
+const RESERVED = 100;
 /** How long to wait for room. */
 const PACE_MS = 250;
 /** How long to wait after a refusal that is not for good, and up to as much again. */
@@ -43,11 +46,12 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   let pumpTimer: unknown;
   let budget = BURST;
   let budgetAt = now();
-  let saving: Promise<void> | undefined;
-  let unsaved: [key: string, value: string] | undefined;
 
   const failed = (code: string, thrown: unknown, retry = true): void => tell(ALL, { type: "error", code, message: `${thrown}`, retry });
   const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown));
+  const writer = createWriter(store);
+  const newQueue = (): EventQueue => createEventQueue(environment, writer, (result) => tell(ALL, result), () => void pump());
+  let events = newQueue();
 
   const status = (tab = ALL): void => {
     if (state) tell(tab, { type: "status", status: { state, user, device, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
@@ -60,20 +64,9 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       tell(to, offer);
     });
 
-  const write = async (): Promise<void> => {
-    for (let next = unsaved; next; next = unsaved) {
-      unsaved = undefined;
-      await store.setItem(...next);
-    }
-    saving = undefined;
-  };
-
-  /** Writes one after the other; what changes during one is written by the next. */
   const save = (): void => {
     status();
-    if (!room) return;
-    unsaved = [room, JSON.stringify(outbox.words())];
-    saving ??= write();
+    if (room) writer.write(room, outbox.words);
   };
 
   const pumpIn = (ms = RETRY_MS * (1 + random())): void => {
@@ -92,7 +85,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     if (toldVisible === undefined) messages.push({ type: "token", token: bearer });
     if (screen.isVisible() !== toldVisible) messages.push({ type: "visible", visible: (toldVisible = screen.isVisible()) });
     const entries = outbox.unsent(line.count());
-    const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0);
+    const leaving = fitting(entries.slice(0, Math.max(0, budget - messages.length)), 0, messageOf);
     for (const entry of leaving) {
       entry.sent = line.count();
       messages.push({ ...messageOf(entry), ref: entry.ref });
@@ -101,6 +94,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     // A request follows its delivery's acks, so that spacing starts before the server offers the next delivery of the group.
     const canSend = (request: Key): boolean => !entries.length && messages.length + 1 <= budget && !outbox.ack(request);
     deferrals.sendDue(screen.requests(), (request) => canSend(request) && !!messages.push({ ...request }));
+    messages.push(...events.nextBatch(line.count(), budget - messages.length - RESERVED, sizeOf(JSON.stringify(messages))));
     budget -= messages.length;
     return messages;
   };
@@ -149,11 +143,12 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     if (room) return undefined;
     device = fixed ?? (await ownId(store));
     // Tabs that are devices of their own keep it in one place: what a killed one has not said, the next one says.
-    const key = KEPT + [sub, fixed ?? device.split(".")[0]].join("\n");
-    const kept = (await store.getItem(key).then((text) => JSON.parse(text || "[]") as unknown).catch(() => [])) as Word[];
+    const owner = [sub, fixed ?? device.split(".")[0]].join("\n");
+    const [kept, keptEvents] = await Promise.all([readList(store, KEPT + owner), readList(store, EVENTS_KEY + owner)]);
+    events.restore(EVENTS_KEY + owner, keptEvents);
     // The same step said in this page is newer.
-    for (const word of kept) if (!word.step || outbox.ack(word)?.step !== word.step) outbox.add(word);
-    room = key;
+    for (const word of kept as Word[]) if (!word.step || outbox.ack(word)?.step !== word.step) outbox.add(word);
+    room = KEPT + owner;
     save();
     return gather?.();
   };
@@ -164,7 +159,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     deferrals.reset();
     toldVisible = screen.isVisible();
     const acks = outbox.unsent(line.count()).filter(({ step }) => step !== undefined);
-    const first = fitting(acks, 500 + token.length + sizeOf(JSON.stringify(open)));
+    const first = fitting(acks, 500 + token.length + sizeOf(JSON.stringify(open)), messageOf);
     helloRefs = first.map((entry) => {
       entry.sent = line.count();
       return entry.ref;
@@ -175,6 +170,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   };
 
   const heard = (message: ServerMessage): void => {
+    if ((message.type === "tracked" || message.type === "error") && events.respond(message)) return void pump();
     switch (message.type) {
       case "offer": {
         const tab = screen.hold(message);
@@ -207,8 +203,8 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   };
 
   /** Says what has no confirm without a connection. */
-  const post = (): void => {
-    const messages = fitting(outbox.words(), 300 + bearer.length).map(messageOf);
+  const post = (tracks = events.forBeacon()): void => {
+    const messages = fitting([...outbox.words().map(messageOf), ...tracks], 300 + bearer.length, (message) => message);
     if (messages.length && bearer) sendBeacon?.(addressOf(line.url(), "http", "messages"), JSON.stringify({ ...identity(), messages }));
   };
 
@@ -217,7 +213,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
     const rests = line.phase() === "paused";
-    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || outbox.size() > 0)) return;
+    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || outbox.size() + events.size() > 0)) return;
     if (rests) return line.restart();
     line.rest();
     status();
@@ -263,6 +259,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
           }
           screen.setTabState(from, waiting, requests);
           for (const [n, word] of words) say(from, n, word);
+          events.enqueue(message.events ?? []);
           // Somebody is there: a good time to see whether the connection is alive.
           if (!isBeat) line.resume();
           status(from);
@@ -274,6 +271,11 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
         void pump();
       }
     },
+    submit(event) {
+      events.enqueue([event]);
+      if (line.phase() === "paused") post([trackMessageOf(event)]);
+      void pump();
+    },
     farewell() {
       post();
       line.pause();
@@ -281,13 +283,15 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     forget() {
       outbox = createOutbox();
       screen = createScreen(outbox);
+      events.cancel();
+      events = newQueue();
       room = "";
     },
     async close() {
       clearTimeout(pumpTimer as never);
       deferrals.reset();
       line.finish("closed", "");
-      await saving;
+      await writer.flushed();
     },
   };
 }

@@ -1,6 +1,4 @@
-/**
- * One page's client: what it shows, and whom it tells. It speaks to the device, its own or the one that another tab runs.
- */
+/** One page's client. It talks to the device, which runs in this tab or in the leader tab. */
 import { createDelivery, type Shown } from "./delivery.ts";
 import { createEmitter } from "./emitter.ts";
 import { findEnvironment } from "./environment.ts";
@@ -12,6 +10,7 @@ import { type Pending, rejectPending, settlePending } from "./pending.ts";
 import { whenReady } from "./ready.ts";
 import { createRequests } from "./requests.ts";
 import { createTabs, type Tabs } from "./tabs.ts";
+import { createTracker } from "./tracker.ts";
 import type { Confirmed, Connect, Engage, Events, WithdrawReason } from "./types.ts";
 import { changed, type ConfirmedMessage, keyOf, type OfferMessage, type ProgressMessage, type UpdateMessage } from "./wire.ts";
 import { confirmedOf } from "./words.ts";
@@ -57,13 +56,14 @@ export const connect: Connect = (options) => {
     const open = whole ? [...[...screen.values()].map((shown) => shown.offer()), ...queue.values()].filter((offer) => !!offer) : [];
     const words = whole ? [...pending].map(([n, [word]]) => [n, word] as const) : [];
     const waiting = [...queue.keys(), ...[...screen.keys()].filter((key) => screen.get(key)?.isWaiting())];
-    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], words, device: engage.device };
+    return { type: "here", visible: (isSeen = isVisible()), usedAt, open, waiting, requests: [...requests.values()], words, events: whole ? tracker.unanswered() : [], device: engage.device };
   };
 
   /** Tells the device what is on the screen. Later: it may be in the midst of handing out something. */
   const stands = (): void => void Promise.resolve().then(() => isClosed || tabs?.post({ ...presence(), isBeat: true }));
 
   const { requests, setDeferred, askToResume, granted } = createRequests(random, stands);
+  const tracker = createTracker(environment, () => engage.state, (event) => (tabs ?? listened())?.submit(event), (error) => emit("error", error));
 
   /** Returns whether a delivery may be shown now. */
   const resume = (offer: OfferMessage): boolean => !(askToResume(offer) && canDefer);
@@ -81,14 +81,15 @@ export const connect: Connect = (options) => {
     engage.look();
   };
 
-  const listened = (): void => {
-    if (isClosed) return;
+  const listened = (): Tabs | undefined => {
+    if (isClosed) return undefined;
     if (!tabs) {
       used();
       page = watch(environment, { looked, focused: used, left: () => tabs?.leave(), back: () => tabs?.back() });
       tabs = createTabs(options, environment, { told, presence });
     } else if (isSeen !== isVisible()) looked();
     show();
+    return tabs;
   };
 
   const leave = (key: string): void => {
@@ -102,6 +103,7 @@ export const connect: Connect = (options) => {
     queue.clear();
     for (const key of screen.keys()) withdraw(key, "closed");
     rejectPending(pending, code);
+    tracker.abandon(code);
   };
 
   const say = (word: Word): Promise<Confirmed> =>
@@ -146,10 +148,7 @@ export const connect: Connect = (options) => {
 
   const canShow = (): boolean => has("offer") && isVisible() && screen.size < (options.show ?? Infinity);
 
-  /**
-   * Shows what waits, while there is room and somebody listens and looks. Not without a connection, nor before all that it has to say was said: another device may have shown it
-   * meanwhile.
-   */
+  /** Shows waiting offers, but only once the connection has caught up: another device may have shown them. */
   const show = (): void => {
     while (engage.state.name === "open" && !isResting && canShow()) {
       const shown = next();
@@ -245,6 +244,8 @@ export const connect: Connect = (options) => {
         return show();
       case "answer":
         return settlePending(pending, message.n, message.answer, (error) => emit("error", error));
+      case "tracked":
+        return tracker.settle(message);
       case "notice":
         return emit("notice", { id: message.id, payload: message.payload, at: message.at, seen: () => tabs?.post({ type: "seen", id: message.id }) });
       case "window":
@@ -264,6 +265,7 @@ export const connect: Connect = (options) => {
     pending: 0,
     deliveries: [],
     ready: () => whenReady(engage),
+    track: tracker.track,
     on(name, listener) {
       const undo = on(name, listener);
       // Not before the caller has its undo, and all others listen who begin now.

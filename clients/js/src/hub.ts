@@ -5,6 +5,25 @@ import type { Answer, Word } from "./outbox.ts";
 import type { State, Traffic, Window } from "./types.ts";
 import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "./wire.ts";
 
+/** A tracked event, as tabs exchange it and as it is stored. */
+export interface QueuedEvent {
+  readonly event: string;
+  readonly properties: object;
+  /** Generated once, so that the server counts a resent event once. */
+  readonly id: string;
+  /** The time of the `track` call, in ms since the epoch (local clock). */
+  readonly at: number;
+}
+
+export type EventError = readonly [code: string, message: string, retry?: boolean];
+
+/** The server has accepted an event, or the event has failed permanently. Earlier versions ignore this message. */
+export interface EventResult {
+  readonly type: "tracked";
+  readonly id: string;
+  readonly error?: EventError;
+}
+
 /** How a tab is: at its start, at each change, when a new device asks, and now and then to hear whether the device is there. */
 export interface Presence {
   readonly type: "here";
@@ -21,6 +40,8 @@ export interface Presence {
   readonly requests?: readonly DeferMessage[];
   /** What it has no answer to. */
   readonly words: readonly (readonly [n: number, word: Word])[];
+  /** Events to send. They have no message type of their own, because earlier versions treat unknown types as `gone`. */
+  readonly events?: readonly QueuedEvent[];
   /** The device's id, where the tab has heard of it. */
   readonly device: string;
 }
@@ -43,6 +64,7 @@ export type ToTab =
   | NoticeMessage
   | GrantMessage
   | ConfirmedMessage
+  | EventResult
   | { readonly type: "window"; readonly event: Window }
   | { readonly type: "answer"; readonly n: number; readonly answer: Answer }
   | { readonly type: "status"; readonly status: Status }

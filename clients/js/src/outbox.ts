@@ -52,8 +52,8 @@ export const wordOf = ({ id, window, step, data }: Word): Word => ({ id, window,
 export const messageOf = (word: Word): ClientMessage => ({ type: word.step === undefined ? "dismiss" : "ack", ...wordOf(word) });
 
 /** As many as a frame holds. */
-export const fitting = <T extends Word>(words: readonly T[], usedBytes: number): T[] =>
-  words.filter((word) => (usedBytes += 50 + sizeOf(JSON.stringify(messageOf(word)))) < FRAME_MAX_BYTES);
+export const fitting = <T>(items: readonly T[], usedBytes: number, toMessage: (item: T) => ClientMessage): T[] =>
+  items.filter((item) => (usedBytes += 50 + sizeOf(JSON.stringify(toMessage(item)))) < FRAME_MAX_BYTES);
 
 const LATER = -1;
 

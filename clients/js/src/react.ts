@@ -2,6 +2,7 @@
  * The React entry: hooks over a client, and a component that has one and draws what it is offered. Nothing here connects while it is rendered, nor on a server.
  */
 import { createContext, createElement, type ReactNode, useContext, useEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
+import { failure, quiet } from "./error.ts";
 import { connect } from "./index.ts";
 import type { Delivery, Engage as Client, Notice, Options, State } from "./types.ts";
 import type { ShowOptions } from "./ui/show.ts";
@@ -22,12 +23,36 @@ const NOBODY: Client = {
   pending: 0,
   ready: () => new Promise(nothing),
   on: () => nothing,
+  track: () => quiet(Promise.reject(failure("unauthorized", "track: no user is signed in"))),
   look: nothing,
   setVisible: nothing,
   isVisible: () => false,
   reconnect: nothing,
   close: () => Promise.resolve(),
 };
+
+/**
+ * Creates the placeholder for one user's client. Effects of child components run before the client exists, so the
+ * placeholder's `track` waits for the client. The client gets the same function, so that those effects do not run again.
+ */
+function createSlot(): { readonly placeholder: Client; fill(client: Client): void } {
+  let target: { readonly client: Client; readonly track: Client["track"] } | undefined;
+  let onFilled = nothing;
+  const filled = new Promise<void>((resolve) => {
+    onFilled = resolve;
+  });
+  // Strict Mode closes the first client and creates another one before the next microtask.
+  const track: Client["track"] = (...call) =>
+    target && target.client.state.name !== "closed" ? target.track(...call) : quiet(filled.then(() => target?.track(...call)));
+  return {
+    placeholder: { ...NOBODY, track },
+    fill(client) {
+      target = { client, track: client.track };
+      client.track = track;
+      onFilled();
+    },
+  };
+}
 
 /** The options of `connect`, plus the signed-in user. */
 export interface PersonOptions extends Options {
@@ -38,7 +63,7 @@ export interface PersonOptions extends Options {
 /**
  * Creates a client when the component mounts and closes it on unmount. The client is replaced when `user`, `token`,
  * `url` or `device` changes. Other options do not need to be memoized. Until the client exists, the hook returns a
- * placeholder that receives no offers.
+ * placeholder that receives no offers and passes tracked events on to the client.
  */
 export function useConnect(options: PersonOptions): Client {
   const [engage, setEngage] = useState(NOBODY);
@@ -48,6 +73,7 @@ export function useConnect(options: PersonOptions): Client {
     latest.current = options;
   });
   const { url, token, device, user } = options;
+  const slot = useMemo(createSlot, [[url].flat().join(), token, device, user, round]);
   useEffect(() => {
     if (user === null) return undefined;
     const { getToken, when } = latest.current;
@@ -58,13 +84,16 @@ export function useConnect(options: PersonOptions): Client {
     });
     // Somebody else has signed in, and only their token tells.
     made.on("state", (state) => state.name === "closed" && state.code === "other_user" && setRound(round + 1));
+    slot.fill(made);
     setEngage(made);
     return () => {
       setEngage(NOBODY);
       void made.close();
     };
-  }, [[url].flat().join(), token, device, user, round]);
-  return engage;
+  }, [slot]);
+  if (user === null) return NOBODY;
+  // In the first render after a change of user, the state still holds the previous user's client.
+  return engage.track === slot.placeholder.track ? engage : slot.placeholder;
 }
 
 /** Props of {@link Engage}: the options of `connect` and of the built-in views. */
@@ -83,7 +112,7 @@ export function Engage({ views, children, ...options }: EngageProps): ReactNode 
   // What waits for another page must not keep others waiting.
   const engage = useConnect({ maxInFlight: 256, ...options });
   useEffect(() => {
-    if (engage === NOBODY) return undefined;
+    if (engage.state === START) return undefined;
     let stop: (() => void) | undefined = nothing;
     void import("@engage/client/ui").then(({ show }) => {
       if (stop) stop = show(engage, views).stop;
@@ -106,6 +135,11 @@ export function useEngage(): Client {
   const engage = useContext(Context);
   if (!engage) throw new Error("this component must be rendered inside an EngageProvider");
   return engage;
+}
+
+/** Returns the client's `track` function. It changes only when the client is replaced, so effects can depend on it. */
+export function useTrack(): Client["track"] {
+  return useEngage().track;
 }
 
 /** Returns the connection state. */

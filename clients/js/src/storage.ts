@@ -46,6 +46,41 @@ export function openStore(environment: Found, given: Store | "memory" | undefine
   };
 }
 
+/** Saves JSON values, one write at a time. Changes that occur during a write are combined into the next write. */
+export interface Writer {
+  /** `value` is called when the write starts. */
+  write(key: string, value: () => unknown): void;
+  /** Resolves when all writes have finished. */
+  flushed(): Promise<void> | undefined;
+}
+
+export function createWriter(store: Kept): Writer {
+  const unsaved = new Map<string, () => unknown>();
+  let saving: Promise<void> | undefined;
+  const drain = async (): Promise<void> => {
+    // The iterator also visits keys that are set during the loop.
+    for (const [key, value] of unsaved) {
+      unsaved.delete(key);
+      await store.setItem(key, JSON.stringify(value()));
+    }
+    saving = undefined;
+  };
+  return {
+    write(key, value) {
+      unsaved.set(key, value);
+      saving ??= drain();
+    },
+    flushed: () => saving,
+  };
+}
+
+/** Reads a stored JSON list. A missing or unparsable value counts as empty. */
+export const readList = (store: Kept, key: string): Promise<unknown> =>
+  store
+    .getItem(key)
+    .then((text) => JSON.parse(text || "[]"))
+    .catch(() => []);
+
 type Texts = Record<"get" | "put", (...values: string[]) => RequestLike>;
 type Database = { createObjectStore(name: string): unknown; transaction(name: string, mode: string): { objectStore(name: string): Texts } };
 

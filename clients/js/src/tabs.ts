@@ -6,7 +6,7 @@
 import { createDevice } from "./device.ts";
 import type { Found } from "./environment.ts";
 import { createGroup, type Group } from "./group.ts";
-import { ALL, type FromTab, type Presence, type ToTab } from "./hub.ts";
+import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "./hub.ts";
 import type { Options, Store } from "./types.ts";
 
 export interface PageEvents {
@@ -16,6 +16,8 @@ export interface PageEvents {
 
 export interface Tabs {
   post(message: FromTab): void;
+  /** Passes a tracked event to the device. */
+  submit(event: QueuedEvent): void;
   /** The page goes, perhaps to come back. */
   leave(): void;
   back(): void;
@@ -108,6 +110,10 @@ export function createTabs(options: Options, environment: Found, { told, presenc
       (isLed() ? group : left)?.ask(message);
       // A leader that is frozen never hears the last word of a page: that goes out by itself, too.
       if (!isLed()) device.receive(me, message);
+    },
+    submit(event) {
+      (isLed() ? group : left)?.ask({ ...presence(), isBeat: true, events: [event] });
+      if (!isLed()) device.submit(event);
     },
     leave() {
       if (isLed()) {

@@ -39,7 +39,7 @@ export interface Options {
    * counts as visible on platforms that have no such state.
    */
   visible?: boolean | "page" | undefined;
-  /** Storage for unconfirmed acks. Defaults to the first available of IndexedDB, localStorage and memory. */
+  /** Storage for unconfirmed acks and events. Defaults to the first available of IndexedDB, localStorage and memory. */
   storage?: Store | "memory" | undefined;
   /**
    * Whether the tabs of a browser share one device and one connection. On by default if Web Locks and BroadcastChannel
@@ -77,6 +77,12 @@ export interface Engage {
    * connection is open and the page is visible.
    */
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void;
+  /**
+   * Sends an event that can trigger campaigns, and resolves when the server has accepted it. The event is stored until
+   * then and counts once, even if it is resent. `event` is 1 to 128 bytes, and `properties` is a JSON object of up to
+   * 4 KiB. The promise may be ignored, because failures also fire the `error` event.
+   */
+  track(event: string, properties?: object): Promise<void>;
   /** Overrides the page's visibility. Pass `"page"` to follow the page again. */
   setVisible(visible: boolean | "page"): void;
   /** Whether the client counts as visible. Always false without an `offer` or `notice` listener. */
@@ -86,8 +92,8 @@ export interface Engage {
   /** Drops the current connection and reconnects immediately, even if the server has closed the client. */
   reconnect(): void;
   /**
-   * Closes the client without settling any delivery. Unconfirmed acks are stored for the next start, and their promises
-   * reject with the code `closed`.
+   * Closes the client without settling any delivery. Unconfirmed acks and events are stored for the next start, and
+   * their promises reject with the code `closed`.
    */
   close(): Promise<void>;
 }
@@ -112,7 +118,7 @@ export interface Events {
   window: Window;
   /** The server confirmed an ack or a dismissal, possibly from an earlier page load. */
   confirm: Confirmed;
-  /** An ack was permanently rejected, a token could not be obtained, or storage failed. */
+  /** An ack was permanently rejected, `track` failed, a token could not be obtained, or storage failed. */
   error: EngageError;
   /** {@link Engage.deliveries} or {@link Engage.pending} changed. Useful for views that render the whole list. */
   change: undefined;
@@ -318,7 +324,10 @@ export interface Welcome {
 /** An error with a stable `code`. */
 export interface EngageError extends Error {
   readonly name: "EngageError";
-  /** A protocol error code, `closed`, `outbox_full` (256 acks are unconfirmed), `no_token` or `storage`. */
+  /**
+   * A protocol error code, `closed`, `outbox_full` (256 acks or 256 events are unconfirmed), `invalid_event`, `expired`
+   * (an event was unconfirmed for 23 hours), `no_token` or `storage`.
+   */
   readonly code: string;
   /** Whether a retry may succeed. Acks in the outbox are retried automatically. */
   readonly retry: boolean;

@@ -60,6 +60,12 @@ export interface ConfirmMessage extends Key {
 /** A confirm, with what the ack said that it confirms. */
 export type ConfirmedMessage = ConfirmMessage & { readonly data?: unknown };
 
+/** The server has accepted the `track` with this `ref`. */
+export interface TrackedMessage {
+  readonly type: "tracked";
+  readonly ref?: number;
+}
+
 export interface ErrorMessage {
   readonly type: "error";
   readonly code: string;
@@ -121,6 +127,7 @@ export type ServerMessage =
   | WithdrawMessage
   | NoticeMessage
   | GrantMessage
+  | TrackedMessage
   | { readonly type: "caught_up" }
   | { readonly type: "window"; readonly window: WindowFields }
   | { readonly type: "pong" }
@@ -138,7 +145,7 @@ export const KEYS_MAX = 256;
 /** What a frame or a body holds at most: the server takes 64 KiB, and a beacon as much in all. */
 export const FRAME_MAX_BYTES = 60_000;
 
-/** The most bytes of an ack's data. */
+/** The most bytes of an ack's data, and of an event's properties. */
 export const DATA_MAX_BYTES = 4096;
 
 /** After these nobody connects again as it is. What ends other connections is told by a message before, or by nobody. */

@@ -24,9 +24,9 @@ function typecheck(folder: string, files: Record<string, string>, options: objec
   return stdout;
 }
 
-test("the main entry has at most 9.5 KB, gzipped", () => {
+test("the main entry has at most 10.7 KB, gzipped", () => {
   const bytes = gzipSync(read("dist/index.js"), { level: 9 }).length;
-  assert.ok(bytes <= 9_684, `${bytes} bytes`);
+  assert.ok(bytes <= 10_900, `${bytes} bytes`);
 });
 
 test("it needs no package", () => {

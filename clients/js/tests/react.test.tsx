@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, test } from "node:test";
 import { connect, type Delivery } from "@engage/client";
-import { EngageProvider, useConnect, useDeliveries, useDelivery, useEngage, useEngageState, useNotices } from "@engage/client/react";
-import { act, type ReactNode, StrictMode, useState } from "react";
+import { EngageProvider, useConnect, useDeliveries, useDelivery, useEngage, useEngageState, useNotices, useTrack } from "@engage/client/react";
+import { act, type ReactNode, StrictMode, useEffect, useState } from "react";
 import { renderToString } from "react-dom/server";
 import { create } from "./lib/render.ts";
 import { World } from "./lib/setup.ts";
@@ -175,4 +175,24 @@ test("notices call the latest listener", async () => {
   await world.clock.settle();
   assert.deepEqual(seen, ["b flash"]);
   await engage.close();
+});
+
+test("useTrack in a mount effect tracks once for each signed-in user", async () => {
+  const Page = (): ReactNode => {
+    const track = useTrack();
+    useEffect(() => void track("viewed"), [track]);
+    return null;
+  };
+  const App = ({ user }: { user: string | null }): ReactNode => (
+    <EngageProvider engage={useConnect({ user, url: world.server.url, getToken: () => world.server.token(user ?? ""), environment: world.environment })}>
+      <Page />
+    </EngageProvider>
+  );
+  const view = await create(<App user={null} />);
+  for (const user of ["ann", "bob"]) {
+    await view.draw(<App user={user} />);
+    await act(() => world.clock.pass(1_000));
+  }
+  assert.deepEqual(["ann", "bob"].map((user) => world.server.events(user).length), [1, 1]);
+  await view.unmount();
 });

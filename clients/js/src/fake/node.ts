@@ -3,6 +3,7 @@
  */
 import { claimsOf } from "../token.ts";
 import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Revised, ServerMessage } from "../wire.ts";
+import { EventLog, type TrackFields } from "./events.ts";
 import { type Attached, FakeLedger } from "./ledger.ts";
 
 /** Most messages remembered. */
@@ -33,6 +34,7 @@ export interface FakeOptions {
 
 export class FakeNode {
   readonly received: ClientMessage[] = [];
+  readonly events = new EventLog();
   readonly live = new Map<Peer, Live>();
   readonly revoked = new Set<string>();
   readonly toRefuse: { code: string; retry: boolean }[] = [];
@@ -71,6 +73,7 @@ export class FakeNode {
   forget(user: string): void {
     for (const [peer, live] of [...this.live]) if (live.user === user) this.refuse(peer, "forbidden", "the user was forgotten");
     this.users.delete(user);
+    this.events.erase(user);
   }
 
   tick(): number {
@@ -147,6 +150,7 @@ export class FakeNode {
       const answer = this.record(ledger, device, message as unknown as Said);
       return answer ? [answer] : [];
     }
+    if (message.type === "track") return this.track(user, message);
     if (message.type === "ping") return this.isSilent ? [] : [{ type: "pong" }];
     if (message.type === "defer" && live) ledger.defer(live, message as unknown as DeferMessage);
     if (message.type === "token" && live) {
@@ -159,6 +163,16 @@ export class FakeNode {
       live.visible = message.visible === true;
       ledger.fill();
     }
+    return [];
+  }
+
+  private track(user: string, message: ClientMessage): ServerMessage[] {
+    const ref = message.ref as number | undefined;
+    const refusal = this.toRefuse.shift();
+    if (refusal) return [{ type: "error", ...refusal, message: refusal.code, ref }];
+    this.events.record(user, message as TrackFields, this.now());
+    if (this.toLose === 0) return [{ type: "tracked", ref }];
+    this.toLose--;
     return [];
   }
 

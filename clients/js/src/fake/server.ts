@@ -3,10 +3,12 @@
  * gives, and needs no network and no time.
  */
 import type { Environment } from "../types.ts";
+import type { TrackedEvent } from "./events.ts";
 import type { Engagement, Stored } from "./ledger.ts";
 import { FakeNode, type FakeOptions } from "./node.ts";
 import { socketClass, streamFetch } from "./transports.ts";
 
+export type { TrackedEvent } from "./events.ts";
 export type { Engagement, Stored } from "./ledger.ts";
 export type { FakeOptions } from "./node.ts";
 
@@ -120,12 +122,12 @@ export class FakeServer {
     this.node.ledger(user).wake();
   }
 
-  /** Records the next `count` acks but drops their confirms, even if an ack is resent on the same connection. */
+  /** Records the next `count` acks or events but drops the responses, even for a resend on the same connection. */
   loseNextConfirm(count = 1): void {
     this.node.toLose += count;
   }
 
-  /** Rejects the next ack with `code`. If `retry` is true, the client retries. */
+  /** Rejects the next ack or event with `code`. If `retry` is true, the client retries. */
   refuseNext(code: string, retry = false): void {
     this.node.toRefuse.push({ code, retry });
   }
@@ -184,6 +186,11 @@ export class FakeServer {
   delivery(user: string, id: string): Readonly<Stored> | undefined {
     const all = this.node.ledger(user).deliveries.filter((one) => one.id === id);
     return all.find(({ window }) => window === all[all.length - 1]?.window);
+  }
+
+  /** Returns the events that a user's clients have tracked, oldest first. A resent event appears once. */
+  events(user: string): readonly TrackedEvent[] {
+    return this.node.events.of(user);
   }
 
   /** The open connections. */

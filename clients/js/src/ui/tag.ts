@@ -6,6 +6,7 @@ import { connect } from "../index.ts";
 import { isToken } from "../token.ts";
 import type { Engage } from "../types.ts";
 import { complain } from "./complain.ts";
+import { trackPageEvents } from "./page-events.ts";
 import { show } from "./show.ts";
 
 /** The first pause before a new client takes the place of one whose user is another one now. Each is twice as long as the last, until one of them has stood for a while. */
@@ -101,6 +102,7 @@ function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLEl
     } else complain(`${url} rejected the connection: ${state.code}, ${state.reason}`);
   });
   (tag?.isConnected ? tag : document).dispatchEvent(new CustomEvent<Engage>("engage", { detail: engage, bubbles: true }));
+  trackPageEvents(engage);
 }
 
 /** Reads the settings from the query of the script's URL and from the tag's attributes, which take precedence. */
