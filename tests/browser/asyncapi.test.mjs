@@ -139,6 +139,9 @@ async function conversationOfTwoDevices(spoken) {
   one.say({ type: "seen", id: "flash" }, { type: "token", token: token(user) }, { type: "ping", ref: 9 }, { type: "ping" });
   assert.equal((await one.hear("pong")).ref, 9);
   await one.hear("pong");
+  one.say({ type: "track", event: "checkout", properties: { total: 80 }, id: "order-1", ref: 10 }, { type: "track", event: "scroll" });
+  await one.hear("tracked", (message) => message.ref === 10);
+  await one.hear("tracked");
   await one.hear("window");
   one.close();
   two.close();
@@ -159,6 +162,8 @@ async function conversationOfOneThatComesBack(spoken) {
   await before.hear("error", (error) => error.code === "step_out_of_range" && error.ref === 2);
   before.say({ type: "ack", ...key(survey), step: 1, data: "x".repeat(5_000), ref: 3 });
   await before.hear("error", (error) => error.code === "too_large" && error.ref === 3);
+  before.say({ type: "track", event: "checkout", properties: { text: "x".repeat(5_000) }, ref: 5 });
+  await before.hear("error", (error) => error.code === "too_large" && error.ref === 5);
   before.close();
 
   const acks = [{ ...key(survey), step: 2, data: { late: true }, ref: 4 }, { ...key(survey), window: "w0", step: 1 }];
@@ -191,6 +196,8 @@ async function conversationByStream(spoken) {
   ];
   const answers = await post(node, spoken, { token: token(user), device: "d1", messages });
   assert.deepEqual(answers.map((answer) => [answer.type, answer.ref]), [["confirm", 1], ["pong", 2], ["error", 3], ["confirm", 4]]);
+  const track = { type: "track", event: "checkout", properties: { total: 80 }, id: "order-1", ref: 5 };
+  assert.deepEqual(await post(node, spoken, { token: token(user), device: "d1", messages: [track] }), [{ type: "tracked", ref: 5 }]);
   talk.close();
 }
 

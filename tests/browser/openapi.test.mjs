@@ -28,6 +28,14 @@ const GOOD = {
   "POST /v1/users/{user}/engagements/{id}/reset": {},
   "POST /v1/users/{user}/sign-out": { body: {} },
   "POST /v1/users/{user}/merge": { body: { from: "anon" } },
+  "GET /v1/users/{user}/attributes": {},
+  "PATCH /v1/users/{user}/attributes": { body: { plan: "pro" } },
+  "POST /v1/users/{user}/events": { body: { event: "checkout" } },
+  "GET /v1/users/{user}/campaigns": {},
+  "POST /v1/batch": { body: { batch: [{ type: "track", userId: "ann", event: "checkout" }] } },
+  "GET /v1/key": {},
+  "GET /v1/audit": {},
+  "POST /v1/campaigns/{id}/test": { body: { user: "ann" } },
   "GET /v1/campaigns": {},
   "GET /v1/campaigns/{id}": {},
   "PUT /v1/campaigns/{id}": { body: { engagement: { payload: {} }, audience: "everyone" } },
@@ -219,6 +227,12 @@ test("what is told of campaigns is as described", async () => {
   const wanted = { engagement: { payload: { q: 1 }, steps: 2, group: "survey", spacing: "7d", unseen_after: "5m" }, audience: tags, stop_after: { completed: 5 }, ends_at: 4e12 };
   await ask(put, { id: "nps", body: wanted }, 201);
   await ask(put, { id: "nps", body: { ...wanted, audience: "listed" } }, 200);
+  // The number of steps can change until the first offer.
+  await ask("POST /v1/campaigns/{id}/users", { id: "nps", body: { users: ["hal"] } }, 200);
+  const stream = await openStream("hal");
+  await until("the campaign is offered", async () => (await call(node, "GET /v1/campaigns/{id}", { id: "nps" })).body.totals.offered > 0);
+  stream.abort();
+  await until("the stream is closed", async () => /^engage_connections(\{.*\})? 0$/m.test((await node.api.call("GET", "/metrics")).body));
   await ask(put, { id: "nps", body: { ...wanted, engagement: { payload: 1 } } }, 409);
   await ask(put, { id: "nps", body: { ...wanted, audience: 5 } }, 400);
   await ask(put, { id: "nps", body: { ...wanted, engagement: { payload: large } } }, 413);
@@ -258,6 +272,60 @@ test("what is told of campaigns is as described", async () => {
   await ask(merge, { user: "gil", body: { from: "gil" } }, 400);
   await ask(merge, { user: "gil", body: { from: large } }, 413);
   await ask(merge, { user: "gil", body: { from: "anon" }, headers: csv }, 415);
+});
+
+test("targeting, batch, key and audit responses match the document", async () => {
+  const csv = { "content-type": "text/csv" };
+  const large = "x".repeat(300_000);
+  const user = "ida";
+  const trigger = { event: "checkout", match: { total: { $gt: 50 } }, count: 3, delay: "10s", expires: "1h" };
+  const campaign = { name: "Checkout CSAT", engagement: { payload: { kind: "survey", questions: [{ id: "why", type: "text", title: "How was it?" }] } }, audience: { match: { seats: { $gt: 5 } } }, percent: 12.5, trigger, record: ["plan"] };
+  await ask("PUT /v1/campaigns/{id}", { id: "csat", body: { ...campaign, draft: true } }, 201);
+  await ask("GET /v1/campaigns", {}, 200);
+
+  const preview = "POST /v1/campaigns/{id}/test";
+  await ask(preview, { id: "csat", body: { user } }, 200);
+  await ask(preview, { id: "csat", body: {} }, 400);
+  await ask(preview, { id: "nobody", body: { user } }, 404);
+  await ask(preview, { id: "csat", body: { user: large } }, 413);
+  await ask(preview, { id: "csat", body: { user }, headers: csv }, 415);
+  await ask("PUT /v1/campaigns/{id}", { id: "csat", body: campaign }, 200);
+  await ask("GET /v1/campaigns/{id}", { id: "csat" }, 200);
+
+  const patch = "PATCH /v1/users/{user}/attributes";
+  await ask(patch, { user, body: { plan: "pro", seats: 8, beta: true, teams: ["a", 2], removed: null } }, 200);
+  await ask(patch, { user, body: { address: { city: "Oslo" } } }, 400);
+  await ask(patch, { user, body: { notes: "x".repeat(5_000) } }, 413);
+  await ask(patch, { user, body: {}, headers: csv }, 415);
+
+  const track = "POST /v1/users/{user}/events";
+  await ask(track, { user, body: { event: "checkout", properties: { total: 80 }, id: "order-1" } }, 200);
+  await ask(track, { user, body: { event: "" } }, 400);
+  await ask(track, { user, body: { event: "checkout", properties: { large } } }, 413);
+  await ask(track, { user, body: { event: "checkout" }, headers: csv }, 415);
+  for (const route of ["GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/users/{user}/export"]) {
+    await ask(route, { user }, 200);
+    await ask(route, { user: "%00" }, 400);
+  }
+
+  const batch = "POST /v1/batch";
+  const messages = [
+    { type: "identify", userId: user, traits: { address: { city: "Oslo" } }, context: { traits: { plan: "pro" } } },
+    { type: "track", anonymousId: "guest", event: "checkout", properties: { total: 80 }, messageId: "m1" },
+    { type: "alias", userId: user, previousId: "guest" },
+    { type: "page", userId: user },
+    { type: "track", userId: user },
+  ];
+  const basic = { authorization: `Basic ${btoa(`${PUBLISH_KEY}:`)}` };
+  assert.equal((await ask(batch, { body: { batch: messages }, headers: basic }, 200)).body.errors.length, 1);
+  await ask(batch, { body: { batch: 5 } }, 400);
+  await ask(batch, { body: { batch: [], padding: "x".repeat(5_000_000) } }, 413);
+  await ask(batch, { body: { batch: [] }, headers: { "content-encoding": "br" } }, 415);
+
+  await ask("GET /v1/key", {}, 200);
+  assert.notDeepEqual((await ask("GET /v1/audit", {}, 200)).body.entries, []);
+  await ask("GET /v1/audit", { query: "?limit=0" }, 400);
+  await ask("DELETE /v1/campaigns/{id}", { id: "csat" }, 200);
 });
 
 test("the feed of outcomes, as lines and as events, is as described, and so is a cursor that has expired", async () => {
@@ -313,7 +381,7 @@ test("without a key, and with one of another role, every route refuses as descri
   for (const [route, good] of Object.entries(GOOD)) {
     await ask(route, { ...good, key: null }, 401);
     const isForReaders = route === "GET /v1/users" || route.includes("outcomes") || /\/(answers|responses|summary)$/.test(route);
-    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/campaigns", "GET /v1/campaigns/{id}"].includes(route);
+    const isForBoth = ["GET /v1/users/{user}", "GET /v1/users/{user}/engagements", "GET /v1/users/{user}/engagements/{id}", "GET /v1/users/{user}/attributes", "GET /v1/users/{user}/campaigns", "GET /v1/campaigns", "GET /v1/campaigns/{id}", "GET /v1/key"].includes(route);
     if (!isForBoth) await ask(route, { ...good, key: isForReaders ? PUBLISH_KEY : READ_KEY }, 403);
   }
 });
