@@ -1,6 +1,7 @@
 // The form of a campaign: what it says, with a preview, and whom it reaches, when, and how many. What is wrong stands at its field.
 
 import { COUNTS, JSON_KIND, previewed, settlesOn } from "./campaign-values.js";
+import { newRule } from "./condition-form.js";
 import { h } from "./dom.js";
 import { KINDS, wordsOf } from "./draft.js";
 import { editor } from "./editor.js";
@@ -8,6 +9,7 @@ import { EXAMPLES } from "./examples.js";
 import { control, controlOf, select } from "./field.js";
 import { readJson } from "./json-text.js";
 import { preview } from "./preview.js";
+import { audienceRules, percentField, recordField, triggerFields } from "./targeting-fields.js";
 import { LOCAL_ZONE } from "./time-zone.js";
 import { userListFields } from "./user-list-fields.js";
 import { datePicker, valueField } from "./value-field.js";
@@ -17,6 +19,7 @@ import { DURATION, PRIORITY, REPEAT_INTERVAL, SCHEDULE_TIME, STEPS, USER_COUNT }
 const ZONE = `${LOCAL_ZONE.replaceAll("_", " ")} time`;
 const AUDIENCES = [
   ["everyone", "everyone"],
+  ["rules", "users who match rules"],
   ["tags", "users with tags"],
   ["listed", "a list of users"],
 ];
@@ -36,8 +39,8 @@ export function examples(begin, yours, goOn) {
           "ul",
           {},
           yours.map((own, index) => {
-            const { draft, id } = own.values;
-            return one({ name: `yours ${index}`, label: `Continue with ${titleOf(draft)}`, words: `${draft?.kind ?? "payload"} ${id}` }, () => goOn(own));
+            const { draft, id, name } = own.values;
+            return one({ name: `yours ${index}`, label: `Continue with ${name.trim() ? `“${name.trim()}”` : titleOf(draft)}`, words: `${draft?.kind ?? "payload"} ${id}` }, () => goOn(own));
           }),
         ),
       ),
@@ -74,9 +77,10 @@ function titleOf(draft) {
 }
 
 /**
- * All fields. `typed`: what they hold; `fill` changes it, and gets a `fault` that is to stay; `fault`: `{control, path, said}`, what was refused last, or nothing; `isNew`: it is not there yet.
+ * All fields. `typed`: what they hold; `fill` changes it, and gets a `fault` that is to stay; `fault`: `{control, path, said}`, what was refused last, or nothing; `isNew`: it is not there yet;
+ * `isFixed`: users have been offered it, so its steps cannot change.
  */
-export function campaignFields(typed, fill, fault, isNew) {
+export function campaignFields(typed, fill, fault, { isNew, isFixed }) {
   const field = (name, label, props = {}) =>
     control(name, label, fault, { value: typed[name], oninput: (event) => fill({ [name]: event.target.value }), ...props });
   const parsed = (name, label, type, props) => valueField(name, label, fault, { type, value: typed[name], change: (text) => fill({ [name]: text }), ...props });
@@ -85,7 +89,12 @@ export function campaignFields(typed, fill, fault, isNew) {
   return h(
     "div",
     { class: "studio", key: "fields" },
-    h("section", { class: "what", key: "what", "aria-label": "Content" }, what(typed, fill, fault, isNew)),
+    h(
+      "section",
+      { class: "what", key: "what", "aria-label": "Content" },
+      h("div", { class: "columns", key: "name" }, field("name", "Name", { isWhole: true, maxlength: 200, hint: "Optional. Users don't see it" })),
+      what(typed, fill, fault, isFixed),
+    ),
     preview({
       payload: previewed(typed),
       lang: typed.lang,
@@ -101,10 +110,14 @@ export function campaignFields(typed, fill, fault, isNew) {
         h("h3", { class: "whole", key: "heading" }, "Audience and schedule"),
         audience(typed, fill, field),
         typed.audience === "listed" && userListFields(isNew ? "Users" : "Users to add", typed.users, (listed) => fill({ users: listed }), fault),
+        typed.audience === "rules" && audienceRules(typed, fill, fault),
+        percentField(typed, fill, fault),
+        triggerFields(typed, fill, fault),
         time("starts_at", "Start", { placeholder: "tomorrow 9:00", hint: `${ZONE}. Leave empty to start now` }),
         time("ends_at", "End", { placeholder: "in 2 weeks", hint: "Leave empty for no end date" }),
         isNew && field("id", "ID", { required: true, maxlength: 128, placeholder: "nps", hint: "Can't be changed later" }),
-        !isNew && again(typed, fill),
+        recordField(typed, fill, fault),
+        isFixed && again(typed, fill),
       ),
       h(
         "details",
@@ -136,13 +149,13 @@ function again(typed, fill) {
   );
 }
 
-function what(typed, fill, fault, isNew) {
+function what(typed, fill, fault, isFixed) {
   const { draft } = typed;
   if (draft !== null) {
     const edit = (change) => fill((now) => ({ draft: { ...now.draft, ...change(now.draft) } }));
     const show = (change) => fill("item" in change ? { ...change, from: change.item } : change, fault);
-    const isUncounted = !isNew && typed.settle_on === "shown";
-    return editor({ draft, lang: typed.lang, item: typed.item, fault, isFixed: !isNew, isUncounted, edit, show });
+    const isUncounted = isFixed && typed.settle_on === "shown";
+    return editor({ draft, lang: typed.lang, item: typed.item, fault, isFixed, isUncounted, edit, show });
   }
   const { value } = readJson(typed.payload);
   const isOwn = !KINDS.includes(value?.kind);
@@ -151,7 +164,7 @@ function what(typed, fill, fault, isNew) {
     { class: "columns", key: JSON_KIND },
     payload(typed, fill, fault),
     // Of a kind that it knows, the node knows these.
-    isNew &&
+    !isFixed &&
       isOwn && [
         valueField("steps", "Steps", fault, {
           type: STEPS,
@@ -199,11 +212,15 @@ function settling(typed, fill, fault) {
 }
 
 function audience(typed, fill, field) {
+  const choose = (audience) => {
+    const needsRule = audience === "rules" && typed.match.rules.length === 0;
+    fill({ audience, ...(needsRule && { match: { ...typed.match, rules: [newRule()] } }) });
+  };
   const choice = ([value, label]) =>
     h(
       "label",
       { key: value },
-      h("input", { type: "radio", name: "audience", value, checked: typed.audience === value, onchange: () => fill({ audience: value }) }),
+      h("input", { type: "radio", name: "audience", value, checked: typed.audience === value, onchange: () => choose(value) }),
       ` ${label}`,
     );
   return [
@@ -214,7 +231,7 @@ function audience(typed, fill, field) {
         isWhole: true,
         rows: 2,
         placeholder: "plan: pro, team",
-        hint: "One tag per line. Quote values that contain a comma. Users must match every line",
+        hint: "One tag per line. Quote values that contain a comma. Users must match every line exactly. To compare numbers or dates, use rules",
       }),
   ];
 }

@@ -2,10 +2,13 @@
 
 import { Refused, mayBeDone } from "./api.js";
 import { campaignFields, examples } from "./campaign-fields.js";
-import { WrongField, bodyOf, isAsSent, isWritten, usersOf, valuesOf, written } from "./campaign-values.js";
+import { bodyOf, isAsSent, isUnoffered, isWritten, usersOf, valuesOf, written } from "./campaign-values.js";
 import { PATIENCE_MS, addressOf, pathOf } from "./campaigns.js";
 import { h } from "./dom.js";
 import { idsOf, named, withIds } from "./draft.js";
+import { TEST_BUTTON, editorButtons, testPanel, testUserOf } from "./editor-buttons.js";
+import { focusNext } from "./editor-steps.js";
+import { sendTest } from "./editor-test.js";
 import { draftFrom } from "./examples.js";
 import { closestControl, controlOf } from "./field.js";
 import { people } from "./format.js";
@@ -13,7 +16,9 @@ import { isLike, laidOver } from "./laid-over.js";
 import { tabOf } from "./languages.js";
 import { listUsers, listedWords } from "./listing.js";
 import { pasted } from "./pasted-users.js";
+import { formField } from "./targeting-values.js";
 import { userListFields } from "./user-list-fields.js";
+import { WrongField } from "./wrong-field.js";
 
 /** Said of a form that began with an earlier revision. */
 const CHANGED = "Someone else changed this campaign. Your edits were merged into the latest revision. Review them before you save.";
@@ -22,6 +27,8 @@ const CHANGED = "Someone else changed this campaign. Your edits were merged into
 const UNSAVED = "Restored the unsaved changes that you made before.";
 const AS_LEFT = "Restored the draft that you wrote before.";
 const MAY_RUN = "The last attempt to start this campaign got no response, so it may be running already. It is safe to start it again unchanged.";
+const MAY_BE_SAVED = "The last attempt to save this draft got no response, so it may be saved already. It is safe to save it again unchanged.";
+const IS_DRAFT = "This campaign is a draft. No one gets it until you launch it.";
 
 /** Begins a new one: with an example, or with one that was written before. `all`: those that there are, as far as is known; `kept` gives the forms that resume a name, and `open` shows one. */
 export function begin(all, kept, open) {
@@ -38,7 +45,7 @@ export function make(from, all = [], example = null) {
   const listed = from?.audience === "listed" && "The user list is not copied. Paste it again.";
   const text = ["Each user in the audience gets the campaign once, whether they are online now or connect later.", beside, listed].filter(Boolean);
   const resumes = from === null ? "new" : `again ${from.id} ${from.created_at}`;
-  const question = put({ title: "New campaign", verb: "Start", text, values, resumes, resumed: (kept) => ({ ...kept, said: kept.said ?? AS_LEFT }) }, from, true);
+  const question = put({ title: "New campaign", text, values, resumes, resumed: (kept) => ({ ...kept, said: kept.said ?? AS_LEFT }) }, from, true);
   return from === null ? { ...question, back: { label: "Examples", isThere: () => true, go: ({ putAside }) => putAside() } } : question;
 }
 
@@ -63,10 +70,13 @@ export function change(campaign) {
       : "No users have an unfinished offer.";
   const open = isOverOnceShown(campaign) ? "Users who are viewing this campaign see the old content until they close it or leave the page." : changing;
   const values = valuesOf(campaign);
-  const fixed = values.draft === null ? " The number of steps and when a delivery settles can't be changed." : "";
+  const fixed = values.draft === null && !isUnoffered(campaign) ? " The number of steps and when a delivery settles can't be changed." : "";
   const resumed = ({ question, values: typed }) =>
-    question.revision() === revision ? { values: question.unsaved(typed), said: UNSAVED } : { values: laidOver(values, question.saved(values), typed), said: CHANGED };
-  return put({ title: `Edit ${id}`, verb: "Save", text: [`${open}${fixed}`], values, resumes: `edit ${id} ${created}`, resumed }, campaign, false);
+    question.revision() === revision && question.isDraft === Boolean(campaign.draft)
+      ? { values: question.unsaved(typed), said: UNSAVED }
+      : { values: laidOver(values, question.saved(values), typed), said: CHANGED };
+  const text = [campaign.draft ? IS_DRAFT : `${open}${fixed}`];
+  return put({ title: `Edit ${id}`, text, values, resumes: `edit ${id} ${created}`, resumed }, campaign, false);
 }
 
 /** Somebody else was faster: what was typed is asked anew, over what they have made of it. */
@@ -78,6 +88,9 @@ class Overtaken extends Error {
 }
 
 function put(question, campaign, isNew) {
+  const stage = isNew ? "new" : campaign.draft ? "draft" : "live";
+  // The values of the last submit, which map a rejected condition to its rule.
+  let submitted = question.values;
   // What the node took stays taken when only the people could not be listed. So do the ids that name the answers.
   let kept = null,
     warnings = [],
@@ -120,8 +133,11 @@ function put(question, campaign, isNew) {
   return {
     ...question,
     isNew,
+    isDraft: stage === "draft",
     size: "studio",
-    form: (typed, fill, fault) => campaignFields(typed, fill, fault, isNew),
+    form: (typed, fill, fault) => campaignFields(typed, fill, fault, { isNew, isFixed: !isNew && !isUnoffered(campaign) }),
+    buttons: (state, actions) => editorButtons(stage, state, actions),
+    panel: (state, actions) => testPanel(stage, state, actions),
     isWritten: isUnsaved,
     // What the node has taken can't be discarded here.
     back: { label: "Discard changes", isThere: isUnsaved, go: ({ beginAnew }) => beginAnew(taken.values) },
@@ -133,10 +149,16 @@ function put(question, campaign, isNew) {
     },
     unsaved: (typed) => ({ ...typed, again: typed.again && !isAsked(), draft: typed.draft && withIds(typed.draft, ids) }),
     act: async (api, typed, work) => {
+      submitted = typed;
       const id = isNew ? typed.id.trim() : campaign.id;
+      const intent = typed.intent ?? (stage === "draft" ? "draft" : "live");
+      if (intent === "test" && stage === "live") {
+        const note = isUnsaved(typed) ? "The test shows the saved version, without your unsaved changes." : null;
+        return { id, warnings: [], test: await sendTest(api, id, testUserOf(typed)), typed, note };
+      }
       // URLs take these for steps in a path.
       if (["", ".", ".."].includes(id)) throw new WrongField("id", "enter a valid ID");
-      const body = bodyOf(typed, campaign, isNew, ids);
+      const body = { ...bodyOf(typed, campaign, isNew, ids), ...(intent !== "live" && { draft: true }) };
       const users = usersOf(typed);
       const text = JSON.stringify([id, body]);
       if (there.id !== id) there = { id, one: null };
@@ -145,6 +167,8 @@ function put(question, campaign, isNew) {
         if (there.one === null) await checkFree(api, id);
         const now = there.one && (await changedSince(api, id, there.one));
         if (now) throw isNew ? new Error("someone else changed this campaign. Close this dialog and review it") : new Overtaken(now);
+        // An earlier attempt to launch it may have succeeded.
+        if (body.draft && there.one && !there.one.draft) throw new Error("this campaign has already been launched. Close this dialog and review it");
         const { again, ...rest } = body;
         const news = again && !isAsked() ? body : rest;
         // Closing the form stops it until here. What was sent is done, and its people are listed.
@@ -155,7 +179,9 @@ function put(question, campaign, isNew) {
       if (typed.draft) ids = new Map([...ids, ...idsOf(named(typed.draft, ids))]);
       // Only who closes the form from now on stops the listing.
       const signal = work.signal?.aborted ? new AbortController().signal : work.signal;
-      return { id, warnings, listed: users.length > 0 ? await listUsers(api, pathOf(id, "users"), users, { ...work, signal }) : null };
+      const listed = users.length > 0 ? await listUsers(api, pathOf(id, "users"), users, { ...work, signal }) : null;
+      if (intent !== "test") return { id, warnings, listed };
+      return { id, warnings, listed, test: await sendTest(api, id, testUserOf(typed)), typed, saved: there.one };
     },
     // What the node has taken is not to be started a second time, also where the people could not be listed.
     isTaken: () => isNew && kept !== null,
@@ -164,14 +190,33 @@ function put(question, campaign, isNew) {
       if (!isNew || there.one === null) return null;
       there = { id: there.id };
       sent = { ...sent, before: null, isClosed: true };
-      return MAY_RUN;
+      return sent.body?.draft ? MAY_BE_SAVED : MAY_RUN;
     },
-    faultOf,
-    done: ({ id, warnings, listed }) => {
+    faultOf: (error) => faultOf(error, submitted),
+    done: (result) => {
+      const { id, warnings, listed } = result;
       const more = [listed && listedWords(listed), ...warnings].filter(Boolean);
+      if (result.test) return afterTest(result, more);
       return { said: more.length > 0 ? `Saved ${id}. ${more.join(" ")}` : null, to: addressOf(id) };
     },
   };
+}
+
+/** Keeps the editor open after a test. If the test saved a draft, the editor continues with that draft. */
+function afterTest({ id, test, typed, saved, note }, more) {
+  const question = saved && change(saved);
+  const values = { ...(question ? { ...question.values, ...placeIn(question.values, typed) } : typed), testUser: test.isSent ? undefined : testUserOf(typed) };
+  const text = [saved && "Draft saved.", test.text, test.isSent && note, ...more].filter(Boolean).join(" ");
+  focusNext(TEST_BUTTON);
+  return { isDone: false, values, ...(test.isSent ? { notice: { text, values } } : { said: text }), ...(question && { question, to: addressOf(id) }) };
+}
+
+/** The open language and step of `typed`, as they are named in the saved `values`. */
+function placeIn(values, typed) {
+  if (!values.draft || !typed.draft) return {};
+  const stepsOf = ({ draft }) => [...draft.questions, ...draft.stops];
+  const item = stepsOf(values)[stepsOf(typed).findIndex(({ key }) => key === typed.item)]?.key ?? values.item;
+  return { item, lang: values.draft.langs.includes(typed.lang) ? typed.lang : values.lang };
 }
 
 /** What stands under an id, or null. Nothing is sent by then: a failure is one for certain. */
@@ -208,18 +253,21 @@ async function changedSince(api, id, known) {
   const now = await standing(api, id);
   if (now === null || now.ended_by === "publisher" || now.created_at !== known.created_at)
     throw new Error("someone else changed this campaign: it was ended. Close this dialog to see its current state");
-  return now.revision === known.revision ? null : now;
+  return now.revision === known.revision && Boolean(now.draft) === Boolean(known.draft) ? null : now;
 }
 
 /** Where in the form an error belongs, and what it says there; null where it belongs to no field. */
-function faultOf(error) {
+function faultOf(error, typed) {
   const field = error instanceof Refused ? error.problem.field : error.field;
-  const found = field && closestControl(field);
+  const found = field && closestControl(typed && error instanceof Refused ? formField(typed, field) : field);
   if (!found) return null;
   const { control, rest } = found;
   // A text is refused in one of its languages.
   const lang = document.getElementById(tabOf(rest.slice(1))) && rest.slice(1);
-  return { control: control.id, path: field.replace(/^engagement\./, ""), said: inWords(field, error.message.replace(/^`[^`]*` /, "")), values: lang ? { lang } : {} };
+  // A condition in JSON has many fields in one control, so its errors keep their path.
+  const isJson = control.localName === "textarea" && /^(audience|trigger)\.match\./.test(field);
+  const said = isJson ? error.message : inWords(field, error.message.replace(/^`[^`]*` /, ""));
+  return { control: control.id, path: field.replace(/^engagement\./, ""), said, values: lang ? { lang } : {} };
 }
 
 /** What is said of a field, with the others that it names called as the form calls them. They stand beside it, or at the top. */

@@ -64,6 +64,7 @@ export function withdraw(user, delivery) {
  * it `isNew`, by Cancel, unless that `isTaken`: done by then, at least in part. `closed` hears of that, and gives what is to be said then, or null. `resumed` says what of that holds by now, and
  * `isWritten` whether somebody would miss it. An error with an `instead` leads to another question. `size`: "wide" or "studio" for a large form; `isReady`: whether it has come so far that it can be
  * done; `back`: `{label, isThere, go}`, a way to an earlier choice, or to what it began with.
+ * A question with `buttons` renders its own submit buttons, and a `panel` above them. The pressed button's value becomes `values.intent`.
  * A question with a `dryRun` cannot be confirmed until that has returned its `warnings`.
  */
 export function dialog(state, actions) {
@@ -71,9 +72,14 @@ export function dialog(state, actions) {
   const { title, text, verb, typed: wanted, isDanger, size, form, back } = question;
   const isBegun = question.isReady?.(values) ?? true;
   const isReady = !isBusy && !isChecking && (!wanted || typed === wanted);
+  const submit = (event) => {
+    if (question.buttons) actions.fill({ intent: event.submitter?.value });
+    actions.confirm(event);
+  };
+  const main = () => h("button", { class: isDanger ? "main danger" : "main", disabled: !isReady, key: "go" }, isBusy ? "…" : verb);
   return h(
     "form",
-    { onsubmit: actions.confirm, key: title, class: isDone ? undefined : size },
+    { onsubmit: submit, key: title, class: isDone ? undefined : size },
     // In the midst of a large form Enter sends nothing: what it sends is on many screens at once. Enter presses the first button that could send, and this one can't.
     size === "studio" && !isDone && h("button", { disabled: true, hidden: true, key: "enter" }),
     h("h2", { id: "question" }, title),
@@ -102,6 +108,7 @@ export function dialog(state, actions) {
       isBusy && progress && h("p", { role: "status", class: "hint", key: "progress" }, progress),
       h("p", { role: "alert", class: isDone ? "done" : "bad", key: "said" }, said ?? ""),
       secret && shownOnce(state, actions),
+      !isDone && question.panel?.(state, actions),
       h(
         "div",
         { class: "buttons" },
@@ -109,7 +116,7 @@ export function dialog(state, actions) {
           !isDone &&
           h("button", { type: "button", class: "quiet back", disabled: isBusy, onclick: () => back.go(actions), key: "back" }, back.label),
         h("button", { type: "button", onclick: actions.close, key: "close" }, isDone ? "Close" : "Cancel"),
-        !isDone && isBegun && h("button", { class: isDanger ? "main danger" : "main", disabled: !isReady, key: "go" }, isBusy ? "…" : verb),
+        !isDone && isBegun && (question.buttons?.(state, actions) ?? main()),
       ),
     ),
   );
