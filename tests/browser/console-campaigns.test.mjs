@@ -253,7 +253,7 @@ test("the figures stay while the node can't say them, and an earlier version and
 test("campaigns are asked for only while they are shown", async () => {
   const asked = [];
   page.on("request", (request) => asked.push(new URL(request.url()).pathname));
-  await goTo("Nodes");
+  await goTo("Operations");
   const looks = () => asked.filter((path) => path === "/v1/cluster").length;
   const before = looks();
   await until("the page has looked on", () => looks() > before + 4);

@@ -112,7 +112,7 @@ test("nine nodes and sixty-four shards fit on the page, and it does not grow wit
   let looks = 0;
   await page.route("**/v1/cluster", (route) => route.fulfill({ json: cluster() }));
   await page.route("**/v1/cluster/figures", (route) => route.fulfill({ json: all((looks += 1)) }));
-  await page.goto(`${served.url}/console`);
+  await page.goto(`${served.url}/console#overview`);
   await page.getByLabel(/API key/).fill(ADMIN_KEY);
   await page.keyboard.press("Enter");
   const main = page.getByRole("main");

@@ -211,6 +211,7 @@ test("ten thousand outcomes leave the newest few hundred, each once", () => {
 test("a feed that was interrupted is no longer called so once it is back, though nothing happens", async () => {
   let tries = 0;
   const api = {
+    feedEnd: async () => "0-0.AA",
     async *events(path, { signal }) {
       tries += 1;
       if (tries === 1) throw new Unreachable("the node does not answer");
@@ -224,7 +225,7 @@ test("a feed that was interrupted is no longer called so once it is back, though
       said.push(trouble);
       if (trouble === "") resolve(follower.stop());
     });
-    follower.start("0-0.AA");
+    follower.start();
   });
   assert.deepEqual(said, ["The outcome feed was interrupted. Reconnecting…", ""]);
 });
@@ -235,12 +236,12 @@ test("an event of a stream is read, and a comment is none", () => {
   assert.deepEqual(event("event: error\ndata: {}"), { event: "error", data: "{}" });
 });
 
-test("addresses name views, and what they don't name is the overview", () => {
-  assert.deepEqual(place(""), { view: "overview", argument: null });
+test("addresses name views, and what they don't name is the campaign list", () => {
+  assert.deepEqual(place(""), { view: "campaigns", argument: null });
   assert.deepEqual(place("#shards"), { view: "shards", argument: null });
   assert.deepEqual(place("#users/a%2Fb%20c"), { view: "users", argument: "a/b c" });
   assert.deepEqual(place("#users/%ff"), { view: "users", argument: null });
-  assert.deepEqual(place("#nonsense"), { view: "overview", argument: null });
+  assert.deepEqual(place("#nonsense/x"), { view: "campaigns", argument: null });
 });
 
 test("whose id was merged into another one is found under that", () => {

@@ -898,7 +898,7 @@ test("of an edit that the node has taken only the people are left, who could not
         return isAnswered ? saved : Promise.reject(new Unreachable("the node does not answer"));
       },
     };
-    const app = new App(api, { render: () => {}, leave: () => {} });
+    const app = new App(api, { render: () => {}, leave: () => {}, caller: { role: "editor" } });
     const { actions } = app;
     const choices = (change) =>
       actions.fill(({ draft }) => ({ draft: { ...draft, questions: changed(draft.questions, draft.questions[2].key, (now) => ({ choices: change(now.choices) })) } }));
@@ -1085,7 +1085,7 @@ test("what may be done all the same is never called not done, and no longer spok
     call: async () => Promise.reject(new Unreachable("the node does not answer")),
     async *lines() {},
   };
-  const app = new App(api, { render: () => {}, leave: () => {} });
+  const app = new App(api, { render: () => {}, leave: () => {}, caller: { role: "editor" } });
   await app.go("#campaigns/nps");
   await app.actions.pauseCampaign(true);
   assert.equal(app.campaigns.refused.said, "Pausing the campaign may or may not have succeeded: the node does not answer. Try again.");

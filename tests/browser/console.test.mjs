@@ -6,7 +6,7 @@ import { after, afterEach, before, test } from "node:test";
 import { complaints, openBrowser, shot } from "./lib/browser.mjs";
 import { startCluster } from "./lib/cluster.mjs";
 import { Member } from "./lib/crowd.mjs";
-import { ADMIN_KEY, READ_KEY } from "./lib/tokens.mjs";
+import { ADMIN_KEY, PUBLISH_KEY } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
 
 const WIDE = { width: 1440, height: 900 };
@@ -38,7 +38,7 @@ afterEach(() => {
   const bad = unseen.filter((text) => !/net::ERR_(CONNECTION|EMPTY_RESPONSE|INCOMPLETE|SOCKET)/.test(text) && !/status of (401|403|404|409|503)/.test(text));
   assert.deepEqual(bad, []);
   for (const { url, to } of urls) {
-    assert.ok(!url.includes(ADMIN_KEY) && !url.includes(READ_KEY), `a key is in ${url}`);
+    assert.ok(!url.includes(ADMIN_KEY) && !url.includes(PUBLISH_KEY), `a key is in ${url}`);
     if (to) assert.ok(new URL(url).pathname.startsWith("/v1/"), `the key was sent to ${url}`);
   }
 });
@@ -75,9 +75,9 @@ async function logIn(key = ADMIN_KEY, url = cluster.nodes[0].url) {
 test("a key that is not known, or is not enough, is told what is missing, and gets nothing", async () => {
   await logIn("nobody-knows-this-key");
   await page.getByText("Invalid API key.").waitFor();
-  await page.getByLabel(/API key/).fill(READ_KEY);
+  await page.getByLabel(/API key/).fill(PUBLISH_KEY);
   await page.keyboard.press("Enter");
-  await page.getByText("this request requires a key with role admin, but the key has role read").waitFor();
+  await page.getByText("This key has the role publish").waitFor();
   await shots("login-refused");
   await page.getByLabel(/API key/).fill("with a sign that no header holds: ✓");
   await page.keyboard.press("Enter");
@@ -89,6 +89,8 @@ test("a key that is not known, or is not enough, is told what is missing, and ge
 
 test("an admin gets in, the key stays in this tab alone, and goes with the logout", async () => {
   await logIn();
+  await page.getByRole("heading", { name: "Campaigns" }).waitFor();
+  await goTo("Operations");
   await page.getByRole("heading", { name: /Healthy|Serving|need/ }).waitFor();
   const places = await page.evaluate(
     (key) => ({
@@ -111,6 +113,7 @@ test("an admin gets in, the key stays in this tab alone, and goes with the logou
 });
 
 test("the overview shows how much goes on, by the second, as charts and as tables", async () => {
+  await goTo("Operations");
   const flow = page.getByRole("figure", { name: "Throughput per second" });
   let number = 0;
   const offersShown = async () => {
@@ -253,6 +256,7 @@ test("a page that nobody sees asks for nothing, and goes on when it is seen", as
 });
 
 test("a node that is drained gives its leaders and clients away before one's eyes", async () => {
+  await goTo("Operations");
   await goTo("Nodes");
   await page.getByRole("button", { name: "Drain n2" }).click();
   await page.getByRole("dialog", { name: "Drain n2?" }).getByText("to reconnect elsewhere").waitFor();
@@ -286,7 +290,10 @@ test("a node that dies makes the red line, on every view, in words with what to 
   await row("Cluster nodes", "n3").getByText("unreachable").waitFor();
   await until("the links to it are down", async () => (await page.getByRole("cell", { name: "down" }).count()) === 2);
   await shot(page, "console-node-dead-wide-light");
-  await goTo("Overview");
+  await goTo("Campaigns");
+  await page.getByText("No campaigns yet.").waitFor();
+  await page.locator(".red-line").getByText("n3 is unreachable.").waitFor();
+  await goTo("Operations");
   const told = page.getByRole("main").getByText("n3 is unreachable.");
   await told.waitFor();
   await shots("overview-red");

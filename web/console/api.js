@@ -88,6 +88,15 @@ export class Api {
     return new Blob(parts, { type });
   }
 
+  /** Returns the cursor after the newest outcome. A CSV export reports it in a header, so the body is not read. */
+  async feedEnd() {
+    const response = await this.#fetch("v1/outcomes", { headers: { accept: "text/csv" }, signal: AbortSignal.timeout(PATIENCE_MS) });
+    await response.body.cancel();
+    const cursor = response.headers.get("engage-cursor");
+    if (!cursor) throw new Error("the response has no Engage-Cursor header");
+    return cursor;
+  }
+
   /** The lines of an answer of any length, each read as JSON, until whoever asks has enough or `signal` ends it. */
   async *lines(path, { signal }) {
     const accept = "application/x-ndjson";

@@ -1,8 +1,12 @@
 // What the page knows, and what is done with it: looks at the cluster each second, and hands it to the views. The only file that holds state.
 
 import { Refused, notDone } from "./api.js";
+import { AuditLog } from "./audit-log.js";
+import { copyScriptTag } from "./campaign-install.js";
+import { launchCampaign, testCampaign } from "./campaign-launch.js";
 import * as campaignQuestions from "./campaign-questions.js";
 import { deleteCampaign, endCampaign } from "./campaign-removal.js";
+import { Scores } from "./campaign-scores.js";
 import * as campaigning from "./campaigns.js";
 import * as dialogs from "./dialogs.js";
 import { handOver } from "./dom.js";
@@ -13,6 +17,7 @@ import * as pasts from "./past.js";
 import { Poller } from "./poller.js";
 import { Results } from "./results.js";
 import { csvName, downloadCsv } from "./results-export.js";
+import { UnsupportedRole, identify, isAdmin, mayOpen } from "./roles.js";
 import * as searching from "./search.js";
 import * as tailing from "./tail.js";
 import { EMPTY, track } from "./track.js";
@@ -29,7 +34,7 @@ const GATHER_MS = 200;
 const TYPED_MAX = 20;
 const ALIKE_MAX = 5;
 
-export const VIEWS = ["overview", "nodes", "shards", "users", "campaigns", "outcomes", "webhooks"];
+const VIEWS = ["campaigns", "users", "outcomes", "overview", "nodes", "shards", "webhooks", "audit"];
 
 /** Whether a form holds what somebody has written and not sent. `form`: `{question, values, isDone}`, as it is asked or was kept. Pure. */
 export function isUnsent({ question, values, isDone }) {
@@ -38,8 +43,8 @@ export function isUnsent({ question, values, isDone }) {
 
 /** Which view an address names, and with what. Pure. */
 export function place(hash) {
-  const [name, argument] = hash.replace(/^#\/?/, "").split("/", 2);
-  const view = VIEWS.includes(name) ? name : "overview";
+  const [view, argument] = hash.replace(/^#\/?/, "").split("/", 2);
+  if (!VIEWS.includes(view)) return { view: "campaigns", argument: null };
   // Several fields, each encoded by itself.
   if (view === "outcomes") return { view, argument: argument || null };
   try {
@@ -51,6 +56,9 @@ export function place(hash) {
 
 /** One login, from its start to its end. */
 export class App {
+  /** The name and role of the key. Null after a reload, until the node has reported them. */
+  caller;
+  /** Only admins load the cluster and its metrics. */
   cluster = null;
   figures = null;
   memory = EMPTY;
@@ -59,7 +67,7 @@ export class App {
   now = Date.now();
   /** Since when the node that serves the page does not answer; null while it does. */
   lostSince = null;
-  view = "overview";
+  view = "campaigns";
   ui = { cursor: null, tables: new Set(), sorts: new Map(), matrix: "trip50", texts: new Map(), shards: { leader: "", onlyOdd: false } };
   search = searching.nothing();
   /** The status of the latest export of a user. */
@@ -75,6 +83,7 @@ export class App {
   #leave;
   #poller;
   #follower;
+  #hash = "";
   #looks = 0;
   #gathered = [];
   #gathering = null;
@@ -86,7 +95,10 @@ export class App {
    * `render` shows it; `leave` ends the login, with a word on why; `forms`: those that were closed, in this login and others, each whole and by itself: `{question, values, isAside, said}`; the newest
    * is the last.
    */
-  constructor(api, { render, leave, forms = new Set() }) {
+  constructor(api, { render, leave, forms = new Set(), caller = null }) {
+    this.caller = caller;
+    this.scores = new Scores(api, render);
+    this.audit = new AuditLog(api, render);
     this.#api = api;
     this.#render = render;
     this.#leave = leave;
@@ -106,6 +118,7 @@ export class App {
   stop() {
     this.#poller.stop();
     this.#follower.stop();
+    this.scores.stop();
   }
 
   /** Stops for good, with what is on its way. */
@@ -124,8 +137,12 @@ export class App {
   async go(hash) {
     const { view, argument } = place(hash);
     this.view = view;
+    this.#hash = hash;
+    this.scores.stop();
     this.#follow();
     this.#render();
+    if (!mayOpen(this.caller, view)) return;
+    if (view === "audit") await this.audit.load();
     if (view === "users" && argument !== null && argument !== this.search.id) await this.#find(argument);
     if (view === "outcomes") this.#openPast(pasts.queryOf(argument));
     if (view === "webhooks") await this.#readHooks();
@@ -135,18 +152,17 @@ export class App {
 
   async #look() {
     try {
-      const [cluster, figures] = await Promise.all([this.#api.get("v1/cluster"), this.#api.get("v1/cluster/figures").catch(unlessLoggedOut)]);
-      this.now = Date.now();
-      if (figures) this.history.take(figures, this.now);
-      this.memory = track(this.memory, { cluster, figures }, this.now);
-      this.verdict = verdict({ cluster, figures, memory: this.memory, history: this.history, hooks: this.hooks, now: this.now });
-      Object.assign(this, { cluster, figures: figures ?? this.figures, lostSince: null });
+      // Other roles cannot read the cluster, so this request is also their check that the node responds.
+      if (!isAdmin(this.caller)) await this.#identify();
+      if (isAdmin(this.caller)) await this.#readCluster();
+      Object.assign(this, { now: Date.now(), lostSince: null });
       this.#follow();
       this.#looks += 1;
       if (this.#looks % READ_EVERY === 0) await this.#readAgain();
-      if (this.#looks % HOOKS_EVERY === 1 && this.view !== "webhooks") await this.#readHooks();
+      if (isAdmin(this.caller) && this.#looks % HOOKS_EVERY === 1 && this.view !== "webhooks") await this.#readHooks();
       this.#render();
     } catch (error) {
+      if (error instanceof UnsupportedRole) return this.#leave(error.message);
       if (error instanceof Refused && [401, 403].includes(error.status)) return this.#leave("This key is no longer valid. Log in again.");
       this.now = Date.now();
       this.lostSince ??= this.now;
@@ -155,8 +171,25 @@ export class App {
     }
   }
 
+  /** Loads the key's role, and opens the current view once the role is known or has changed. */
+  async #identify() {
+    const previous = this.caller?.role;
+    this.caller = await identify(this.#api);
+    if (this.caller.role !== previous) await this.go(this.#hash);
+  }
+
+  async #readCluster() {
+    const [cluster, figures] = await Promise.all([this.#api.get("v1/cluster"), this.#api.get("v1/cluster/figures").catch(unlessLoggedOut)]);
+    const now = Date.now();
+    if (figures) this.history.take(figures, now);
+    this.memory = track(this.memory, { cluster, figures }, now);
+    this.verdict = verdict({ cluster, figures, memory: this.memory, history: this.history, hooks: this.hooks, now });
+    Object.assign(this, { cluster, figures: figures ?? this.figures });
+  }
+
   /** What the view shows besides the cluster. */
   async #readAgain() {
+    if (!mayOpen(this.caller, this.view)) return;
     if (this.view === "users" && this.search.id !== null) await this.#readUser();
     if (this.view === "webhooks") await this.#readHooks();
     if (this.view === "campaigns") await this.#readCampaigns();
@@ -185,6 +218,7 @@ export class App {
     // Whoever opened another one meanwhile wants that.
     if (this.campaigns.id !== id) return;
     this.#change("campaigns", { ...found, refused: campaigning.stillRefused(this.campaigns.refused, found.one) });
+    if (found.all && this.view === "campaigns") this.scores.update(found.all);
     // They may be long: nothing waits for them.
     if (found.one) this.campaigns.results.refresh(found.one);
   }
@@ -299,9 +333,8 @@ export class App {
   /** The feed is followed while its view is open, and somebody looks. */
   #follow() {
     const isWanted = this.view === "outcomes" && this.past.query === null && !this.tail.isPaused && !document.hidden;
-    const cursor = this.figures?.outcomes_cursor;
-    if (!isWanted) this.#follower.stop();
-    else if (cursor) this.#follower.start(cursor);
+    if (isWanted && this.caller) this.#follower.start();
+    else this.#follower.stop();
   }
 
   #news({ outcomes = [], trouble }) {
@@ -444,6 +477,9 @@ export class App {
       askCampaign: (from) => this.#ask(from === null ? this.#beginning() : campaignQuestions.make(from, this.campaigns.all ?? [])),
       askEdit: (campaign) => this.#ask(campaignQuestions.change(campaign)),
       askUsers: (campaign) => this.#ask(campaignQuestions.addUsers(campaign)),
+      askLaunch: (campaign) => this.#ask(launchCampaign(campaign)),
+      askTest: (campaign) => this.#ask(testCampaign(campaign)),
+      copyScriptTag: async () => this.#change("campaigns", { copied: await copyScriptTag() }),
       askEnd: (campaign) => this.#ask(endCampaign(campaign)),
       askDeleteCampaign: (campaign) => this.#ask(deleteCampaign(campaign)),
       pauseCampaign: (paused) => this.#pauseCampaign(paused),

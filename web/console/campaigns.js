@@ -5,6 +5,7 @@ import { FOREVER } from "./value-types.js";
 import { exact, list, people } from "./format.js";
 import { questionsOf } from "./payload-questions.js";
 import { readStore } from "./response-store.js";
+import { describeCondition } from "./targeting-text.js";
 
 /** How long the node may take to write a campaign in every shard, in ms. */
 export const PATIENCE_MS = 30_000;
@@ -14,7 +15,12 @@ export const PATIENCE_MS = 30_000;
  * `store`: the status of the response store; `saving`, `saved`: a file on its way, and what came of it; `refused`: `{said, paused}`, what became of a pause or a resume that failed, and which it was.
  */
 export function nothing(id = null) {
-  return { id, all: null, one: null, said: "", results: null, store: null, saving: null, saved: "", refused: null, filter: "" };
+  return { id, all: null, one: null, said: "", results: null, store: null, saving: null, saved: "", refused: null, filter: "", copied: "" };
+}
+
+/** Returns the campaign's name, or its ID if it has none. */
+export function titleOf({ id, name }) {
+  return name ?? id;
 }
 
 /** The path of a campaign. */
@@ -127,6 +133,7 @@ export function othersOf(totals) {
 export function audienceWords({ audience, totals }) {
   if (audience === "everyone") return "everyone";
   if (audience === "listed") return `a list of ${people(totals.listed)}`;
+  if (audience.match) return `users where ${describeCondition(audience.match)}`;
   return `users with ${list(Object.entries(audience.tags).map(([name, values]) => `${name} ${[values].flat().join(" or ")}`))}`;
 }
 

@@ -1,8 +1,8 @@
 // What stands around every view: the bar with the ways to them, the red line, and the word on a node that does not answer.
 
-import { VIEWS } from "./app.js";
 import { h } from "./dom.js";
 import { span, time } from "./format.js";
+import { OPERATIONS_VIEWS, mayOpen } from "./roles.js";
 
 /** What each view is called. */
 export const TITLES = {
@@ -13,24 +13,51 @@ export const TITLES = {
   campaigns: "Campaigns",
   outcomes: "Outcomes",
   webhooks: "Webhooks",
+  audit: "Audit log",
 };
 
+/** The views that have a tab in the bar. The tab of the overview stands for all operations views. */
+const TABS = ["campaigns", "users", "outcomes", "overview", "webhooks", "audit"];
+
 export function bar(app, logOut) {
-  const { view, figures, lostSince } = app;
-  const state = lostSince !== null ? ["bad", "offline"] : ["good", `live from ${figures?.node ?? "this node"}`];
+  const { view, figures, lostSince, caller } = app;
+  const state = lostSince !== null ? ["bad", "offline"] : ["good", figures ? `live from ${figures.node}` : "live"];
+  const current = OPERATIONS_VIEWS.includes(view) ? "overview" : view;
+  const tab = (name) =>
+    h("a", { href: `#${name}`, "aria-current": name === current ? "page" : undefined, key: name }, name === "overview" ? ["Operations", dot(app)] : TITLES[name]);
   return h(
     "header",
     { class: "bar", key: "bar" },
-    h("a", { class: "brand", href: "#overview" }, h("span", { class: "mark", "aria-hidden": "true" }), "engage"),
-    h(
-      "nav",
-      { "aria-label": "Views" },
-      VIEWS.map((name) =>
-        h("a", { href: `#${name}`, "aria-current": name === view ? "page" : undefined, key: name }, TITLES[name], name === "overview" && dot(app)),
+    h("a", { class: "brand", href: "#campaigns" }, h("span", { class: "mark", "aria-hidden": "true" }), "engage"),
+    h("nav", { "aria-label": "Views" }, TABS.filter((name) => mayOpen(caller, name)).map(tab)),
+    h("span", { class: `live ${state[0]}` }, h("span", {}, state[1])),
+    caller &&
+      h(
+        "span",
+        { class: "caller", key: "caller", title: `Logged in with the ${caller.role} key ${caller.name ?? ""}`.trim() },
+        h("span", { class: "unseen" }, "Logged in as "),
+        h("b", {}, caller.name),
+        " ",
+        h("span", { class: "chip" }, caller.role),
       ),
-    ),
-    h("span", { class: `live ${state[0]}` }, state[1]),
-    h("button", { type: "button", class: "quiet small", onclick: logOut }, "Log out"),
+    h("button", { type: "button", class: "quiet small", key: "log out", onclick: logOut }, "Log out"),
+  );
+}
+
+/** Links the operations views to each other. */
+export function operationsTabs({ view, caller }) {
+  if (!OPERATIONS_VIEWS.includes(view) || !mayOpen(caller, view)) return null;
+  const link = (name) => h("a", { href: `#${name}`, "aria-current": name === view ? "page" : undefined, key: name }, TITLES[name]);
+  return h("nav", { class: "choice operations", "aria-label": "Operations", key: "operations" }, OPERATIONS_VIEWS.map(link));
+}
+
+/** Replaces a view that the key's role may not open. */
+export function forbidden({ caller }) {
+  return h(
+    "p",
+    { class: "card said", key: "forbidden" },
+    `This page requires an admin key. Your key has the role ${caller.role}. `,
+    h("a", { href: "#campaigns" }, "Go to campaigns"),
   );
 }
 

@@ -2,9 +2,11 @@
 
 import { Api, Refused } from "./api.js";
 import { h } from "./dom.js";
+import { UnsupportedRole, identify } from "./roles.js";
 
 /** What is said to a key that does not get in; each names what is missing. */
 export function refusal(error) {
+  if (error instanceof UnsupportedRole) return error.message;
   if (!(error instanceof Refused)) return "The node did not respond. Is it running?";
   if (error.status === 401)
     return "Invalid API key. Keys are configured in auth.api_keys. A key that the node generated is in secrets.toml in its data directory.";
@@ -12,11 +14,10 @@ export function refusal(error) {
   return `The node returned HTTP ${error.status}: ${error.message}`;
 }
 
-/** Checks a key: gives the API that speaks with it, or throws. */
+/** Checks a key: returns an API client that uses it and the key's name and role, or throws. */
 export async function enter(base, key) {
   const api = new Api(base, key);
-  await api.get("v1/cluster");
-  return api;
+  return { api, caller: await identify(api) };
 }
 
 /** The form. `state`: `{said, isBusy}`; `submit` gets the event. */
@@ -25,7 +26,7 @@ export function login(state, submit) {
     "form",
     { class: "card login", onsubmit: submit, key: "login", "aria-labelledby": "login-title" },
     h("h1", { id: "login-title" }, h("span", { class: "mark", "aria-hidden": "true" }), "engage console"),
-    h("p", { class: "hint" }, "Monitor the cluster and manage campaigns."),
+    h("p", { class: "hint" }, "Manage campaigns, read their results and monitor the cluster."),
     // Password managers file a key under a name.
     h("input", {
       class: "unseen",
@@ -37,7 +38,7 @@ export function login(state, submit) {
       "aria-hidden": "true",
       readonly: true,
     }),
-    h("label", { for: "key" }, "API key with role ", h("code", {}, "admin")),
+    h("label", { for: "key" }, "API key ", h("span", { class: "hint" }, "with the role read, editor or admin")),
     h("input", {
       id: "key",
       name: "key",

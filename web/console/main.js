@@ -4,11 +4,13 @@ import { App, isUnsent } from "./app.js";
 import { Api } from "./api.js";
 import { dialog } from "./dialogs.js";
 import { h, patch } from "./dom.js";
-import { TITLES, bar, lost, redLine, spoken } from "./frame.js";
+import { TITLES, bar, forbidden, lost, operationsTabs, redLine, spoken } from "./frame.js";
 import { unfold } from "./field.js";
 import { enter, login, refusal } from "./login.js";
 import { endUnseen } from "./preview.js";
+import { OPERATIONS_VIEWS, mayOpen } from "./roles.js";
 import { keepKey, storedKey } from "./session.js";
+import { audit } from "./view-audit.js";
 import { campaigns } from "./view-campaigns.js";
 import { nodes } from "./view-nodes.js";
 import { outcomes } from "./view-outcomes.js";
@@ -17,7 +19,8 @@ import { shards } from "./view-shards.js";
 import { users } from "./view-users.js";
 import { webhooks } from "./view-webhooks.js";
 
-const VIEWS = { overview, nodes, shards, users, campaigns, outcomes, webhooks };
+const VIEWS = { overview, nodes, shards, users, campaigns, outcomes, webhooks, audit };
+const CLUSTER_VIEWS = [...OPERATIONS_VIEWS, "webhooks"];
 /** The console lies beside `/v1`, wherever a proxy puts the two. */
 const BASE = new URL("../", import.meta.url);
 
@@ -29,7 +32,7 @@ const forms = new Set();
 let app = null;
 let door = { said: "", isBusy: false };
 let drawing = null;
-/** The view that was drawn last. */
+/** The tab that was current at the last draw. */
 let shown = null;
 /** What was refused last in a form, and led to its field. */
 let pointed = null;
@@ -53,22 +56,22 @@ function draw() {
     if (asking.open) asking.close();
     return patch(page, h("main", { class: "door", key: "door" }, login(door, logIn)));
   }
-  const { cluster, view, verdict, asked } = app;
+  const { view, verdict, asked } = app;
   const mark = app.lostSince !== null || verdict?.level === "act" ? "● " : "";
   document.title = `${mark}${TITLES[view]} · engage`;
   const words = spoken(app);
   if (alert.textContent !== words) alert.textContent = words;
-  const body = cluster ? VIEWS[view](app, app.actions) : h("p", { class: "empty", key: "wait" }, app.lostSince === null ? "Loading…" : "");
   patch(
     page,
     bar(app, () => logOut("")),
     lost(app, app.actions.again),
     redLine(app),
-    h("main", { key: "main", id: "main", tabindex: -1, "aria-label": TITLES[view], class: app.lostSince === null ? view : `${view} stale` }, body),
+    h("main", { key: "main", id: "main", tabindex: -1, "aria-label": TITLES[view], class: app.lostSince === null ? view : `${view} stale` }, operationsTabs(app), body()),
   );
   // On a narrow page the way to it may be out of sight.
-  if (view !== shown) page.querySelector("nav [aria-current]").scrollIntoView({ block: "nearest", inline: "center" });
-  shown = view;
+  const tab = page.querySelector(".bar nav [aria-current]");
+  if (tab !== shown) tab?.scrollIntoView({ block: "nearest", inline: "center" });
+  shown = tab;
   if (asked?.isBusy) focused ??= document.activeElement;
   patch(asking, asked && dialog(asked, app.actions));
   endUnseen();
@@ -92,6 +95,13 @@ function draw() {
   pointed = asked?.fault;
 }
 
+function body() {
+  const { caller, cluster, view, lostSince } = app;
+  if (caller && !mayOpen(caller, view)) return forbidden(app);
+  if (caller && (cluster || !CLUSTER_VIEWS.includes(view))) return VIEWS[view](app, app.actions);
+  return h("p", { class: "empty", key: "wait" }, lostSince === null ? "Loading…" : "");
+}
+
 async function logIn(event) {
   event.preventDefault();
   const field = event.target.elements.key;
@@ -100,10 +110,10 @@ async function logIn(event) {
   door = { said: "", isBusy: true };
   draw();
   try {
-    const api = await enter(BASE, key);
+    const { api, caller } = await enter(BASE, key);
     field.value = "";
     keepKey(key);
-    begin(api);
+    begin(api, caller);
   } catch (error) {
     door = { said: refusal(error), isBusy: false };
     field.select();
@@ -111,9 +121,9 @@ async function logIn(event) {
   render();
 }
 
-function begin(api) {
+function begin(api, caller = null) {
   door = { said: "", isBusy: false };
-  app = new App(api, { render, leave: logOut, forms });
+  app = new App(api, { render, leave: logOut, forms, caller });
   app.go(location.hash);
   if (!document.hidden) app.start();
 }

@@ -55,14 +55,7 @@ async function read(api, query, more) {
 /** A page: `{rows, next}`. `start` is the `next` of the page before it, or null for the first. */
 export async function page(api, query, start) {
   if (query.from === "oldest") return forward(api, query, start);
-  return back(api, query, start ?? positions(await end(api)));
-}
-
-/** The cursor behind all that has happened. */
-async function end(api) {
-  const { outcomes_cursor: cursor } = await api.get("v1/cluster/figures");
-  if (!cursor) throw new Error("some shards have no leader");
-  return cursor;
+  return back(api, query, start ?? positions(await api.feedEnd()));
 }
 
 async function forward(api, query, start) {

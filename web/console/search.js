@@ -1,6 +1,7 @@
 // The user that is looked at: found by id, and read again every few seconds while the view is open.
 
 import { Refused } from "./api.js";
+import { readTargeting } from "./user-targeting.js";
 import { keyOf } from "./view-users.js";
 
 /** Deliveries of a page. */
@@ -12,11 +13,17 @@ const path = (user) => `v1/users/${encodeURIComponent(user)}`;
 
 /** Nothing was looked for. */
 export function nothing() {
-  return { id: null, typed: null, user: null, isMissing: false, near: null, deliveries: [], cursor: null, pages: 1, timelines: new Map(), open: new Set(), said: "", isBad: false };
+  return { id: null, typed: null, user: null, isMissing: false, near: null, targeting: null, deliveries: [], cursor: null, pages: 1, timelines: new Map(), open: new Set(), said: "", isBad: false };
 }
 
 /** Reads all that is shown of a user anew. What is known stays where the node can't be reached. */
 export async function read(api, search) {
+  const [found, targeting] = await Promise.all([readDeliveries(api, search), readTargeting(api, search.id, search.targeting)]);
+  const hasOnlyAttributes = found.isMissing && Object.keys(targeting?.attributes ?? {}).length > 0;
+  return { ...found, targeting, ...(hasOnlyAttributes && { said: `User ${search.id} has no deliveries and no connected devices.` }) };
+}
+
+async function readDeliveries(api, search) {
   try {
     const [user, page] = await Promise.all([api.get(path(search.id)), pages(api, search)]);
     const ids = new Set([...search.open].map((key) => page.deliveries.find((one) => keyOf(one) === key)?.id).filter(Boolean));

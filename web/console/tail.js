@@ -35,10 +35,9 @@ export class Follower {
     return this.#abort !== null;
   }
 
-  /** Begins behind a cursor, or goes on where it was. */
-  start(cursor) {
+  /** Starts after the newest outcome, or resumes where it stopped. */
+  start() {
     if (this.#abort) return;
-    this.#cursor ??= cursor;
     this.#abort = new AbortController();
     this.#follow(this.#abort.signal);
   }
@@ -58,6 +57,10 @@ export class Follower {
   async #follow(signal) {
     for (let failures = 0; !signal.aborted;) {
       try {
+        const cursor = this.#cursor ?? (await this.#api.feedEnd());
+        // After a stop and a start, the newer loop sets the cursor.
+        if (signal.aborted) return;
+        this.#cursor = cursor;
         for await (const { id, event, data } of this.#api.events("v1/outcomes?limit=500", { after: this.#cursor, signal })) {
           if (event === "error") throw new Refused(410, JSON.parse(data));
           failures = 0;

@@ -4,11 +4,13 @@ import { Refused } from "./api.js";
 import { h, handOver } from "./dom.js";
 import { heading } from "./parts.js";
 import { addressOf as pastAddress } from "./past.js";
+import { isAdmin } from "./roles.js";
 
 /**
  * @typedef {import("./api.js").Api} Api
  * @typedef {{user: string, merged_into?: string | null}} User
  * @typedef {{user: string, message: string, isBusy?: boolean, isError?: boolean}} ExportStatus
+ * @typedef {{userExport: ExportStatus | null, caller: import("./roles.js").Caller | null}} State
  * @typedef {{exportUser: (id: string) => void, askForget: (user: User) => void}} Actions
  */
 
@@ -77,10 +79,10 @@ function decodeWarning(header) {
 
 /**
  * @param {User} user
- * @param {ExportStatus | null} status
+ * @param {State} state
  * @param {Actions} actions
  */
-export function userActions(user, status, actions) {
+export function userActions(user, { userExport: status, caller }, actions) {
   const id = user.user;
   const isBusy = status?.user === id && status.isBusy;
   return h(
@@ -88,17 +90,19 @@ export function userActions(user, status, actions) {
     { class: "buttons" },
     // The outcomes filter would read a comma as a separator between two users.
     !id.includes(",") && h("a", { href: pastAddress({ user: id }) }, "Past outcomes"),
-    h(
-      "button",
-      {
-        type: "button",
-        class: "small",
-        "aria-disabled": isBusy ? "true" : undefined,
-        onclick: () => isBusy || actions.exportUser(id),
-      },
-      "Export",
-    ),
-    h("button", { type: "button", class: "small danger", onclick: () => actions.askForget(user) }, "Erase…"),
+    isAdmin(caller) && [
+      h(
+        "button",
+        {
+          type: "button",
+          class: "small",
+          "aria-disabled": isBusy ? "true" : undefined,
+          onclick: () => isBusy || actions.exportUser(id),
+        },
+        "Export",
+      ),
+      h("button", { type: "button", class: "small danger", onclick: () => actions.askForget(user) }, "Erase…"),
+    ],
   );
 }
 
@@ -114,17 +118,17 @@ export function exportStatus(id, status) {
 /**
  * Offers export and erasure for an ID that the ledger no longer has.
  * @param {string} id
- * @param {ExportStatus | null} status
+ * @param {State} state
  * @param {Actions} actions
  */
-export function pastUser(id, status, actions) {
+export function pastUser(id, state, actions) {
   // These are not valid IDs, and a URL would resolve them to a different route.
   if (id === "." || id === "..") return null;
   return h(
     "section",
     { class: "card past-user", key: "past user" },
-    heading(id, userActions({ user: id }, status, actions)),
+    heading(id, userActions({ user: id }, state, actions)),
     h("p", {}, "Responses and past outcomes may still be stored under this exact ID. You can export or erase them."),
-    exportStatus(id, status),
+    exportStatus(id, state.userExport),
   );
 }

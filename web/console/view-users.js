@@ -3,11 +3,13 @@
 import { h } from "./dom.js";
 import { bytes, count, date, plural, span, time } from "./format.js";
 import { badge, fact, heading, until } from "./parts.js";
+import { isAdmin } from "./roles.js";
 import { table } from "./table.js";
 import { exportStatus, pastUser, userActions } from "./user-privacy.js";
+import { targetingSections } from "./user-targeting.js";
 
 export function users(app, actions) {
-  const { search, now, userExport } = app;
+  const { search, caller } = app;
   return [
     h(
       "div",
@@ -33,8 +35,9 @@ export function users(app, actions) {
       ),
       h("div", { class: "saying", "aria-live": "polite" }, search.said && h("p", { class: `card said ${search.isBad ? "bad" : ""}` }, search.said), near(search)),
     ),
-    ...(search.user ? found(search, userExport, now, actions) : []),
-    search.isMissing && pastUser(search.id, userExport, actions),
+    ...(search.user ? found(app, actions) : []),
+    search.isMissing && isAdmin(caller) && pastUser(search.id, app, actions),
+    search.isMissing && targetingSections(search.targeting, actions.sorts),
   ];
 }
 
@@ -50,14 +53,17 @@ function near({ id, near }) {
   );
 }
 
-function found(search, userExport, now, actions) {
+function found(app, allActions) {
+  const { search, userExport, now, caller } = app;
+  // Of the console's roles, only an admin may withdraw a delivery.
+  const actions = isAdmin(caller) ? allActions : { ...allActions, askWithdraw: null };
   const { user, deliveries, cursor } = search;
   const { window, merged_into: person } = user;
   return [
     h(
       "section",
       { class: "card", key: "user" },
-      heading(user.user, userActions(user, userExport, actions)),
+      heading(user.user, userActions(user, app, actions)),
       person && h("p", { key: "person" }, "This user was merged into ", h("a", { href: `#users/${encodeURIComponent(person)}` }, person), "."),
       h(
         "dl",
@@ -70,6 +76,7 @@ function found(search, userExport, now, actions) {
       ),
       exportStatus(user.user, userExport),
     ),
+    targetingSections(search.targeting, actions.sorts),
     h("section", { key: "devices" }, heading("Devices"), h("div", { class: "card" }, devices(user.devices, now, actions))),
     h("section", { key: "deliveries" }, heading("Deliveries"), h("div", { class: "card" }, open(search, deliveries.filter(isOpen), now, actions))),
     h(
@@ -215,6 +222,7 @@ function buttons(search, one, actions) {
       "Timeline",
     ),
     isOpen(one) &&
+      actions.askWithdraw &&
       h(
         "button",
         { type: "button", class: "small danger", "aria-label": `Withdraw ${one.id}`, onclick: () => actions.askWithdraw(one), key: "withdraw" },

@@ -11,7 +11,7 @@ const HTTP = new URL("../../../web/", import.meta.url);
  * Starts it. `answers`: by path what the node answers, as JSON, or a function of the request that gives `[status, JSON]`. All else is answered 404.
  */
 export async function startConsole(answers) {
-  const all = { "/v1/cluster": cluster(), "/v1/cluster/figures": figures(100), "/v1/campaigns": { campaigns: [] }, ...answers };
+  const all = { "/v1/key": { name: "admin", role: "admin" }, "/v1/cluster": cluster(), "/v1/cluster/figures": figures(100), "/v1/campaigns": { campaigns: [] }, ...answers };
   const json = (answer) => (request) => {
     const [status, body] = typeof answer === "function" ? answer(request) : [200, answer];
     return { status, type: status < 400 ? "application/json" : "application/problem+json", body: JSON.stringify(body) };

@@ -14,9 +14,12 @@ export class Feed {
     this.gone = gone;
   }
 
+  async feedEnd() {
+    return cursorAt(this.logs.map((log) => log.length));
+  }
+
   async get(path) {
-    const { pathname, searchParams: fields } = new URL(path, "http://feed");
-    if (pathname === "/v1/cluster/figures") return { outcomes_cursor: cursorAt(this.logs.map((log) => log.length)) };
+    const { searchParams: fields } = new URL(path, "http://feed");
     this.calls += 1;
     const places = fields.has("after") ? positions(fields.get("after")) : [...this.gone];
     if (places.some((place, shard) => place < this.gone[shard])) {
