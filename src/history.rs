@@ -31,6 +31,7 @@
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
 //! | [`campaigns`] | `campaign` |
+//! | [`triggers`] | `trigger` |
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
@@ -40,7 +41,7 @@
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/odd.rs` guards against false positives.
-//! `tests/responses.rs` has both kinds of cases for G11.
+//! `tests/responses.rs` and `tests/triggers.rs` have both kinds of cases for G11 and for triggers.
 
 pub mod rules;
 #[cfg(test)]
@@ -67,7 +68,7 @@ pub use violation::{Violation, about};
 
 use facts::Facts;
 use record::Entry;
-use rules::{erased, responses};
+use rules::{erased, responses, triggers};
 
 /// The result of checking a history.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -113,7 +114,8 @@ const RULES: &[fn(&Facts<'_>) -> Vec<Violation>] = &[
 
 /// Rules that use user IDs as recorded. Before a merge, each ID has its own replay buffer, and neither ledger times nor
 /// outcomes are ordered across IDs.
-const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] = &[buffer::violations, server_time::violations, hooked::violations];
+const RULES_OF_IDS: &[fn(&Facts<'_>) -> Vec<Violation>] =
+    &[buffer::violations, server_time::violations, hooked::violations, triggers::violations];
 
 /// Checks a history against all rules.
 #[must_use]

@@ -43,6 +43,8 @@ pub mod campaigns;
 #[doc(hidden)]
 pub mod merges;
 #[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
 pub mod hooks;
 #[doc(hidden)]
 pub mod backup;

@@ -149,6 +149,8 @@ mutants! {
     EndNotHeeded,
     /// A node is removed although a shard needs it for a quorum.
     RemovalRisksMajority,
+    /// A repeated event with the same ID counts again towards a trigger.
+    EventCountsTwice,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -34,6 +34,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use peers::NodeId;
 
@@ -140,6 +141,10 @@ pub trait Read: Send + Sync {
     /// after 0. Returns `None` if the shard's owner is too old to export users.
     async fn export(&self, _user: &UserId, _after: u64) -> Result<Option<ExportPage>, ReadError> {
         Ok(None)
+    }
+    /// See [`crate::ledger::Ledger::query_targeting`]. A query about a user must go to that user's shard.
+    async fn targeting(&self, _shard: ShardId, _query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
+        Ok(TargetingReply::Unsupported)
     }
     /// Returns a receiver that changes whenever any shard has new outcomes.
     fn outcomes_changed(&self) -> watch::Receiver<u64>;

@@ -64,6 +64,7 @@ pub mod names {
     /// Number of notices sent to devices.
     pub const NOTICES_SENT_TOTAL: &str = "engage_notices_sent_total";
     /// Number of notices that a device reported as seen.
+    pub const EVENTS_TOTAL: &str = "engage_events_total";
     pub const NOTICES_SEEN_TOTAL: &str = "engage_notices_seen_total";
     /// Number of rejected credentials, by kind: token, key, origin or role. {kind}
     pub const REFUSED_CREDENTIALS_TOTAL: &str = "engage_refused_credentials_total";

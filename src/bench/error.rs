@@ -21,6 +21,8 @@ pub enum BenchError {
     OpenFiles { count: usize, needed: u64, allowed: u64 },
     #[error("publish failed with status {status}: {body}")]
     Refused { status: u16, body: String },
+    #[error("the node accepted only {accepted} of {sent} batch items: {detail}")]
+    BatchRejected { accepted: u64, sent: u64, detail: String },
     #[error("timed out after {seconds} s waiting for: {what}")]
     TooSlow { what: &'static str, seconds: u64 },
     #[error("{job} must start its own nodes because it kills them or accesses their internals; hint: omit --url")]

@@ -43,6 +43,7 @@ mod syncs;
 mod deliver;
 mod page_views;
 mod campaign;
+mod targeting;
 mod commit;
 mod in_process;
 mod report;
@@ -51,4 +52,4 @@ mod run;
 
 pub use error::BenchError;
 pub use report::Report;
-pub use run::{Show, Stage, draw, run, run_answers};
+pub use run::{Show, Stage, draw, run, run_answers, run_conditions};

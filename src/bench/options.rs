@@ -8,6 +8,8 @@ use crate::config::Secret;
 
 /// The default number of page views per second in [`Job::PageViews`].
 pub const PAGE_VIEW_RATE: f64 = 400.0;
+/// The default number of events and publishes per second in [`Job::Triggers`].
+pub const TRIGGER_RATE: f64 = 100.0;
 
 /// The benchmark to run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +34,12 @@ pub enum Job {
     PageViews,
     /// The time until a campaign has reached all connected users.
     Campaign,
+    /// Throughput of batched events that no campaign names.
+    Events,
+    /// Latency from a triggering event to the offer, compared with a publish.
+    Triggers,
+    /// Memory per user with stored attributes.
+    Attributes,
 }
 
 impl Job {
@@ -49,6 +57,9 @@ impl Job {
             Job::Failover => "failover",
             Job::PageViews => "page-views",
             Job::Campaign => "campaign",
+            Job::Events => "events",
+            Job::Triggers => "triggers",
+            Job::Attributes => "attributes",
         }
     }
 }
@@ -93,7 +104,7 @@ pub struct Options {
     /// In `page-views` it counts views. In `campaign`, `None` means no rounds.
     pub rate: Option<f64>,
     pub payload_bytes: usize,
-    /// Maximum publishes per request.
+    /// Maximum publishes per request, or items per request in `events` and `attributes`.
     pub batch_count: usize,
     /// Waiting deliveries per user in `recover` and `absent`.
     pub waiting_count: usize,

@@ -20,7 +20,7 @@ use super::workers::{Directive, Shared, WorkerShare, Workers};
 use super::{BenchError, body, server_message};
 use crate::clock;
 
-const VIEWS_PER_USER: usize = 5;
+pub(super) const VIEWS_PER_USER: usize = 5;
 /// How long a page stays open.
 const STAY: Duration = Duration::from_secs(1);
 /// Running campaigns whose audiences match no user.
@@ -34,43 +34,79 @@ pub(super) async fn run(nodes: &TargetNodes, options: &Options, show: Show<'_>) 
     }
     show(Stage::Say("warming up".to_owned()));
     tokio::time::sleep(options.warm_up).await;
+    let views = measure(nodes, options, VIEWS_PER_USER, show).await?;
+
+    let mut report = Report::new(format!("page-views, {user_count} users, target {rate}/s"));
+    report.add("page_views", "page views", views.tally.caught_up.count() as f64);
+    if let Some(cpu_ms) = views.cpu_ms_per_view {
+        report.add("server_cpu_ms_per_view", "CPU ms per view, all nodes", cpu_ms);
+    }
+    if let Some(bytes) = views.disk_bytes_per_view {
+        report.add("disk_bytes_per_view", "bytes written to disk per view, all nodes", bytes);
+    }
+    report.add_waits(("hello", "connect to caught_up"), &views.tally.caught_up);
+    report.add_guarantee_counts(&views.tally);
+    report.series.push(("connect to caught_up".to_owned(), views.tally.caught_up.points()));
+    report.broken.extend(views.failure());
+    Ok(report)
+}
+
+/// The results of a series of page views.
+pub(super) struct Views {
+    pub(super) tally: Tally,
+    pub(super) cpu_ms_per_view: Option<f64>,
+    disk_bytes_per_view: Option<f64>,
+    attempt_count: u64,
+}
+
+impl Views {
+    /// Describes the failed views, if there were any.
+    pub(super) fn failure(&self) -> Option<String> {
+        let failed = self.attempt_count.saturating_sub(self.tally.caught_up.count());
+        (failed > 0).then(|| format!("{failed} of {} page views failed", self.attempt_count))
+    }
+}
+
+/// The schedule of a series of page views.
+#[derive(Clone, Copy)]
+struct Plan {
+    user_count: usize,
+    pass_count: usize,
+    begun: Instant,
+    rate: f64,
+}
+
+/// Runs `pass_count` page views for each user.
+pub(super) async fn measure(nodes: &TargetNodes, options: &Options, pass_count: usize, show: Show<'_>) -> Result<Views, BenchError> {
+    let (user_count, rate) = (options.user_count, options.rate.unwrap_or(PAGE_VIEW_RATE));
     let (cpu_before, disk_before, begun) = (nodes.cpu_seconds(), nodes.disk_written_bytes(), clock::monotonic());
     let shared = Shared::new(nodes, options);
     shared.directive.send_replace(Directive { from: Some(begun), ..Directive::default() });
-    let workers = Workers::start(shared, options.thread_count, move |context, share| browse(context, share, user_count, (begun, rate)))?;
+    let plan = Plan { user_count, pass_count, begun, rate };
+    let workers = Workers::start(shared, options.thread_count, move |context, share| browse(context, share, plan))?;
     // One wait per pass over the users, because each wait has a timeout.
-    for pass in 1..=VIEWS_PER_USER {
+    for pass in 1..=pass_count {
         workers.reach(((pass * user_count) as u64, "page views"), |shared| &shared.round_count, show).await?;
     }
     let (cpu, disk) = (nodes.cpu_seconds(), nodes.disk_written_bytes());
     let tally = workers.finish().await?;
-
-    let (view_count, attempt_count) = (tally.caught_up.count(), (VIEWS_PER_USER * user_count) as u64);
-    let measured = view_count.max(1) as f64;
-    let mut report = Report::new(format!("page-views, {user_count} users, target {rate}/s"));
-    report.add("page_views", "page views", view_count as f64);
-    if let Some((after, before)) = cpu.zip(cpu_before) {
-        report.add("server_cpu_ms_per_view", "CPU ms per view, all nodes", (after - before) * 1_000.0 / measured);
-    }
-    if let Some((after, before)) = disk.zip(disk_before) {
-        report.add("disk_bytes_per_view", "bytes written to disk per view, all nodes", after.saturating_sub(before) as f64 / measured);
-    }
-    report.add_waits(("hello", "connect to caught_up"), &tally.caught_up);
-    report.add_guarantee_counts(&tally);
-    report.series.push(("connect to caught_up".to_owned(), tally.caught_up.points()));
-    if view_count < attempt_count {
-        report.broken.push(format!("{} of {attempt_count} page views failed", attempt_count - view_count));
-    }
-    Ok(report)
+    let measured = tally.caught_up.count().max(1) as f64;
+    Ok(Views {
+        tally,
+        cpu_ms_per_view: cpu.zip(cpu_before).map(|(after, before)| (after - before) * 1_000.0 / measured),
+        disk_bytes_per_view: disk.zip(disk_before).map(|(after, before)| after.saturating_sub(before) as f64 / measured),
+        attempt_count: (pass_count * user_count) as u64,
+    })
 }
 
 /// Runs the page views of one worker's users. All users take turns, so that views start at `rate` per second.
-async fn browse(context: Rc<WorkerContext>, share: WorkerShare, user_count: usize, (begun, rate): (Instant, f64)) -> Tally {
+async fn browse(context: Rc<WorkerContext>, share: WorkerShare, plan: Plan) -> Tally {
+    let Plan { user_count, pass_count, begun, rate } = plan;
     let mut users = JoinSet::new();
     for number in share.of(user_count) {
         let context = Rc::clone(&context);
         users.spawn_local(async move {
-            for pass in 0..VIEWS_PER_USER {
+            for pass in 0..pass_count {
                 let intended = begun + Duration::from_secs_f64((pass * user_count + number) as f64 / rate);
                 tokio::time::sleep_until(intended.into()).await;
                 let viewed = tokio::time::timeout(HELLO_TIMEOUT, view(&context, (number, pass), intended)).await;

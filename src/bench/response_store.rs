@@ -139,6 +139,6 @@ impl StoreRun<'_> {
     }
 }
 
-fn anonymous_bytes() -> Result<u64, BenchError> {
+pub(super) fn anonymous_bytes() -> Result<u64, BenchError> {
     resources::anonymous_bytes(std::process::id()).ok_or(BenchError::NoMemoryFigures)
 }

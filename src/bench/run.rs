@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use super::options::{Job, LoadTarget, Options};
 use super::report::Report;
 use super::target_nodes::TargetNodes;
+use super::targeting::{attributes, conditions, events, triggers};
 use super::{BenchError, absent, answers, campaign, commit, deliver, failover, growth, idle, page_views, plot, recover};
 use crate::clock;
 use crate::fleet;
@@ -40,7 +41,9 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
     if options.job == Job::Failover && matches!(options.place, LoadTarget::Given { .. }) {
         return Err(BenchError::NeedsOwnNodes { job: options.job.name() });
     }
-    if matches!(options.job, Job::PageViews | Job::Campaign) && matches!(options.place, LoadTarget::Given { .. }) {
+    if matches!(options.job, Job::PageViews | Job::Campaign | Job::Events | Job::Triggers)
+        && matches!(options.place, LoadTarget::Given { .. })
+    {
         return Err(BenchError::CreatesCampaigns { job: options.job.name() });
     }
     match options.job {
@@ -48,6 +51,9 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Absent => return absent::run(options, show).await,
         Job::Answers => return run_answers(options, options.user_count, show).await,
         Job::Growth => return growth::run(options, show).await,
+        Job::Events => return events::run(options, show).await,
+        Job::Triggers => return triggers::run(options, show).await,
+        Job::Attributes => return attributes::run(options, show).await,
         Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign => {}
     }
     let nodes = TargetNodes::prepare(options, &|progress| show(Stage::Nodes(progress))).await?;
@@ -58,7 +64,9 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
         Job::Failover => failover::run(&nodes, options, show).await,
         Job::PageViews => page_views::run(&nodes, options, show).await,
         Job::Campaign => campaign::run(&nodes, options, show).await,
-        Job::Commit | Job::Absent | Job::Answers | Job::Growth => unreachable!("in-process jobs return above"),
+        Job::Commit | Job::Absent | Job::Answers | Job::Growth | Job::Events | Job::Triggers | Job::Attributes => {
+            unreachable!("these jobs return above")
+        }
     }
 }
 
@@ -68,6 +76,17 @@ pub async fn run(options: &Options, show: Show<'_>) -> Result<Report, BenchError
 /// Returns [`BenchError`] if the job cannot be completed.
 pub async fn run_answers(options: &Options, response_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
     answers::run(options, response_count.max(1), show).await
+}
+
+/// Runs [`Job::PageViews`] without campaigns, and then with this many campaigns that have conditions.
+///
+/// # Errors
+/// Returns [`BenchError`] if the job cannot be completed.
+pub async fn run_conditions(options: &Options, campaign_count: usize, show: Show<'_>) -> Result<Report, BenchError> {
+    if matches!(options.place, LoadTarget::Given { .. }) {
+        return Err(BenchError::CreatesCampaigns { job: options.job.name() });
+    }
+    conditions::run(options, campaign_count, show).await
 }
 
 /// Writes a latency plot to `path`. Returns false if the report has no latency data.

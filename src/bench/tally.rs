@@ -24,6 +24,8 @@ pub struct Tally {
     pub caught_up: Waits,
     /// Latency from the request that creates a campaign to each user's first offer of it.
     pub reached: Waits,
+    /// Latency from a triggering event to the offer.
+    pub triggered: Waits,
     /// Offers of deliveries that were already confirmed. Must be 0.
     pub again_after_confirm: u64,
     /// Repeated offers of unconfirmed deliveries. These are allowed only after a lost connection.
@@ -51,6 +53,7 @@ impl Tally {
             confirmed: Waits::new(),
             caught_up: Waits::new(),
             reached: Waits::new(),
+            triggered: Waits::new(),
             again_after_confirm: 0,
             again_before_confirm: 0,
             reconnects: 0,
@@ -80,6 +83,7 @@ impl Tally {
         self.confirmed.merge(&other.confirmed);
         self.caught_up.merge(&other.caught_up);
         self.reached.merge(&other.reached);
+        self.triggered.merge(&other.triggered);
         self.again_after_confirm += other.again_after_confirm;
         self.again_before_confirm += other.again_before_confirm;
         self.reconnects += other.reconnects;

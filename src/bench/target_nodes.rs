@@ -111,7 +111,12 @@ impl TargetNodes {
 
     /// Creates a campaign with a payload of about `payload_bytes`.
     pub(super) async fn put_campaign(&self, id: &str, audience: Value, payload_bytes: usize) -> Result<(), BenchError> {
-        let spec = json!({"engagement": {"payload": "x".repeat(payload_bytes)}, "audience": audience});
+        self.put_targeted_campaign(id, json!({ "audience": audience }), payload_bytes).await
+    }
+
+    /// Like [`TargetNodes::put_campaign`]. `spec` is an object with all settings except the engagement.
+    pub(super) async fn put_targeted_campaign(&self, id: &str, mut spec: Value, payload_bytes: usize) -> Result<(), BenchError> {
+        spec["engagement"] = json!({"payload": "x".repeat(payload_bytes)});
         let spec = to_raw_value(&spec).expect("a JSON value serializes");
         self.api(0)?.put_campaign(id, &spec).await?;
         Ok(())

@@ -29,7 +29,7 @@ pub use summary::{GROUPS_MAX, Summary, SummaryRequest, VALUES_MAX};
 use self::storage::Level;
 use self::summary::TallyCache;
 use crate::clock;
-use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX};
+use crate::ledger::campaign::registry::{CampaignFilter, CampaignView, KNOWN_MAX, TARGETING_MAX_BYTES};
 use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Campaign, CampaignEnd, CampaignReply, Change, Fixed};
 use crate::ledger::model::ids::{EngagementId, ShardId, UserId};
@@ -58,7 +58,7 @@ pub enum CampaignError {
     )]
     Ended,
     /// The field cannot change because users may be viewing the engagement.
-    #[error("`{}` cannot change in an existing campaign; hint: use another ID, or export its responses, DELETE it, and PUT it again", field_of(*.0))]
+    #[error("`{}` cannot change after the campaign's first offer; hint: use another ID, or export its responses, DELETE it, and PUT it again", field_of(*.0))]
     Fixed(Fixed),
     #[error("the limit of {} active campaigns is reached; hint: delete an unused one", crate::ledger::campaign::registry::RUNNING_MAX)]
     Full,
@@ -71,6 +71,10 @@ pub enum CampaignError {
     TooManyValues,
     #[error("`interval` gives more than {GROUPS_MAX} groups; hint: use a longer interval or a shorter range")]
     TooManyGroups,
+    #[error(
+        "the conditions and names of all stored campaigns are limited to {TARGETING_MAX_BYTES} bytes; hint: replace long `$in` lists with an attribute"
+    )]
+    TooLarge,
     #[error(transparent)]
     Call(#[from] CallError),
     #[error(transparent)]
@@ -84,6 +88,7 @@ pub fn field_of(fixed: Fixed) -> &'static str {
         Fixed::Steps => "engagement.steps",
         Fixed::SettleOn => "engagement.settle_on",
         Fixed::Targets => "engagement.targets",
+        Fixed::Draft => "draft",
     }
 }
 
@@ -125,11 +130,16 @@ impl Campaigns {
     /// # Errors
     /// [`CampaignError`]. After [`CampaignError::Call`], the change may still complete in the background.
     pub async fn change(&self, id: &EngagementId, change: Change) -> Result<(PutOutcome, CampaignView), CampaignError> {
-        let command = Command::ChangeCampaign { id: id.clone(), change };
+        let command = Command::ChangeCampaign { id: id.clone(), change: change.clone() };
         let mut applied = self.parts.users.call_shard(HOME, command.clone()).await?;
         if applied.reply == Reply::Campaign(CampaignReply::TooManyStored) {
             self.evict_unanswered().await?;
             applied = self.parts.users.call_shard(HOME, command).await?;
+        }
+        if let (Reply::Campaign(CampaignReply::Fixed(_)), Change::Put(spec)) = (&applied.reply, change)
+            && self.get(id).await?.totals.offered == 0
+        {
+            applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change: Change::Replace(spec) }).await?;
         }
         let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
         let (was, campaign) = match reply {
@@ -139,6 +149,7 @@ impl Campaigns {
             CampaignReply::Ended => return Err(CampaignError::Ended),
             CampaignReply::Fixed(fixed) => return Err(CampaignError::Fixed(fixed)),
             CampaignReply::Full => return Err(CampaignError::Full),
+            CampaignReply::TooLarge => return Err(CampaignError::TooLarge),
             CampaignReply::Late => return Err(CampaignError::Late),
             // A concurrent request took the free slot.
             CampaignReply::TooManyStored => return Err(CallError::Overloaded.into()),
@@ -178,7 +189,7 @@ impl Campaigns {
         Ok(CampaignView { totals: self.totals(&campaign).await?, campaign })
     }
 
-    /// Returns all campaigns without payloads, newest first.
+    /// Returns all campaigns, newest first. Each payload is reduced to its `kind`.
     ///
     /// # Errors
     /// [`ReadError`].

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use super::{
-    backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, rebalance, remove,
-    restore, serve, status, token,
+    audit, backup, bench, campaign, check, check_history, completions, connect, demo, drain, join, manual, output, publish, rebalance,
+    remove, restore, serve, status, token, user,
 };
 use crate::history::HistoryError;
 
@@ -49,6 +49,10 @@ enum Verb {
     Publish(publish::Publish),
     /// Manage campaigns
     Campaign(campaign::Campaigns),
+    /// Set a user's attributes, send events, and explain which campaigns the user gets
+    User(user::Users),
+    /// Show the audit log of administrative actions, newest first
+    Audit(audit::Audit),
     /// Connect as a device and print server messages
     Connect(connect::Connect),
     /// Run a local three-node cluster with a demo page
@@ -98,6 +102,8 @@ pub fn run() -> ExitCode {
         Verb::Token(token) => token.run(),
         Verb::Publish(publish) => in_runtime(publish.run()),
         Verb::Campaign(campaigns) => in_runtime(campaigns.run()),
+        Verb::User(users) => in_runtime(users.run()),
+        Verb::Audit(audit) => in_runtime(audit.run()),
         Verb::Connect(connect) => in_runtime(connect.run()),
         Verb::Demo(demo) => in_runtime(demo.run()),
         Verb::Bench(bench) => in_runtime(bench.run()),

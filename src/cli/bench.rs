@@ -24,13 +24,17 @@ pub(super) struct Bench {
     #[arg(value_enum)]
     job: JobName,
     /// Number of users, each with one device [default: deliver 1000; idle, recover, commit and failover 10000; absent
-    /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate]
+    /// and answers 100000; growth up to 1000000; campaign 15000; page-views twice the rate; events 10000; triggers 2000;
+    /// attributes 1000000]
     #[arg(long, value_parser = input::whole::<usize>(1..=10_000_000))]
     users: Option<usize>,
     /// Number of responses that `answers` loads into the response store [default: 100000]
     #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=100_000_000))]
     responses: Option<usize>,
-    /// Number of nodes to start [default: 3; absent and answers 1; growth up to 5]
+    /// Run `page-views` without campaigns, then with this many campaigns that have conditions, and compare the CPU cost
+    #[arg(long, value_name = "COUNT", value_parser = input::whole::<usize>(1..=10_000))]
+    conditions: Option<usize>,
+    /// Number of nodes to start [default: 3; absent, answers, events and attributes 1; growth up to 5]
     #[arg(long, value_parser = input::whole::<usize>(1..=9))]
     nodes: Option<usize>,
     /// Number of shards in the started cluster [default: 16; growth up to 64]
@@ -51,22 +55,24 @@ pub(super) struct Bench {
     /// `cluster.commit_delay` of the started nodes: how long a publish or ack may wait to be batched
     #[arg(long, value_name = "SPAN", default_value = "0s", conflicts_with = "url", value_parser = input::span())]
     commit_delay: Span,
-    /// Duration of the measurement; in `answers`, the time between snapshots; unused in `page-views` and `campaign`
+    /// Duration of the measurement; in `answers` and `attributes`, the time between snapshots; unused in `page-views`,
+    /// `campaign` and `triggers`
     #[arg(long, default_value = "10s", value_parser = input::span())]
     span: Span,
     /// Duration of the warm-up before the measurement
     #[arg(long, default_value = "3s", value_parser = input::span())]
     warm_up: Span,
     /// Fixed rate in deliveries or page views per second (open loop) [default: closed loop; failover 1000; page-views
-    /// 400; campaign no deliveries]
+    /// 400; triggers 100; campaign no deliveries]
     #[arg(long, value_parser = input::rate())]
     rate: Option<f64>,
     /// Payload size in bytes
     #[arg(long, default_value_t = 200, value_parser = input::bytes(12..=16_384))]
     payload: usize,
-    /// Maximum number of pending publishes to send in one request
-    #[arg(long, default_value_t = 1, value_parser = input::whole::<usize>(1..=1_000))]
-    batch: usize,
+    /// Maximum number of pending publishes to send in one request, or items per request to /v1/batch [default: 1; events
+    /// and attributes 100]
+    #[arg(long, value_parser = input::whole::<usize>(1..=1_000))]
+    batch: Option<usize>,
     /// Pending deliveries per user in `recover` and `absent`
     #[arg(long, default_value_t = 20, value_parser = input::whole::<usize>(1..=64))]
     waiting: usize,
@@ -117,11 +123,19 @@ enum JobName {
     PageViews,
     /// Time until a campaign reaches all connected users; with --rate, also the latency of other deliveries
     Campaign,
+    /// Throughput of events that no campaign names, sent to /v1/batch; they must cause no commit
+    Events,
+    /// Latency from a triggering event to the offer, compared with a publish in the same run
+    Triggers,
+    /// Memory per user with ten stored attributes
+    Attributes,
 }
 
 /// The default node count for jobs that run nodes as separate processes.
 const NODES: usize = 3;
 const RESPONSES: usize = 100_000;
+/// The default batch size of Segment's Python SDK.
+const SEGMENT_BATCH: usize = 100;
 const FAILOVER_RATE: f64 = 1_000.0;
 /// A page stays open for a second, and must be closed before the same user's next view.
 const PAGE_VIEW_GAP_MIN_S: f64 = 1.2;
@@ -136,8 +150,9 @@ impl Bench {
         }
         let shown = RefCell::new(ProgressDisplay::new());
         let progress = |stage: Stage| show(&mut shown.borrow_mut(), stage);
-        let report = match options.job {
-            Job::Answers => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
+        let report = match (options.job, self.conditions) {
+            (Job::PageViews, Some(count)) => bench::run_conditions(&options, count, &progress).await?,
+            (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
             _ => bench::run(&options, &progress).await?,
         };
         shown.borrow().end();
@@ -164,6 +179,9 @@ impl Bench {
             JobName::Failover => Job::Failover,
             JobName::PageViews => Job::PageViews,
             JobName::Campaign => Job::Campaign,
+            JobName::Events => Job::Events,
+            JobName::Triggers => Job::Triggers,
+            JobName::Attributes => Job::Attributes,
         };
         if self.rate.is_some_and(|rate| !(0.1..=1_000_000.0).contains(&rate)) {
             bail!("--rate is out of range; hint: 0.1 to 1000000 per second");
@@ -171,17 +189,27 @@ impl Bench {
         if self.responses.is_some() && job != Job::Answers {
             bail!("{} does not support --responses; hint: use --responses with answers", job.name());
         }
+        if self.conditions.is_some() && job != Job::PageViews {
+            bail!("{} does not support --conditions; hint: use --conditions with page-views", job.name());
+        }
+        if self.rate.is_some() && matches!(job, Job::Events | Job::Attributes) {
+            bail!("{} does not support --rate, because it sends as fast as the node responds", job.name());
+        }
         let view_rate = self.rate.unwrap_or(PAGE_VIEW_RATE);
         let user_count = self.users.unwrap_or(match job {
             Job::Deliver => 1_000,
             Job::Absent | Job::Answers => 100_000,
-            Job::Growth => 1_000_000,
-            Job::Idle | Job::Recover | Job::Commit | Job::Failover => 10_000,
+            Job::Growth | Job::Attributes => 1_000_000,
+            Job::Idle | Job::Recover | Job::Commit | Job::Failover | Job::Events => 10_000,
+            Job::Triggers => 2_000,
             Job::PageViews => (2.0 * view_rate).ceil() as usize,
             Job::Campaign => 15_000,
         });
         if job == Job::PageViews && (user_count as f64) < view_rate * PAGE_VIEW_GAP_MIN_S {
             bail!("a user's page views would overlap; hint: set --users to at least {PAGE_VIEW_GAP_MIN_S} times --rate");
+        }
+        if job == Job::Triggers && user_count < 2 {
+            bail!("triggers needs at least 2 users, because each user receives either an event or a publish");
         }
         Ok(Options {
             job,
@@ -193,7 +221,7 @@ impl Bench {
             warm_up: self.warm_up.duration(),
             rate: self.rate.or((job == Job::Failover).then_some(FAILOVER_RATE)),
             payload_bytes: self.payload,
-            batch_count: self.batch,
+            batch_count: self.batch.unwrap_or(if matches!(job, Job::Events | Job::Attributes) { SEGMENT_BATCH } else { 1 }),
             waiting_count: self.waiting,
             settled_count: self.settled,
             kill_count: self.kills,
@@ -205,9 +233,11 @@ impl Bench {
     fn place(&self, job: Job) -> anyhow::Result<LoadTarget> {
         if !self.target.is_given() {
             let (nodes, shards) = match job {
-                Job::Absent | Job::Answers => (1, 16),
+                Job::Absent | Job::Answers | Job::Events | Job::Attributes => (1, 16),
                 Job::Growth => (5, 64),
-                Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign => (NODES, 16),
+                Job::Idle | Job::Deliver | Job::Recover | Job::Commit | Job::Failover | Job::PageViews | Job::Campaign | Job::Triggers => {
+                    (NODES, 16)
+                }
             };
             let (node_count, shard_count) = (self.nodes.unwrap_or(nodes), self.shards.unwrap_or(shards));
             if self.commit_delay.ms() > COMMIT_DELAY_MAX_MS {
@@ -230,9 +260,13 @@ impl Bench {
 impl Bench {
     fn disks(&self, job: Job) -> anyhow::Result<Vec<PathBuf>> {
         let node_count = self.nodes.unwrap_or(NODES);
-        let has_processes = matches!(job, Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign);
+        let has_processes =
+            matches!(job, Job::Idle | Job::Deliver | Job::Recover | Job::Failover | Job::PageViews | Job::Campaign | Job::Triggers);
         if !self.data.is_empty() && !has_processes {
-            bail!("{} does not support --data; hint: use --data with idle, deliver, recover, failover, page-views or campaign", job.name());
+            bail!(
+                "{} does not support --data; hint: use --data with idle, deliver, recover, failover, page-views, campaign or triggers",
+                job.name()
+            );
         }
         if !self.data.is_empty() && self.data.len() != node_count {
             bail!(

@@ -35,6 +35,8 @@ mod token;
 mod publish;
 mod campaign;
 mod results;
+mod user;
+mod audit;
 mod time_range;
 mod user_list;
 mod connect;

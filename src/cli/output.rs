@@ -16,9 +16,12 @@ pub(super) fn data(line: impl Display) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints data as one line of JSON.
+/// Prints data as one line of JSON, with all control characters in strings escaped.
 pub(super) fn json(value: &impl Serialize) -> anyhow::Result<()> {
-    data(serde_json::to_string(value)?)
+    let mut escaper = escape::StreamEscaper::default();
+    let mut bytes = escaper.push(&serde_json::to_vec(value)?);
+    bytes.extend(escaper.finish());
+    data(String::from_utf8(bytes)?)
 }
 
 /// Prints a message to stderr.
@@ -56,6 +59,12 @@ pub(super) fn time(ms: u64) -> String {
         Some(at) if ms < 253_402_300_800_000 => humantime::format_rfc3339_seconds(at).to_string(),
         _ => format!("{ms} ms"),
     }
+}
+
+/// Prints a table of text from users, with control characters escaped.
+pub(super) fn escaped_table<const N: usize>(headings: [&str; N], rows: impl Iterator<Item = [String; N]>) -> anyhow::Result<()> {
+    let rows = std::iter::once(headings.map(str::to_owned)).chain(rows);
+    data(table(&rows.map(|row| row.iter().map(|cell| escape::line(cell)).collect()).collect::<Vec<Vec<String>>>()))
 }
 
 /// Formats rows as a table with left-aligned columns.

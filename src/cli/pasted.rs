@@ -1,8 +1,8 @@
 //! Value parsers for keys, tokens, IDs and payloads. These values may start with a hyphen, so the parsers must tell
 //! them apart from options.
 
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 
 use crate::config::Secret;
 
@@ -24,6 +24,16 @@ pub(super) fn text(text: &str) -> Result<String, String> {
 /// Parses a JSON payload.
 pub(super) fn payload(text: &str) -> Result<Box<RawValue>, String> {
     as_written(text).map_err(|error| format!("not JSON: {error}; hint: quote it, like '{{\"title\":\"Hello\"}}'"))
+}
+
+/// Parses a JSON object.
+pub(super) fn object(text: &str) -> Result<Map<String, Value>, String> {
+    const HINT: &str = r#"hint: write an object in single quotes, like '{"plan":"pro"}'"#;
+    match serde_json::from_str(text) {
+        Ok(Value::Object(object)) => Ok(object),
+        Ok(_) => Err(format!("not a JSON object; {HINT}")),
+        Err(error) => Err(format!("not JSON: {error}; {HINT}")),
+    }
 }
 
 /// Minifies JSON while keeping field order and the digits of numbers. Order matters because a payload's first language

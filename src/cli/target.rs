@@ -77,8 +77,9 @@ pub(super) struct Target {
 pub(super) enum Need {
     Publish,
     Read,
-    /// Both publishers and readers may view campaigns.
-    SeeCampaigns,
+    ManageCampaigns,
+    /// Every role may view campaigns and attributes.
+    AnyRole,
     Admin,
 }
 
@@ -87,8 +88,9 @@ impl Need {
     fn roles(self) -> &'static [Role] {
         match self {
             Need::Publish => &[Role::Publish, Role::Admin],
-            Need::Read => &[Role::Read, Role::Admin],
-            Need::SeeCampaigns => &[Role::Read, Role::Publish, Role::Admin],
+            Need::Read => &[Role::Read, Role::Editor, Role::Admin],
+            Need::ManageCampaigns => &[Role::Editor, Role::Publish, Role::Admin],
+            Need::AnyRole => &[Role::Read, Role::Editor, Role::Publish, Role::Admin],
             Need::Admin => &[Role::Admin],
         }
     }
@@ -130,8 +132,8 @@ impl Target {
         if !config.auth.api_keys.is_empty() {
             let roles: Vec<&str> = need.roles().iter().map(|role| role.as_str()).collect();
             bail!(
-                "no configured API key has the required role, or only its hash is configured; hint: this command needs the role {}; pass a key with --key or ENGAGE_API_KEY",
-                roles.join(" or ")
+                "no configured API key has the required role, or only its hash is configured; hint: this command needs one of these roles: {}; pass a key with --key or ENGAGE_API_KEY",
+                roles.join(", ")
             );
         }
         let secrets = made_by_node(&config)?;
@@ -187,8 +189,14 @@ mod tests {
         assert_eq!(fitting(&keys, Need::Read).as_deref(), Some("read"));
         assert_eq!(fitting(&keys[1..], Need::Read).as_deref(), Some("admin"));
         assert_eq!(fitting(&keys[..1], Need::Admin), None);
-        assert_eq!(fitting(&keys, Need::SeeCampaigns).as_deref(), Some("read"));
-        assert_eq!(fitting(&keys[1..], Need::SeeCampaigns).as_deref(), Some("publish"));
+        assert_eq!(fitting(&keys, Need::AnyRole).as_deref(), Some("read"));
+        assert_eq!(fitting(&keys[1..], Need::AnyRole).as_deref(), Some("publish"));
+    }
+
+    #[test]
+    fn editor_key_reads_and_manages_campaigns() {
+        let needs = [Need::Read, Need::AnyRole, Need::ManageCampaigns, Need::Publish, Need::Admin];
+        assert_eq!(needs.map(|need| fitting(&[key(Role::Editor)], need).is_some()), [true, true, true, false, false]);
     }
 
     #[test]
@@ -199,7 +207,7 @@ mod tests {
         std::fs::write(&file, text).expect("the file is written");
         let target = Target { url: None, key: None, local: Local { config: Some(file), data_dir: None } };
         let error = target.key(Need::Read).expect_err("a publish key cannot read").to_string();
-        assert!(error.contains("needs the role read or admin;"), "{error}");
+        assert!(error.contains("needs one of these roles: read, editor, admin;"), "{error}");
     }
 
     #[test]

@@ -4,7 +4,7 @@ use reqwest::header::ACCEPT;
 use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Number, Value, json};
 
 use super::pieces::{Pieces, WHOLE_TIMEOUT};
 use super::{Api, ApiError, ManyItem, address};
@@ -13,10 +13,10 @@ use super::{Api, ApiError, ManyItem, address};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Campaign {
     pub id: String,
-    /// `scheduled`, `running`, `paused` or `ended`.
+    /// `draft`, `scheduled`, `running`, `paused` or `ended`.
     pub state: String,
     pub revision: u64,
-    /// `"everyone"`, `"listed"` or `{"tags":…}`.
+    /// `"everyone"`, `"listed"`, `{"tags":…}` or `{"match":…}`.
     pub audience: Value,
     /// The engagement as stored, so that it can be sent in another `PUT`. `None` in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ pub struct CampaignTotals {
     pub steps: Vec<i64>,
 }
 
-/// A campaign and the state of its results.
+/// A campaign, its targeting and the state of its results.
 ///
 /// New fields go here, because adding one to [`Campaign`] would break programs that construct or destructure it.
 #[derive(Clone, Debug, Serialize)]
@@ -66,21 +66,67 @@ pub struct CampaignStatus {
     pub blocked_by: Option<String>,
     /// When the campaign was deleted. Its results stay readable for `outcomes.keep`.
     pub deleted_at: Option<u64>,
+    pub name: Option<String>,
+    /// Whether the campaign is a draft, which is offered to no one.
+    pub draft: bool,
+    /// The `kind` field of the payload.
+    pub kind: Option<String>,
+    /// The percentage of the audience that gets the campaign. `None` means all of it.
+    pub percent: Option<Number>,
+    pub trigger: Option<CampaignTrigger>,
+    /// The names of the attributes that are stored with each response.
+    pub record: Vec<String>,
+}
+
+/// The event after which a campaign is offered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignTrigger {
+    pub event: String,
+    /// The condition on the event's properties.
+    #[serde(rename = "match", default)]
+    pub condition: Option<Value>,
+    /// The number of matching events required.
+    pub count: u32,
+    /// The time from the last required event to the offer, such as `10s`.
+    pub delay: String,
+    /// How long the offer waits to be shown, such as `1h`.
+    pub expires: String,
+}
+
+/// The result of [`Api::test_campaign`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CampaignTest {
+    pub user: String,
+    /// The campaign's ID.
+    pub id: String,
+    /// `offered`, or `queued` if the user has no visible device.
+    pub state: String,
 }
 
 /// Parses the JSON twice, because `#[serde(flatten)]` cannot deserialise the raw `engagement`.
 impl<'de> Deserialize<'de> for CampaignStatus {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
-        struct Results {
+        struct Rest {
             responses: Option<u64>,
             blocked_by: Option<String>,
             deleted_at: Option<u64>,
+            name: Option<String>,
+            #[serde(default)]
+            draft: bool,
+            kind: Option<String>,
+            percent: Option<Number>,
+            trigger: Option<CampaignTrigger>,
+            #[serde(default)]
+            record: Vec<String>,
         }
         let json = Box::<RawValue>::deserialize(deserializer)?;
         let campaign = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        let Results { responses, blocked_by, deleted_at } = serde_json::from_str(json.get()).map_err(de::Error::custom)?;
-        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at })
+        let Rest { responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record } =
+            serde_json::from_str(json.get()).map_err(de::Error::custom)?;
+        Ok(CampaignStatus { campaign, responses, blocked_by, deleted_at, name, draft, kind, percent, trigger, record })
     }
 }
 
@@ -118,6 +164,14 @@ impl Api {
     /// Returns [`ApiError`]. Codes include `different_engagement`.
     pub async fn put_campaign(&self, id: &str, wanted: &RawValue) -> Result<Campaign, ApiError> {
         self.put_campaign_with_status(id, wanted).await.map(|status| status.campaign)
+    }
+
+    /// Shows a campaign to one user as a test, which affects no results: `POST /v1/campaigns/{id}/test`.
+    ///
+    /// # Errors
+    /// Returns [`ApiError`]. Codes include `not_found`.
+    pub async fn test_campaign(&self, id: &str, user: &str) -> Result<CampaignTest, ApiError> {
+        self.json(self.request(Method::POST, &format!("{}/test", path(id))).json(&json!({ "user": user }))).await
     }
 
     /// Pauses or resumes a campaign: `PATCH /v1/campaigns/{id}` with a body such as `{"paused":true}`.
@@ -211,6 +265,35 @@ impl Api {
 
     pub(crate) async fn put_campaign_with_status(&self, id: &str, wanted: &RawValue) -> Result<CampaignStatus, ApiError> {
         self.one_campaign(self.request(Method::PUT, &path(id)).json(wanted)).await
+    }
+
+    /// Sends the settings from [`Api::campaign_status`] back without `draft`. The payload keeps its exact text.
+    pub(crate) async fn launch_campaign(&self, draft: &CampaignStatus) -> Result<CampaignStatus, ApiError> {
+        #[derive(Serialize)]
+        struct Settings<'a> {
+            engagement: Option<&'a RawValue>,
+            audience: &'a Value,
+            starts_at: Option<u64>,
+            ends_at: Option<u64>,
+            stop_after: Option<&'a Value>,
+            name: Option<&'a str>,
+            percent: Option<&'a Number>,
+            trigger: Option<&'a CampaignTrigger>,
+            record: &'a [String],
+        }
+        let campaign = &draft.campaign;
+        let settings = Settings {
+            engagement: campaign.engagement.as_deref(),
+            audience: &campaign.audience,
+            starts_at: campaign.starts_at,
+            ends_at: campaign.ends_at,
+            stop_after: campaign.stop_after.as_ref(),
+            name: draft.name.as_deref(),
+            percent: draft.percent.as_ref(),
+            trigger: draft.trigger.as_ref(),
+            record: &draft.record,
+        };
+        self.one_campaign(self.request(Method::PUT, &path(&campaign.id)).json(&settings)).await
     }
 
     pub(crate) async fn patch_campaign_with_status(&self, id: &str, change: &Value) -> Result<CampaignStatus, ApiError> {

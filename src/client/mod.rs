@@ -26,6 +26,8 @@ pub mod error;
 pub mod publish;
 pub mod campaign;
 pub mod results;
+pub mod targeting;
+pub mod audit;
 pub mod answer;
 pub mod api;
 pub mod members;
@@ -47,8 +49,9 @@ pub use answer::{
     WithdrawnEnd, Zone,
 };
 pub use api::{Api, OutcomesQuery};
+pub use audit::AuditEntry;
 pub use backoff::Backoff;
-pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTotals, ResponseStorage};
+pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTest, CampaignTotals, CampaignTrigger, ResponseStorage};
 pub use claims::{Claims, Credential};
 pub use connection::{Connection, Dial, Left};
 pub use error::{ApiError, ConnectError, NOBODY_THERE, Problem};
@@ -61,3 +64,4 @@ pub use publish::{IntoPayload, ManyItem, Publish, Published};
 pub use raw::{Answer, Verb};
 pub use results::{QuestionProgress, QuestionSummary, ResponsesQuery, Summary, SummaryGroup, SummaryQuery, TimeRange};
 pub use stream::EventStream;
+pub use targeting::{CampaignExplanation, Track, Tracked, UserAttributes};

@@ -89,6 +89,8 @@ pub enum Role {
     Read,
     /// Everything.
     Admin,
+    /// Everything that `Read` allows, plus managing campaigns.
+    Editor,
 }
 
 impl Role {
@@ -99,7 +101,13 @@ impl Role {
             Role::Publish => "publish",
             Role::Read => "read",
             Role::Admin => "admin",
+            Role::Editor => "editor",
         }
+    }
+
+    /// Returns whether a key with this role may use a route that requires `required`.
+    pub(crate) fn satisfies(self, required: Role) -> bool {
+        self == required || self == Role::Admin || (self, required) == (Role::Editor, Role::Read)
     }
 }
 
@@ -153,7 +161,7 @@ impl ApiKey {
 pub enum ApiKeyError {
     #[error("is not a list of name:key:role; hint: name:key:publish,name:key:read,name:key:admin")]
     Form,
-    #[error("has an unknown role; hint: the roles are publish, read, admin")]
+    #[error("has an unknown role; hint: the roles are publish, read, admin, editor")]
     Role,
 }
 
@@ -168,6 +176,7 @@ impl FromStr for ApiKey {
             "publish" => Role::Publish,
             "read" => Role::Read,
             "admin" => Role::Admin,
+            "editor" => Role::Editor,
             _ => return Err(ApiKeyError::Role),
         };
         Ok(ApiKey { name: name.to_owned(), key: Secret::new(key), role })
@@ -214,6 +223,7 @@ mod tests {
     fn api_key_parses_name_key_role() {
         let key: ApiKey = "shop:a:b:c:publish".parse().unwrap();
         assert_eq!((key.name.as_str(), key.key.expose(), key.role), ("shop", "a:b:c", Role::Publish));
+        assert_eq!("pm:abc:editor".parse::<ApiKey>().unwrap().role, Role::Editor);
         assert_eq!("shop:abc".parse::<ApiKey>(), Err(ApiKeyError::Form));
         assert_eq!("shop:abc:root".parse::<ApiKey>(), Err(ApiKeyError::Role));
     }

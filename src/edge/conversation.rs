@@ -15,6 +15,7 @@ use super::rate::{Bucket, Rate, Verdict};
 use super::session::ClientRequest;
 use super::sessions::OpenSession;
 use super::token_keys::Answered;
+use super::tracking::{ClientEvent, Tracking};
 use super::wire::Violation;
 use crate::clock;
 use crate::ledger::model::command::Departure;
@@ -45,6 +46,7 @@ pub struct Conversation {
     /// A renewed token whose key is being fetched. A later token replaces it.
     renewal: Option<Box<Renewal>>,
     bucket: Bucket,
+    tracking: Tracking,
 }
 
 /// A hello that has not been processed yet.
@@ -66,7 +68,7 @@ impl Conversation {
     #[must_use]
     pub fn new(edge: Arc<Edge>, open: OpenConnection, bearer: Option<Claims>) -> Conversation {
         let bucket = Bucket::new(Rate::of_messages(edge.limits.messages_per_second), clock::monotonic_ms());
-        Conversation { edge, open, bearer, greeting: None, attached: None, renewal: None, bucket }
+        Conversation { edge, open, bearer, greeting: None, attached: None, renewal: None, bucket, tracking: Tracking::default() }
     }
 
     /// Returns the maximum size of a client frame.
@@ -258,6 +260,11 @@ impl Conversation {
                 }
                 Ok(None)
             }
+            ClientMessage::Track { event, reference } => {
+                let Some(OpenSession { user, issued_at, .. }) = &self.attached else { return Ok(None) };
+                let event = ClientEvent { user: user.clone(), event: *event, issued_at: *issued_at, reference };
+                self.tracking.start(&self.edge.events, &self.open.queue, event).map(|()| None)
+            }
             ClientMessage::Ping { reference } => {
                 answers.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) });
                 Ok(None)
@@ -265,8 +272,8 @@ impl Conversation {
         }
     }
 
-    fn renew(&self, token: &Token) {
-        let Some(attached) = &self.attached else { return };
+    fn renew(&mut self, token: &Token) {
+        let Some(attached) = &mut self.attached else { return };
         let claims = match self.edge.keys.verify(&token.0, clock::cluster_ms()) {
             Ok(claims) => claims,
             Err(error) => {
@@ -278,7 +285,8 @@ impl Conversation {
         if claims.user != attached.user || !is_same_device {
             return self.refuse(&Refusal::new(Code::Forbidden, "the token is for another user or device"));
         }
-        self.queue().renew(claims.expires_at_ms);
+        self.open.queue.renew(claims.expires_at_ms);
+        attached.issued_at = claims.issued_at;
         attached.handle.renew((claims.tags, claims.issued_at));
     }
 

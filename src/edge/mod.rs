@@ -17,6 +17,7 @@ pub(crate) mod testing;
 
 use std::sync::Arc;
 
+use crate::events::Events;
 use crate::owner::limits::Limits;
 
 pub mod outbox;
@@ -37,6 +38,7 @@ pub mod session_handle;
 pub mod sessions;
 pub mod shed;
 pub mod conversation;
+pub mod tracking;
 pub mod connection;
 pub mod stream;
 pub mod service;
@@ -51,4 +53,5 @@ pub struct Edge {
     pub connections: Arc<connections::Connections>,
     pub keys: token_keys::TokenKeys,
     pub limits: Arc<Limits>,
+    pub events: Arc<Events>,
 }

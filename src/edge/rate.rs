@@ -73,6 +73,11 @@ impl Bucket {
         Verdict::Refused
     }
 
+    /// Removes tokens without checking the level. Later calls to [`Bucket::take`] fail until the debt is repaid.
+    pub(crate) fn charge(&mut self, count: u32) {
+        self.level = self.level.saturating_sub(ONE * i64::from(count));
+    }
+
     /// Returns the time from the last [`Bucket::take`] until a token is available.
     #[must_use]
     pub fn wait(&self) -> Duration {

@@ -149,6 +149,8 @@ async fn owners_changed(changed: &mut watch::Receiver<u64>) {
 pub struct OpenSession {
     pub user: UserId,
     pub device: DeviceId,
+    /// The `iat` claim of the connection's current token, or 0 if it has none.
+    pub issued_at: u64,
     /// The departure to report on drop.
     pub departure: Departure,
     pub handle: Arc<SessionHandle>,
@@ -164,10 +166,10 @@ impl OpenSession {
         queue.renew(admitted.expires_at_ms);
         queue.greeted();
         counter!(names::CONNECTIONS_OPENED_TOTAL, "kind" => queue.kind.word()).increment(1);
-        let (user, device) = (admitted.user.clone(), admitted.attach.device.clone());
+        let (user, device, issued_at) = (admitted.user.clone(), admitted.attach.device.clone(), admitted.attach.issued_at);
         let outbox: Arc<dyn Outbox> = queue.clone();
         let handle = sessions.open(outbox, admitted);
-        OpenSession { user, device, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
+        OpenSession { user, device, issued_at, departure: Departure::Lost, handle, sessions: Arc::clone(sessions) }
     }
 }
 

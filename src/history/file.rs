@@ -166,6 +166,9 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Exported { .. }
         | Event::Erase { .. }
         | Event::Erased { .. }
+        | Event::Trigger { .. }
+        | Event::Track { .. }
+        | Event::Tracked { .. }
         | Event::Replica { .. } => {
             return Ok(());
         }

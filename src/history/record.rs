@@ -326,6 +326,21 @@ pub enum Event {
     Erased {
         user: String,
     },
+    Trigger {
+        campaign: String,
+        count: usize,
+    },
+    Track {
+        campaign: String,
+        user: String,
+        id: String,
+        matches: bool,
+    },
+    Tracked {
+        campaign: String,
+        user: String,
+        id: String,
+    },
 }
 
 impl Event {
@@ -367,6 +382,9 @@ impl Event {
             Event::Exported { .. } => "exported",
             Event::Erase { .. } => "erase",
             Event::Erased { .. } => "erased",
+            Event::Trigger { .. } => "trigger",
+            Event::Track { .. } => "track",
+            Event::Tracked { .. } => "tracked",
         }
     }
 

@@ -78,6 +78,8 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
     let is_of_campaign_or_user = |what: &Event| match what {
         Event::Campaign { id, .. } | Event::Counted { id, .. } | Event::Export { id } | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
+        Event::Trigger { campaign, .. } => *campaign == key.id,
+        Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } => names(user, campaign),
         _ => false,
     };
     let is_meant = |entry: &&Entry| {

@@ -1,4 +1,5 @@
-//! The API route table: each path and method with its required role. Access is checked here, before any handler runs.
+//! The API route table: each path and method with its required role and audit rule. Access is checked here, before any
+//! handler runs.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -10,9 +11,10 @@ use crate::protocol::code::Code;
 
 use super::admin::{backup, cluster, metrics, replicas, shed};
 use super::api::{
-    bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, merge, outcomes, publish, readers, user_export, user_search,
-    users, webhooks,
+    audit as audit_log, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, key, merge, outcomes, publish,
+    readers, targeting, user_export, user_search, users, webhooks,
 };
+use super::middleware::audit::{self, Action, AuditRule, Target};
 use super::middleware::auth::Grant;
 use super::middleware::limits::Permit;
 use super::middleware::revocation::serve_until_revoked;
@@ -27,7 +29,7 @@ use crate::config::Role;
 pub enum Access {
     /// No key is required. The route must not expose user data.
     Anyone,
-    /// Requires a key with one of these roles. `admin` is always allowed.
+    /// Requires a key with one of these roles. `admin` is always allowed, and `editor` is allowed wherever `read` is.
     Roles(&'static [Role]),
 }
 
@@ -48,7 +50,39 @@ const DRY_RUN_ROUTES: [(Method, &str); 4] = [
     (Method::DELETE, "/v1/cluster/nodes/{name}"),
 ];
 
+/// The only route that accepts HTTP Basic credentials. Browsers cache those and resend them automatically.
+const WRITE_KEY_ROUTE: &str = "/v1/batch";
+
+/// The routes that the audit log records. A handler can replace the action with [`audit::set_action`].
+const AUDITED_ROUTES: [(Method, &str, Action, Target); 19] = [
+    (Method::DELETE, "/v1/users/{user}", Action::Always("user.erase"), Target::User),
+    (Method::GET, "/v1/users/{user}/export", Action::Always("user.export"), Target::User),
+    (Method::PUT, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
+    (Method::PATCH, "/v1/campaigns/{id}", Action::Always("campaign.update"), Target::Path),
+    (Method::DELETE, "/v1/campaigns/{id}", Action::Always("campaign.delete"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/users", Action::Always("campaign.add_users"), Target::Path),
+    (Method::POST, "/v1/campaigns/{id}/test", Action::Always("campaign.test"), Target::Path),
+    (Method::GET, "/v1/campaigns/{id}/answers", Action::Always("campaign.export"), Target::Path),
+    (Method::GET, "/v1/campaigns/{id}/responses", Action::UnlessLimited("campaign.export"), Target::Path),
+    (Method::POST, "/v1/outcomes/readers/{name}", Action::SetByHandler, Target::Path),
+    (Method::DELETE, "/v1/outcomes/readers/{name}", Action::Always("reader.delete"), Target::Path),
+    (Method::PUT, "/v1/webhooks/{name}", Action::Always("webhook.put"), Target::Path),
+    (Method::DELETE, "/v1/webhooks/{name}", Action::Always("webhook.delete"), Target::Path),
+    (Method::POST, "/v1/webhooks/{name}/replay", Action::Always("webhook.replay"), Target::Path),
+    (Method::POST, "/v1/webhooks/{name}/rotate", Action::Always("webhook.rotate"), Target::Path),
+    (Method::GET, "/v1/cluster/backup", Action::Always("backup.download"), Target::Shard),
+    (Method::POST, "/v1/cluster/nodes/{name}/drain", Action::UnlessDryRun("node.drain"), Target::Path),
+    (Method::POST, "/v1/cluster/nodes/{name}/shed", Action::Always("node.shed"), Target::Path),
+    (Method::DELETE, "/v1/cluster/nodes/{name}", Action::UnlessDryRun("node.remove"), Target::Path),
+];
+
 impl ApiRoute {
+    /// Returns how the route is audited, or `None` if it is not.
+    pub(super) fn audit_rule(&self) -> Option<AuditRule> {
+        let (_, _, action, target) = AUDITED_ROUTES.into_iter().find(|(method, path, ..)| *method == self.method && *path == self.path)?;
+        Some(AuditRule { action, target })
+    }
+
     /// Returns whether the route writes and has no dry run.
     fn always_writes(&self) -> bool {
         self.method != Method::GET && !DRY_RUN_ROUTES.iter().any(|(method, path)| *method == self.method && *path == self.path)
@@ -58,6 +92,7 @@ impl ApiRoute {
 const PUBLISHERS: Access = Access::Roles(&[Role::Publish]);
 const READERS: Access = Access::Roles(&[Role::Read]);
 const PUBLISHERS_AND_READERS: Access = Access::Roles(&[Role::Publish, Role::Read]);
+const PUBLISHERS_AND_EDITORS: Access = Access::Roles(&[Role::Publish, Role::Editor]);
 const ADMINS: Access = Access::Roles(&[Role::Admin]);
 
 /// All API routes. Entries with the same path must be adjacent.
@@ -104,12 +139,53 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/engagements", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(bulk::publish_many) },
     ApiRoute { path: "/v1/users/{user}/sign-out", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(users::sign_out) },
     ApiRoute { path: "/v1/users/{user}/merge", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(merge::merge) },
+    ApiRoute {
+        path: "/v1/users/{user}/attributes",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(targeting::attributes),
+    },
+    ApiRoute {
+        path: "/v1/users/{user}/attributes",
+        method: Method::PATCH,
+        access: PUBLISHERS,
+        handler: || web::patch().to(targeting::patch_attributes),
+    },
+    ApiRoute { path: "/v1/users/{user}/events", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(targeting::track) },
+    ApiRoute {
+        path: "/v1/users/{user}/campaigns",
+        method: Method::GET,
+        access: PUBLISHERS_AND_READERS,
+        handler: || web::get().to(targeting::explain),
+    },
+    ApiRoute { path: WRITE_KEY_ROUTE, method: Method::POST, access: PUBLISHERS, handler: || web::post().to(batch::send) },
     ApiRoute { path: "/v1/campaigns", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::list) },
     ApiRoute { path: "/v1/campaigns/{id}", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(campaigns::get) },
-    ApiRoute { path: "/v1/campaigns/{id}", method: Method::PUT, access: PUBLISHERS, handler: || web::put().to(campaigns::put) },
-    ApiRoute { path: "/v1/campaigns/{id}", method: Method::PATCH, access: PUBLISHERS, handler: || web::patch().to(campaigns::patch) },
-    ApiRoute { path: "/v1/campaigns/{id}", method: Method::DELETE, access: PUBLISHERS, handler: || web::delete().to(campaigns::delete) },
-    ApiRoute { path: "/v1/campaigns/{id}/users", method: Method::POST, access: PUBLISHERS, handler: || web::post().to(campaigns::users) },
+    ApiRoute { path: "/v1/campaigns/{id}", method: Method::PUT, access: PUBLISHERS_AND_EDITORS, handler: || web::put().to(campaigns::put) },
+    ApiRoute {
+        path: "/v1/campaigns/{id}",
+        method: Method::PATCH,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::patch().to(campaigns::patch),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}",
+        method: Method::DELETE,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::delete().to(campaigns::delete),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/users",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(campaigns::users),
+    },
+    ApiRoute {
+        path: "/v1/campaigns/{id}/test",
+        method: Method::POST,
+        access: PUBLISHERS_AND_EDITORS,
+        handler: || web::post().to(targeting::test),
+    },
     ApiRoute {
         path: "/v1/campaigns/{id}/answers",
         method: Method::GET,
@@ -151,6 +227,13 @@ pub static ROUTES: &[ApiRoute] = &[
     ApiRoute { path: "/v1/cluster/nodes/{name}/drain", method: Method::POST, access: ADMINS, handler: || web::post().to(cluster::drain) },
     ApiRoute { path: "/v1/cluster/nodes/{name}/shed", method: Method::POST, access: ADMINS, handler: || web::post().to(shed::shed) },
     ApiRoute { path: "/v1/cluster/nodes/{name}", method: Method::DELETE, access: ADMINS, handler: || web::delete().to(cluster::remove) },
+    ApiRoute { path: "/v1/key", method: Method::GET, access: PUBLISHERS_AND_READERS, handler: || web::get().to(key::get) },
+    ApiRoute {
+        path: "/v1/audit",
+        method: Method::GET,
+        access: ADMINS,
+        handler: || web::get().to(audit_log::list).wrap(Compress::default()),
+    },
     ApiRoute { path: "/openapi.json", method: Method::GET, access: Access::Anyone, handler: || web::get().to(openapi::serve) },
     ApiRoute { path: "/asyncapi.json", method: Method::GET, access: Access::Anyone, handler: || web::get().to(asyncapi::serve) },
 ];
@@ -166,9 +249,13 @@ pub fn routes(app: &mut web::ServiceConfig) {
 fn resource(entries: &'static [ApiRoute]) -> Resource {
     let methods: Vec<&str> = entries.iter().map(|entry| entry.method.as_str()).collect();
     let start = web::resource(entries[0].path).default_service(problem::other_methods(methods.join(", ")));
-    entries
-        .iter()
-        .fold(start, |resource, entry| resource.route((entry.handler)().wrap(from_fn(move |request, next| admit(entry, request, next)))))
+    entries.iter().fold(start, |resource, entry| {
+        let mut route = (entry.handler)();
+        if let Some(rule) = entry.audit_rule() {
+            route = route.wrap(from_fn(move |request, next| audit::record_success(entry.path, rule, request, next)));
+        }
+        resource.route(route.wrap(from_fn(move |request, next| admit(entry, request, next))))
+    })
 }
 
 /// Middleware that checks a request before its handler runs. A rejection is returned as a response, because an `Err`
@@ -181,6 +268,7 @@ async fn admit<B: MessageBody + 'static>(
     match check_request(entry, &request) {
         Ok((_permit, Some(grant))) => serve_until_revoked(grant, request, next).await,
         Ok((_permit, None)) => next.call(request).await.map(ServiceResponse::map_into_boxed_body),
+        Err(problem) if entry.path == WRITE_KEY_ROUTE => Ok(request.into_response(batch::with_message(problem).error_response())),
         Err(problem) => Ok(request.into_response(problem.error_response())),
     }
 }
@@ -192,10 +280,11 @@ fn check_request(entry: &ApiRoute, request: &ServiceRequest) -> Result<(Permit, 
     let permit = api.limits.requests.enter()?;
     let mut grant = None;
     if let Access::Roles(roles) = entry.access {
-        let caller = api.keys.caller(request.headers())?;
+        let headers = request.headers();
+        let caller = if entry.path == WRITE_KEY_ROUTE { api.keys.caller_by_write_key(headers)? } else { api.keys.caller(headers)? };
         caller.require(roles)?;
         request.extensions_mut().insert(caller);
-        grant = (entry.method == Method::GET).then(|| api.keys.grant(request.headers(), roles));
+        grant = (entry.method == Method::GET).then(|| api.keys.grant(headers, roles));
     }
     if entry.always_writes() {
         Run::refuse_dry(request.request())?;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use crate::events::Events;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::Millis;
 use crate::ledger::{Applied, Command};
@@ -39,6 +40,7 @@ pub struct ApiParts {
 
 /// State of the API, shared by all workers. Handlers receive it as `web::Data<Api>`.
 pub struct Api {
+    pub events: Arc<Events>,
     pub users: Arc<dyn Users>,
     pub read: Arc<dyn Read>,
     pub owners: Arc<dyn Owners>,
@@ -55,6 +57,7 @@ impl Api {
     pub fn new(parts: ApiParts) -> Api {
         let limits = Limits::new(parts.bounds, parts.keys.count());
         Api {
+            events: Events::new(Arc::clone(&parts.users), Arc::clone(&parts.read), parts.request_timeout),
             users: parts.users,
             read: parts.read,
             owners: parts.owners,

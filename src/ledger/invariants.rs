@@ -166,7 +166,10 @@ impl Ledger {
             None => delivery.offers,
         };
         hold(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
-        let twins = user.replay.iter().filter(|other| other.id() == delivery.id() && other.device() == delivery.device());
+        let twins = user
+            .replay
+            .iter()
+            .filter(|other| (other.id(), other.device(), other.is_test) == (delivery.id(), delivery.device(), delivery.is_test));
         hold(twins.count() == 1, || "its engagement is buffered twice".to_string())
     }
 

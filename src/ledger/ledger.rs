@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::audit::{AuditEntry, AuditLog};
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
 use super::merge::{MERGES_MAX, MergeStep, Stage};
 use super::model::command::{Command, Key};
@@ -50,6 +51,7 @@ pub struct Ledger {
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
     pub(super) erased_sign_outs: ErasedSignOuts,
+    pub(super) audit: AuditLog,
     /// The number of changes emitted for the response store.
     pub(super) response_sequence: u64,
     /// The storage effects of the last command.
@@ -134,6 +136,7 @@ impl Ledger {
         let issued_at = match &command {
             Command::Attach { attach, .. } => Some(attach.issued_at),
             Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => Some(by.issued_at),
+            Command::Track { track, .. } => Some(track.issued_at),
             _ => None,
         };
         // Sign-outs stay with the old ID, so it must reject its own tokens. A hello whose token has no issue time
@@ -184,6 +187,21 @@ impl Ledger {
             }
             Command::Defer { user, device, connection, defer } => {
                 self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
+                Reply::Done
+            }
+            Command::SetAttributes { user, patch } => {
+                Reply::Attributes(self.with_any_user(&user, effects, |user, context| user.set_attributes(context, &patch)))
+            }
+            Command::Track { user, track } => self.with_any_user(&user, effects, |user, context| {
+                // A merge in progress may bring the key of this event.
+                let waits = user.takes_in_until(context.settings) > Some(context.at);
+                if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track)) }
+            }),
+            Command::Test { user, campaign } => {
+                Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign)))
+            }
+            Command::Audit(entry) => {
+                self.audit.append(AuditEntry { at: self.now, ..*entry });
                 Reply::Done
             }
             Command::Forget { user } => self.forget(&user, effects),
@@ -365,6 +383,15 @@ impl Ledger {
         }
         self.update_indexes(id, before, after);
         Some(result)
+    }
+
+    /// Like [`Ledger::with_user`], but starts with an empty user if necessary. `change` must check the memory limit.
+    fn with_any_user<R>(&mut self, id: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut User, &mut Context<'_>) -> R) -> R {
+        self.users.get_or_insert(id);
+        let result = self.with_user(id, effects, change).expect("the user was just inserted");
+        // Most users who have attributes or events are offline, and have no timer that would get them packed.
+        self.users.mark_packable(id);
+        result
     }
 
     pub(super) fn update_indexes(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
@@ -568,7 +595,7 @@ impl Ledger {
         self.expiry.follow(Some(self.users.dues()));
     }
 
-    fn known(&self, id: &UserId) -> Option<Cow<'_, User>> {
+    pub(super) fn known(&self, id: &UserId) -> Option<Cow<'_, User>> {
         Some(self.users.get(id)?.user(self.settings.window_carry))
     }
 

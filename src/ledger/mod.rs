@@ -18,6 +18,8 @@
 //! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
 //! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |
 //! | Which campaigns does a user receive? | `User::join_campaigns` | `campaign/deliveries.rs` |
+//! | Does a campaign select a user? | `Subject::is_selected_by` | `campaign/selection.rs` |
+//! | When does an event trigger a campaign? | `User::track` | `targeting/progress.rs` |
 //! | Which answers are stored? | `User::record` | `responses/record.rs` |
 //!
 //! # Layout
@@ -25,6 +27,8 @@
 //! - [`model`]: commands, replies, effects, IDs, settings and rule versions.
 //! - [`user`]: the state of one user and the delivery rules.
 //! - [`campaign`]: engagements that go to many users.
+//! - [`targeting`]: attributes, conditions, triggers and tests of campaigns.
+//! - [`audit`]: the log of administrative requests.
 //! - [`merge`]: merging two user IDs.
 //! - [`outcomes`]: the log behind the outcome feed.
 //! - [`responses`]: what users answered to campaigns.
@@ -61,6 +65,8 @@ pub mod privacy;
 pub mod storage;
 mod quiet;
 pub mod campaign;
+pub mod targeting;
+pub mod audit;
 pub mod merge;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;

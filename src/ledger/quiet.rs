@@ -2,12 +2,12 @@
 //!
 //! The prediction decides only when a command is committed. The command is then applied like any other.
 
-use super::campaign::registry::Presence;
+use super::campaign::selection::Subject;
 use super::ledger::Ledger;
 use super::model::command::{Attach, Command, Greeting};
+use super::model::ids::UserId;
 use super::model::time::LedgerTime;
 use super::model::window::Window;
-use super::user::profile::Profile;
 use super::user::state::User;
 
 impl Ledger {
@@ -26,7 +26,7 @@ impl Ledger {
             Command::Attach { attach, .. } => {
                 let is_signed_out = !self.erased_sign_outs.is_empty()
                     && self.erased_sign_outs.before(self.settings.hash_key, id, at).is_some_and(|before| attach.issued_at < before);
-                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for(Some(user), attach, at)
+                is_idle && !is_signed_out && is_plain(user, attach, at) && !self.has_campaign_for((id, Some(user)), attach, at)
             }
             Command::Detach { .. } | Command::Visible { .. } => is_idle,
             _ => false,
@@ -37,19 +37,18 @@ impl Ledger {
     /// Whether `command` is a hello that will probably get only a welcome, even if it has to open a session window.
     #[must_use]
     pub fn is_empty_hello(&self, command: &Command, at: LedgerTime) -> bool {
-        let Command::Attach { user, attach } = command else { return false };
-        let user = self.users.hot(user);
+        let Command::Attach { user: id, attach } = command else { return false };
+        let known = self.known(id);
+        let user = known.as_deref();
         attach.greeting == Greeting::Hello
             && attach.acks.is_empty()
             && attach.open.is_empty()
             && user.is_none_or(|user| user.replay.is_empty() && user.spreads.is_empty())
-            && !self.has_campaign_for(user, attach, at)
+            && !self.has_campaign_for((id, user), attach, at)
     }
 
-    fn has_campaign_for(&self, user: Option<&User>, attach: &Attach, at: LedgerTime) -> bool {
-        let listed = user.and_then(|user| user.profile.as_ref()).map(|profile| profile.listed.clone()).unwrap_or_default();
-        let profile = Profile { tags: Some(attach.tags.clone()).filter(|tags| !tags.is_empty()), listed, ..Profile::default() };
-        let campaigns = self.campaigns.for_user(at, Some(&profile), Presence::Connected);
+    fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
+        let campaigns = self.campaigns.for_user(&Subject::connecting(id, user, &attach.tags, at));
         campaigns.iter().any(|id| user.is_none_or(|user| !user.has_had(&self.campaigns, (at, self.settings.version), id)))
     }
 }

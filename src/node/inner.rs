@@ -127,7 +127,8 @@ impl Inner {
         hooks: Arc<Hooks>,
     ) -> Inner {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
-        let edge = Arc::new(Edge { sessions, connections, keys, limits });
+        let api = Api::new(parts::api(config, &clustered));
+        let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.figures.clone(), shards.clone(), config.http.request_timeout.duration());
@@ -144,7 +145,7 @@ impl Inner {
             campaigns: web::Data::from(campaigns),
             merges: web::Data::from(merges),
             hooks: web::Data::from(hooks),
-            api: web::Data::new(Api::new(parts::api(config, &clustered))),
+            api: web::Data::new(api),
             health: web::Data::new(Health::new(shards.clone(), clustered.status.clone(), data_dir)),
             cluster: web::Data::new(cluster),
             clients: web::Data::new(clients),

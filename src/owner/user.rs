@@ -64,6 +64,9 @@ pub struct User {
     last_at: LedgerTime,
     has_timer: bool,
     was_touched: bool,
+    /// The actor has only stored attributes, so it stops without waiting for the idle timeout. An import of millions of
+    /// users would otherwise use up `limits.users`.
+    is_import: bool,
 }
 
 impl Actor for User {
@@ -80,6 +83,10 @@ impl Handler<ToUser> for User {
     fn handle(&mut self, message: ToUser, context: &mut Self::Context) {
         self.mailbox.entered();
         self.was_touched = true;
+        self.is_import &= match &message {
+            ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. }),
+            message => matches!(message, ToUser::Decided(_)),
+        };
         match message {
             ToUser::Attach(arrival) => self.attach(*arrival),
             ToUser::Said { attempt, said } => self.said(attempt, said),
@@ -99,7 +106,7 @@ impl Handler<ToUser> for User {
         }
         self.retry_reattaches(context);
         self.propose_waiting();
-        self.leave_when_idle(context);
+        if self.is_import && self.try_unregister() { context.stop() } else { self.leave_when_idle(context) }
     }
 }
 
@@ -122,6 +129,7 @@ impl User {
             last_at: LedgerTime(0),
             has_timer: false,
             was_touched: false,
+            is_import: true,
         }
     }
 
@@ -231,7 +239,12 @@ impl User {
         self.attached.is_empty() && self.queue.is_empty() && self.in_flight == 0 && self.retries == 0
     }
 
-    /// Stops the actor after the idle timeout, but only once the registry has removed it and no sender can reach it.
+    /// Removes an idle actor from the registry. It may stop only if this succeeds, because no sender can then reach it.
+    fn try_unregister(&self) -> bool {
+        self.is_idle() && self.registry.upgrade().is_none_or(|registry| registry.remove_idle(&self.user, &self.mailbox))
+    }
+
+    /// Stops the actor after the idle timeout.
     fn leave_when_idle(&mut self, context: &mut Context<Self>) {
         if self.has_timer || !self.is_idle() {
             return;
@@ -240,12 +253,7 @@ impl User {
         let idle_for = Duration::from_millis(self.shared.limits.actor_idle_ms);
         context.run_later(idle_for, |user, context| {
             user.has_timer = false;
-            let may_leave = user.is_idle() && !user.was_touched;
-            if may_leave && user.registry.upgrade().is_none_or(|registry| registry.remove_idle(&user.user, &user.mailbox)) {
-                context.stop();
-            } else {
-                user.leave_when_idle(context);
-            }
+            if !user.was_touched && user.try_unregister() { context.stop() } else { user.leave_when_idle(context) }
         });
     }
 }

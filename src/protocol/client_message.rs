@@ -13,7 +13,9 @@ use super::json;
 use super::refusal::Refusal;
 use crate::ledger::model::command::{Ack, Defer, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
-use crate::ledger::model::ids::{EngagementId, WindowId};
+use crate::ledger::model::ids::{EngagementId, EventId, EventName, WindowId};
+use crate::ledger::targeting::attributes::Attributes;
+use crate::ledger::targeting::trigger::Event;
 
 /// A message from a client. See `docs/reference/client-protocol.md`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +28,7 @@ pub enum ClientMessage {
     Token(Token),
     Ping { reference: Option<i64> },
     Defer(Defer),
+    Track { event: Box<Event>, reference: Option<i64> },
 }
 
 /// An unverified token. Its `Debug` output is redacted.
@@ -51,6 +54,7 @@ impl ClientMessage {
             ClientMessage::Token(_) => "token",
             ClientMessage::Ping { .. } => "ping",
             ClientMessage::Defer(_) => "defer",
+            ClientMessage::Track { .. } => "track",
         }
     }
 }
@@ -63,7 +67,7 @@ impl ClientMessage {
         match self {
             ClientMessage::Ack { ack, reference } => refusal.with_reference(*reference).with_key(&ack.id, ack.window),
             ClientMessage::Dismiss { key, reference, .. } => refusal.with_reference(*reference).with_key(&key.id, key.window),
-            ClientMessage::Ping { reference } => refusal.with_reference(*reference),
+            ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => refusal.with_reference(*reference),
             ClientMessage::Defer(defer) => refusal.with_key(&defer.key.id, defer.key.window),
             _ => refusal,
         }
@@ -106,6 +110,10 @@ pub(super) struct MessageFields<'a> {
     deferred: Option<&'a RawValue>,
     #[serde(borrow)]
     request: Option<&'a RawValue>,
+    #[serde(borrow)]
+    event: Option<&'a RawValue>,
+    #[serde(borrow)]
+    properties: Option<&'a RawValue>,
 }
 
 /// The text is not JSON at all.
@@ -126,7 +134,7 @@ pub fn parse(text: &str) -> Result<Result<ClientMessage, Refusal>, NotJson> {
 /// Whether the message's type is valid only after a hello. Other errors in the message are ignored.
 pub(super) fn comes_after_hello(message: &str) -> bool {
     let Ok(Ok(fields)) = fields(message) else { return false };
-    matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token"))
+    matches!(fields.kind.and_then(text).as_deref(), Some("ack" | "dismiss" | "defer" | "ping" | "visible" | "seen" | "token" | "track"))
 }
 
 /// Splits an object into its fields. Rejects arrays, which serde would accept as positional fields.
@@ -155,6 +163,7 @@ impl MessageFields<'_> {
             Some("ack") => self.ack().map(|ack| ClientMessage::Ack { ack, reference }),
             Some("dismiss") => self.key().and_then(|key| Ok(ClientMessage::Dismiss { key, data: self.data()?, reference })),
             Some("defer") => self.defer().map(ClientMessage::Defer),
+            Some("track") => self.event().map(|event| ClientMessage::Track { event: Box::new(event), reference }),
             Some("ping") => Ok(ClientMessage::Ping { reference }),
             Some("visible") => self.visibility().map(ClientMessage::Visible),
             Some("seen") => self.engagement_id().map(ClientMessage::Seen),
@@ -200,6 +209,19 @@ impl MessageFields<'_> {
             request: request.ok_or_else(|| bad("request must be an integer from 0 to 4294967295"))?,
             key: self.key()?,
         })
+    }
+
+    fn event(&self) -> Result<Event, Refusal> {
+        let name = self.event.and_then(text).and_then(|name| EventName::parse(&name).ok());
+        let name = name.ok_or_else(|| bad("event must be a string of 1 to 128 bytes without control characters"))?;
+        let id = self.id.map(|id| text(id).and_then(|id| EventId::parse(&id).ok()));
+        let id = id.map(|id| id.ok_or_else(|| bad("id must be a string of 1 to 128 bytes without control characters"))).transpose()?;
+        let properties = self.properties.map_or("{}", RawValue::get);
+        if properties.len() > DATA_MAX_BYTES {
+            return Err(Refusal::new(Code::TooLarge, format!("properties must not exceed {DATA_MAX_BYTES} bytes")));
+        }
+        let properties = serde_json::from_str(properties).map_err(|_| bad("properties must be an object with at most 127 levels"))?;
+        Ok(Event { name, id, properties: Attributes::from_properties(&properties) })
     }
 
     fn data(&self) -> Result<Option<Payload>, Refusal> {

@@ -18,7 +18,6 @@ pub mod server_message;
 mod object;
 pub mod batch;
 pub mod token;
-pub mod duration;
 pub mod percent;
 pub mod origin;
 pub mod kinds;
@@ -26,3 +25,5 @@ pub mod api;
 #[cfg(test)]
 #[path = "../../tests/fuzz/checks/protocol.rs"]
 mod fuzz_checks;
+
+pub use crate::ledger::model::duration;

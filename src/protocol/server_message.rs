@@ -27,6 +27,7 @@ pub enum ServerMessage<'a> {
     Bye(Bye),
     Update { id: &'a EngagementId, window: WindowId, payload: &'a Payload, revision: u64 },
     Grant { id: &'a EngagementId, window: WindowId, request: u32 },
+    Tracked { reference: Option<i64> },
 }
 
 /// The response to a hello.
@@ -115,6 +116,7 @@ impl ServerMessage<'_> {
             ServerMessage::Bye(_) => "bye",
             ServerMessage::Update { .. } => "update",
             ServerMessage::Grant { .. } => "grant",
+            ServerMessage::Tracked { .. } => "tracked",
         }
     }
 
@@ -162,6 +164,7 @@ impl ServerMessage<'_> {
                 object.reference(*reference);
                 object.number("server_time", server_time.0);
             }
+            ServerMessage::Tracked { reference } => object.reference(*reference),
             ServerMessage::Bye(bye) => write_bye(&mut object, bye),
             ServerMessage::Update { id, window, payload, revision } => {
                 object.key(id, *window);

@@ -151,13 +151,17 @@ pub fn command_bytes(command: &Command) -> u64 {
         | Command::DropCampaign { .. }
         | Command::ResponseStore { .. }
         | Command::List { .. }
+        | Command::Test { .. }
         | Command::SignOut { .. }
         | Command::Reset { .. } => 32,
         Command::Merge { other, step, .. } => 32 + other.as_str().len() + if let MergeStep::Take(part) = step { part.bytes() } else { 0 },
         Command::DismissWithData { data, .. } => 32 + data.0.len(),
-        Command::ChangeCampaign { change: Change::Put(spec), .. } => campaign_bytes(spec),
+        Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(&campaign.wanted),
+        Command::SetAttributes { patch, .. } => 16 + patch.bytes(),
+        Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.verdicts),
+        Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),
     };
     (8 + user + rest) as u64
@@ -166,9 +170,9 @@ pub fn command_bytes(command: &Command) -> u64 {
 fn campaign_bytes(spec: &CampaignSpec) -> usize {
     let words = match &spec.audience {
         Audience::Tags(tags) => tags.iter().flat_map(|(key, values)| values.iter().chain([key])).map(String::len).sum(),
-        Audience::Everyone | Audience::Listed => 0,
+        Audience::Everyone | Audience::Listed | Audience::Match(_) => 0,
     };
-    256 + spec.engagement.payload.0.len() + words
+    256 + spec.engagement.payload.0.len() + words + spec.targeting_bytes()
 }
 
 fn ack_bytes(ack: &crate::ledger::model::command::Ack) -> usize {

@@ -32,6 +32,10 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::MESSAGES_SENT_TOTAL, "Number of messages sent to clients, by type."),
     (names::ACTORS, "Number of running user actors."),
     (names::NOTICES_SENT_TOTAL, "Number of notices sent to devices."),
+    (
+        names::EVENTS_TOTAL,
+        "Number of user events received, by result: committed (it matched a trigger), unmatched (it was dropped) or invalid (a rejected item of a batch).",
+    ),
     (names::NOTICES_SEEN_TOTAL, "Number of notices that a device reported as seen."),
     (names::REFUSED_CREDENTIALS_TOTAL, "Number of rejected credentials, by kind: token, key, origin or role."),
     (names::LIMITED_TOTAL, "Number of requests and messages rejected by a rate or capacity limit, by limit."),

@@ -127,7 +127,7 @@ test("a targeted survey is built in the editor, and a test saves it as a draft",
 
 test("a test reaches the author's app, and the draft's questions can still change", async () => {
   const app = await openApp(token("ann"));
-  await app.getByText("How satisfied are you with us?").waitFor();
+  await app.getByRole("heading", { name: "How satisfied are you with us?" }).waitFor();
 
   const { steps } = (await campaign("csat")).engagement;
   await dialog().getByRole("button", { name: /^Add a question/ }).first().click();

@@ -14,6 +14,7 @@ mod harness;
 mod one;
 mod campaigns;
 mod responses;
+mod triggers;
 mod formation;
 mod kills;
 mod pauses;

@@ -25,7 +25,15 @@ pub fn id() -> EngagementId {
 /// For everyone, once for ever.
 pub fn nps() -> Wanted {
     let engagement = Engagement { window: Some(Millis(366 * 24 * HOUR)), is_forever: true, ..tour("nps", 3) };
-    Wanted { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false }
+    Wanted {
+        engagement,
+        audience: Audience::Everyone,
+        starts_at: None,
+        ends_at: None,
+        stop_after: Vec::new(),
+        again: false,
+        options: Default::default(),
+    }
 }
 
 /// The same with another payload.

@@ -12,6 +12,7 @@ mod takeover;
 mod bounds;
 mod spread;
 mod campaigns;
+mod targeting;
 mod groups;
 mod merges;
 mod merged_spreads;

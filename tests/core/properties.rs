@@ -312,7 +312,15 @@ impl World {
                 let engagement = Engagement { window: Some(Millis(3_000)), revision: 0, steps: 2, ..engagement(id, kind) };
                 let starts_at = flag(14).then_some(LedgerTime(self.now + 900));
                 let ends_at = flag(15).then_some(LedgerTime(self.now + 4_000));
-                let wanted = Wanted { engagement, audience, starts_at, ends_at, stop_after: Vec::new(), again: kind.is_multiple_of(5) };
+                let wanted = Wanted {
+                    engagement,
+                    audience,
+                    starts_at,
+                    ends_at,
+                    stop_after: Vec::new(),
+                    again: kind.is_multiple_of(5),
+                    options: Default::default(),
+                };
                 vec![self.change(id, Change::Put(Box::new(wanted)))]
             }
             Step::TakeBack { id } => vec![self.change(id, Change::TakeBack)],

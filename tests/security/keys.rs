@@ -16,7 +16,7 @@ use crate::support::node::{ADMIN_KEY, PUBLISH_KEY, READ_KEY};
 use crate::support::token::token;
 use crate::support::wait::within;
 
-/// Who may call what: the roles besides admin. A route that is not here fails the case.
+/// Who may call what: the roles besides admin. An editor also has role read. A route that is not here fails the case.
 const TABLE: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/users/{user}/engagements", &["publish"]),
     ("get", "/v1/users/{user}/engagements", &["publish", "read"]),
@@ -30,12 +30,20 @@ const TABLE: &[(&str, &str, &[&str])] = &[
     ("post", "/v1/users/{user}/engagements/{id}/reset", &["publish"]),
     ("post", "/v1/users/{user}/sign-out", &["publish"]),
     ("post", "/v1/users/{user}/merge", &["publish"]),
+    ("get", "/v1/users/{user}/attributes", &["publish", "read"]),
+    ("patch", "/v1/users/{user}/attributes", &["publish"]),
+    ("post", "/v1/users/{user}/events", &["publish"]),
+    ("get", "/v1/users/{user}/campaigns", &["publish", "read"]),
+    ("post", "/v1/batch", &["publish"]),
+    ("get", "/v1/key", &["publish", "read"]),
+    ("get", "/v1/audit", &[]),
     ("get", "/v1/campaigns", &["publish", "read"]),
     ("get", "/v1/campaigns/{id}", &["publish", "read"]),
-    ("put", "/v1/campaigns/{id}", &["publish"]),
-    ("patch", "/v1/campaigns/{id}", &["publish"]),
-    ("delete", "/v1/campaigns/{id}", &["publish"]),
-    ("post", "/v1/campaigns/{id}/users", &["publish"]),
+    ("put", "/v1/campaigns/{id}", &["publish", "editor"]),
+    ("patch", "/v1/campaigns/{id}", &["publish", "editor"]),
+    ("delete", "/v1/campaigns/{id}", &["publish", "editor"]),
+    ("post", "/v1/campaigns/{id}/users", &["publish", "editor"]),
+    ("post", "/v1/campaigns/{id}/test", &["publish", "editor"]),
     ("get", "/v1/campaigns/{id}/answers", &["read"]),
     ("get", "/v1/campaigns/{id}/responses", &["read"]),
     ("get", "/v1/campaigns/{id}/summary", &["read"]),
@@ -139,13 +147,15 @@ async fn a_key_counts_once_and_as_a_bearer_only() {
 #[tokio::test]
 async fn a_key_of_a_lesser_role_is_refused_on_every_route_that_wants_more() {
     let expected = answered("403 forbidden");
-    for (role, key) in [("publish", PUBLISH_KEY), ("read", READ_KEY), ("admin", ADMIN_KEY)] {
-        let api = Api::with_key(common(), Some(key));
+    let keys = [("publish", PUBLISH_KEY), ("read", READ_KEY), ("editor", "key-of-the-editor-0123456789abcdef012"), ("admin", ADMIN_KEY)];
+    let node = dedicated(&[("auth.api_keys", &keys.map(|(role, key)| format!("{role}:{key}:{role}")).join(","))]);
+    for (role, key) in keys {
+        let api = Api::with_key(&node, Some(key));
         for (method, path) in routes().await {
             let line = TABLE.iter().find(|(name, known, _)| *known == path && method.as_str().eq_ignore_ascii_case(name));
             let (_, _, allowed) = line.unwrap_or_else(|| panic!("{method} {path} has no line in the table above"));
             let answer = call(&api, &method, &path).await;
-            if role == "admin" || allowed.contains(&role) {
+            if role == "admin" || allowed.contains(&role) || (role == "editor" && allowed.contains(&"read")) {
                 assert!(![401, 403].contains(&answer.status), "{role} may call {method} {path}: {answer:?}");
             } else {
                 expected.over_http(&answer);

@@ -1,7 +1,7 @@
 //! The end of a run: all faults are over, everybody stays and does all that he is offered. Within a bounded time everything that was accepted is settled; then the feed of
 //! outcomes is read whole, at any node, and the state of every key is asked for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use engage::history::key::Key;
 use engage::history::record::{What, is_settled};
@@ -52,8 +52,15 @@ pub async fn close(crowd: &Crowd, publishers: Vec<tokio::task::JoinHandle<()>>, 
         publisher.await.expect("no publisher panics");
     }
     let caller = Caller::new(crowd.clone(), StdRng::seed_from_u64(seed));
-    let mut closing =
-        Closing { crowd: crowd.clone(), caller, open: BTreeSet::new(), settled: BTreeSet::new(), campaigns: BTreeSet::new(), place: 0 };
+    let mut closing = Closing {
+        crowd: crowd.clone(),
+        caller,
+        open: BTreeSet::new(),
+        settled: BTreeSet::new(),
+        campaigns: BTreeSet::new(),
+        triggers: Triggers::default(),
+        place: 0,
+    };
     let unsettled = closing.all_settle().await;
     if checks.feed {
         closing.read_feed().await;
@@ -70,6 +77,35 @@ pub async fn close(crowd: &Crowd, publishers: Vec<tokio::task::JoinHandle<()>>, 
     Left { unsettled, troubles: crowd.troubles() }
 }
 
+/// The triggers in the history, and the events that were sent for them.
+#[derive(Default)]
+struct Triggers {
+    /// By campaign ID.
+    counts: BTreeMap<String, usize>,
+    /// The IDs of the matching events, by campaign and user.
+    events: BTreeMap<(String, String), BTreeSet<String>>,
+}
+
+impl Triggers {
+    fn observe(&mut self, what: &What) {
+        match what {
+            What::Trigger { campaign, count } => {
+                self.counts.insert(campaign.clone(), *count);
+            }
+            What::Track { campaign, user, id, matches: true } => {
+                self.events.entry((campaign.clone(), user.clone())).or_default().insert(id.clone());
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns whether the campaign has a trigger whose count the user has not reached.
+    fn is_waiting(&self, campaign: &str, user: &str) -> bool {
+        let sent = self.events.get(&(campaign.to_owned(), user.to_owned())).map_or(0, BTreeSet::len);
+        self.counts.get(campaign).is_some_and(|count| sent < *count)
+    }
+}
+
 struct Closing {
     crowd: Crowd,
     caller: Caller,
@@ -78,6 +114,7 @@ struct Closing {
     settled: BTreeSet<Key>,
     /// Campaigns that were made, or may have been.
     campaigns: BTreeSet<String>,
+    triggers: Triggers,
     /// How far the history was looked at.
     place: usize,
 }
@@ -101,12 +138,12 @@ impl Closing {
 
     /// Takes from the history what was accepted, and what somebody was told to be settled.
     fn look(&mut self) {
-        let (open, settled, campaigns) = (&mut self.open, &mut self.settled, &mut self.campaigns);
+        let (open, settled, campaigns, triggers) = (&mut self.open, &mut self.settled, &mut self.campaigns, &mut self.triggers);
         self.place = self.crowd.history().since(self.place, |entry| match &entry.what {
             What::Published { status: 200 | 201, key: Some(key), .. } => drop(open.insert(key.clone())),
             What::Campaign { id, .. } => drop(campaigns.insert(id.clone())),
             What::Confirm { key, state, .. } | What::Last { key, state } if is_settled(state) => drop(settled.insert(key.clone())),
-            _ => {}
+            what => triggers.observe(what),
         });
         open.retain(|key| !settled.contains(key));
     }
@@ -160,7 +197,7 @@ impl Closing {
                 let answer = self.caller.read(&get(&format!("/v1/users/{user}/engagements/{id}"))).await;
                 let state = answer.map(|answer| if answer.status == 404 { Value::Null } else { json_of(&answer)["state"].clone() });
                 let is_done = match &state {
-                    Some(Value::Null) => is_over,
+                    Some(Value::Null) => is_over || self.triggers.is_waiting(&id, &user),
                     Some(state) => state.as_str().is_some_and(is_settled),
                     None => false,
                 };

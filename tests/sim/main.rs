@@ -38,6 +38,7 @@ mod spread;
 mod summary;
 mod survey;
 mod trace;
+mod triggers;
 mod visitor;
 mod watchdog;
 mod world;

@@ -8,6 +8,7 @@ pub mod fault;
 pub mod responses;
 pub mod schedule;
 pub mod rules;
+pub mod triggers;
 pub mod zones;
 
 use rand::SeedableRng;
@@ -18,6 +19,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use cluster::ClusterPlan;
 use fault::{Kind, Timed};
 use responses::ResponsePlan;
+use triggers::TriggerPlan;
 
 use crate::population::Population;
 
@@ -31,6 +33,7 @@ pub struct Plan {
     pub cluster: ClusterPlan,
     pub population: Population,
     pub responses: ResponsePlan,
+    pub trigger: Option<TriggerPlan>,
     /// How long faults are made, in virtual time. When it is over all of them end, and everything that was accepted must settle.
     pub safety_ms: u64,
     /// In the order of time. `node` in a fault is a place: see [`fault::Place`].
@@ -50,7 +53,8 @@ impl Plan {
             if cluster.zones.has_zones { faults } else { schedule::add_disks(&mut stream(seed, "disks"), &cluster, (safety_ms, faults)) };
         let population = populate(seed, &cluster);
         let responses = responses::draw(&mut stream(seed, "responses"), seed);
-        let plan = Plan { seed, cluster, population, responses, safety_ms, faults };
+        let trigger = triggers::draw(&mut stream(seed, "triggers"), population.users, responses);
+        let plan = Plan { seed, cluster, population, responses, trigger, safety_ms, faults };
         if let Err(broken) = rules::hold(&plan) {
             panic!("invariant: a plan keeps the rules: seed {seed}: {broken}");
         }

@@ -28,13 +28,13 @@ use crate::outside::Outside;
 use crate::person;
 use crate::places::Places;
 use crate::plan::Plan;
-use crate::plan::responses::ResponsePlan;
 use crate::planted::{self, Planted};
 use crate::post::OUTSIDE;
 use crate::publisher;
 use crate::receiver;
 use crate::survey;
 use crate::trace;
+use crate::triggers;
 use crate::visitor;
 
 /// A host runs that long before the next one's turn.
@@ -130,7 +130,7 @@ impl World {
         let crowd = Crowd::new(outside.clone(), history.clone(), plan.population.clone());
         let signals = Rc::new(Signals::default());
         let people = {
-            let (outside, signals, seed, responses) = (outside.clone(), Rc::clone(&signals), plan.seed, plan.responses);
+            let (outside, signals, plan) = (outside.clone(), Rc::clone(&signals), plan.clone());
             Host::start(OUTSIDE, ("outside", crate::places::WALL_MS), |mut letters| async move {
                 let reads = outside.clone();
                 tokio::task::spawn_local(async move {
@@ -138,7 +138,7 @@ impl World {
                         reads.take(letter);
                     }
                 });
-                populate(crowd, signals, seed, responses).await;
+                populate(crowd, signals, plan).await;
             })
         };
         let places = Places::new(&plan, net.clone(), outside.clone(), history.clone());
@@ -239,7 +239,8 @@ impl World {
 }
 
 /// Brings people and publishers to life, and waits for the end.
-async fn populate(crowd: Crowd, signals: Rc<Signals>, seed: u64, responses: ResponsePlan) {
+async fn populate(crowd: Crowd, signals: Rc<Signals>, plan: Plan) {
+    let Plan { seed, responses, trigger, .. } = plan;
     let _people = person::live(&crowd, seed ^ 0x7065_6f70);
     // Its messages and their commits take as long as all else of a run.
     let has_webhook = seed.is_multiple_of(2);
@@ -252,6 +253,7 @@ async fn populate(crowd: Crowd, signals: Rc<Signals>, seed: u64, responses: Resp
     if responses.has_survey {
         publishers.push(survey::start(&crowd, seed ^ 0x7375_7276));
     }
+    publishers.extend(trigger.map(|trigger| triggers::start(&crowd, trigger, seed ^ 0x7472_6967)));
     while !signals.is_calm.get() {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

@@ -1,4 +1,4 @@
-//! Runs every command of docs/guides/tutorial.md and compares its output with the page.
+//! Runs the commands of the tutorial and the targeting guide, and compares their output with the pages.
 //!
 //! Between `<!-- walk -->` and `<!-- /walk -->`, each block that begins with "```console N" goes on in terminal N. `$ ` begins a command, `^C` is Ctrl-C, every
 //! other line is output; … stands for what differs from run to run, and alone on a line for any lines. A terminal doesn't wait for the others: where a
@@ -26,10 +26,19 @@ enum Line {
 
 #[test]
 fn tutorial_output_matches_the_page() {
-    let text = std::fs::read_to_string(root().join("docs/guides/tutorial.md")).expect("the tutorial exists");
+    run_page("docs/guides/tutorial.md");
+}
+
+#[test]
+fn targeting_guide_output_matches_the_page() {
+    run_page("docs/guides/targeting.md");
+}
+
+fn run_page(path: &str) {
+    let text = std::fs::read_to_string(root().join(path)).expect("the page exists");
     let lines = read(&text);
     let commands = lines.iter().filter(|(_, line)| matches!(line, Line::Command(_))).count();
-    assert!(commands >= 5, "only {commands} commands were found in the tutorial");
+    assert!(commands >= 5, "only {commands} commands were found in {path}");
 
     let folder = tempfile::tempdir().expect("there is room for a folder");
     let addresses = Addresses::free();
@@ -85,7 +94,7 @@ fn prepare(folder: &Path, addresses: &Addresses) -> BTreeMap<String, String> {
 /// The lines of the walk, each with its terminal.
 fn read(text: &str) -> Vec<(String, Line)> {
     let walk = text.split_once("<!-- walk -->").and_then(|(_, rest)| rest.split_once("<!-- /walk -->"));
-    let (walk, _) = walk.expect("the tutorial has both walk markers");
+    let (walk, _) = walk.expect("the page has both walk markers");
     let mut lines: Vec<(String, Line)> = Vec::new();
     let mut terminal: Option<String> = None;
     for line in walk.lines() {

@@ -491,7 +491,9 @@ export class App {
       // More may have been typed since the form was drawn: what follows from what is there is told as a function.
       fill: (change, fault = null) => {
         const { values } = this.asked;
-        this.#change("asked", { values: { ...values, ...(typeof change === "function" ? change(values) : change) }, fault });
+        // The footer's "Fix the error above" is removed together with the error.
+        const said = this.asked.fault && !fault ? null : this.asked.said;
+        this.#change("asked", { values: { ...values, ...(typeof change === "function" ? change(values) : change) }, fault, said });
       },
       beginAnew: (values) => this.#show({ question: this.asked.question, values }),
       putAside: () => this.#putAside(),

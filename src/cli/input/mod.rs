@@ -87,6 +87,11 @@ pub(super) fn rate() -> impl TypedValueParser<Value = f64> {
     Echo(read_rate)
 }
 
+/// Parses a percentage from 0 to 100 with at most two decimal places. The percent sign is optional.
+pub(super) fn percent() -> impl TypedValueParser<Value = f64> {
+    Echo(read_percent)
+}
+
 /// Parses a duration.
 pub(super) fn span() -> impl TypedValueParser<Value = Span> {
     Echo(read_span)
@@ -124,6 +129,18 @@ fn read_rate(text: &str) -> Result<Reading<f64>, InputError> {
         Err(_) => Decimal::parse(["/s", "/sec", "per second"].iter().find_map(|unit| text.strip_suffix(unit)).unwrap_or(text))?.to_f64(),
     };
     Ok(Reading::new(value, text, value.to_string()))
+}
+
+fn read_percent(text: &str) -> Result<Reading<f64>, InputError> {
+    let normalized = number::normalize(text);
+    let digits = normalized.strip_suffix('%').map_or(normalized.as_str(), str::trim_end);
+    let hundredths = Decimal::scaled(digits, 100).ok().flatten().filter(|hundredths| (0..=10_000).contains(hundredths));
+    let invalid =
+        || InputError::Invalid("not a percentage from 0 to 100 with at most two decimal places; hint: write it like 10 or 2.5%".to_owned());
+    let value = hundredths.ok_or_else(invalid)? as f64 / 100.0;
+    // A bare `0.1` could be meant as a tenth of the audience.
+    let may_be_fraction = digits == normalized && value > 0.0 && value < 1.0;
+    Ok(Reading { value, note: (may_be_fraction || digits != value.to_string()).then(|| format!("{value}%")) })
 }
 
 fn read_span(text: &str) -> Result<Reading<Span>, InputError> {

@@ -89,3 +89,11 @@ fn sizes_and_rates_accept_units() {
 fn range_applies_after_the_multiplier() {
     assert_eq!(within(1_000, "1k", &(1..=100_u8)), Err(InputError::Invalid("1000 is not in 1..=100".to_owned())));
 }
+
+#[test]
+fn percent_accepts_a_sign_and_a_decimal_comma() {
+    let value = |text| read_percent(text).ok().map(|reading| reading.value);
+    assert_eq!(["10", "10 %", "2,5", "0.07%", "100"].map(value), [10.0, 10.0, 2.5, 0.07, 100.0].map(Some));
+    assert_eq!(["150", "-1", "0.001", "ten", "%"].map(value), [None; 5]);
+    assert_eq!(["10%", "0.1"].map(|text| read_percent(text).unwrap().note), [None, Some("0.1%".to_owned())]);
+}

@@ -27,6 +27,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::{Owner, Owners};
@@ -82,7 +83,11 @@ impl RetryPolicy {
             Command::Publish { engagement, .. } if engagement.window.is_some_and(|window| u128::from(window.0) <= longest.as_millis()) => {
                 RetryPolicy::UnlessUnknown
             }
-            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } => RetryPolicy::UnlessFull,
+            // A retry would show the test a second time.
+            Command::Test { .. } => RetryPolicy::UnlessUnknown,
+            Command::Ack { .. } | Command::Dismiss { .. } | Command::DismissWithData { .. } | Command::Track { .. } => {
+                RetryPolicy::UnlessFull
+            }
             // A retry would find its own change and mistake it for a concurrent one.
             Command::Note { .. } => RetryPolicy::IfNotDone,
             _ => RetryPolicy::Always,
@@ -125,6 +130,7 @@ impl Router {
     async fn call_one(&self, command: &Command) -> Result<Applied, CallError> {
         // Shards propose their internal commands themselves.
         let Some(user) = command.user() else { return Err(CallError::Unavailable) };
+        self.check_owner_version(self.shard_of(user), command)?;
         let request = ForwardedRequest {
             shard: self.shard_of(user),
             question: &|| Question::Command(command.clone()),
@@ -175,6 +181,12 @@ impl Router {
         let owners = self.parts.owners.as_ref();
         let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
         other.is_some_and(|node| self.parts.peers.version_of(node) < version)
+    }
+
+    /// Rejects a command of rule version 7 that an older owner could not decode, and would leave without a response.
+    fn check_owner_version(&self, shard: ShardId, command: &Command) -> Result<(), CallError> {
+        let is_too_new = command.version() >= Version::TARGETING && self.is_owner_before(shard, Version::TARGETING);
+        if is_too_new { Err(CallError::TooNew) } else { Ok(()) }
     }
 
     /// Sends a request to a remote owner. Fails early if another owner takes over.
@@ -254,6 +266,7 @@ impl Users for Router {
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
+        self.check_owner_version(shard, &command)?;
         let request = ForwardedRequest {
             shard,
             question: &|| Question::OfShard(shard, command.clone()),
@@ -402,6 +415,14 @@ impl Read for Router {
         }
         let open = |found| if let Found::Export(page) = found { Some(page.map(|page| *page)) } else { None };
         self.read((shard, &|| Question::Export { user: user.clone(), after }), open, || self.parts.read.export(user, after)).await
+    }
+
+    async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
+        if self.is_owner_before(shard, Version::TARGETING) {
+            return Ok(TargetingReply::Unsupported);
+        }
+        let open = |found| if let Found::Targeting(reply) = found { Some(reply) } else { None };
+        self.read((shard, &|| Question::Targeting(shard, query.clone())), open, || self.parts.read.targeting(shard, query)).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

@@ -83,6 +83,7 @@ impl Local {
             Question::Engagement { user, id } => self.read.engagement(&user, &id).await.map(Found::Engagement),
             Question::Past { user, id } => self.read.past(&user, &id).await.map(Found::Past),
             Question::Responses(shard, query) => self.read.responses(shard, &query).await.map(Found::Responses),
+            Question::Targeting(shard, query) => self.read.targeting(shard, &query).await.map(Found::Targeting),
             Question::Export { user, after } => self.read.export(&user, after).await.map(|page| Found::Export(page.map(Box::new))),
             Question::Outcomes { shard, after, limit } => {
                 let outcomes = self.read.outcomes(shard, after, limit.min(OUTCOMES_MAX)).await;

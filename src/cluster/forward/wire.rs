@@ -16,6 +16,7 @@ use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Applied, Command};
 use crate::ports::calls::CallError;
 
@@ -67,6 +68,7 @@ pub(crate) enum Question {
     Past { user: UserId, id: EngagementId },
     Responses(ShardId, ResponseQuery),
     Export { user: UserId, after: u64 },
+    Targeting(ShardId, TargetingQuery),
 }
 
 /// Outcomes, or the oldest valid cursor if the requested one has expired.
@@ -92,6 +94,7 @@ pub(crate) enum Found {
     Past(PastView),
     Responses(ResponseReply),
     Export(Option<Box<ExportPage>>),
+    Targeting(TargetingReply),
 }
 
 /// Returns the part of a response that can be too long.

@@ -69,6 +69,7 @@ pub(crate) fn without_erased(entries: &[Entry]) -> Option<Vec<Entry>> {
     let is_affected = |what: &Event| match what {
         // Totals still count an erased user. A connected user receives a campaign even without an offer.
         Event::Counted { id, .. } => was_connected || engagements.contains(id.as_str()),
+        Event::Track { user, .. } | Event::Tracked { user, .. } => is_erased(user),
         _ => {
             what.key().is_some_and(|key| is_erased(&key.user))
                 || session_of(what).is_some_and(|session| sessions.contains(&session))

@@ -23,4 +23,5 @@ pub mod hooked;
 pub mod merged;
 pub mod campaigns;
 pub mod responses;
+pub mod triggers;
 pub(super) mod erased;

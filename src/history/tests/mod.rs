@@ -6,3 +6,4 @@ mod odd;
 mod planted;
 mod responses;
 pub(super) mod samples;
+mod triggers;

@@ -8,7 +8,7 @@ use super::samples::{Sample, key, payload};
 use crate::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 26] = [
+pub const NAMES: [&str; 27] = [
     "G1",
     "G10",
     "G11",
@@ -32,6 +32,7 @@ pub const NAMES: [&str; 26] = [
     "replicas agree",
     "settles once",
     "step fell",
+    "trigger",
     "twice",
     "unsettled",
     "webhook",
@@ -238,6 +239,7 @@ fn running() -> Vec<Planted> {
         ("permanent error during a slow disk", "G8", Sample::held().fault("n2", Fault::SlowDisk).then(error("unknown_delivery", false))),
         ("ack without a response", "G8", Sample::held().ack(1, 1).wait(500).end(1, Leave::Closed)),
         ("hello without a response", "G8", Sample::held().then(stranger("n1")).wait(500).end(1, Leave::Closed)),
+        ("offered one event too early", "trigger", super::triggers::one_short().offer(1, 1)),
         ("replicas diverge", "replicas agree", Sample::held().replica("n1", 7, "aa").replica("n2", 7, "ab")),
         ("offer to an unknown session", "history", Sample::held().offer(9, 1)),
         ("response to an unknown call", "history", Sample::held().published(9, 201, "queued")),

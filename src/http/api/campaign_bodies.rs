@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::value::RawValue;
+use serde_json::{Number, Value};
 use utoipa::ToSchema;
 
 use crate::campaigns::Storage;
@@ -13,6 +14,8 @@ use crate::ledger::campaign::totals::Totals;
 use crate::ledger::campaign::{Audience, CampaignEnd, CampaignState, Reached};
 use crate::ledger::model::engagement::{Engagement, SettleOn, Targets};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::condition::Condition;
+use crate::ledger::targeting::trigger::Trigger;
 use crate::protocol::api::publish::FOREVER;
 use crate::protocol::duration;
 
@@ -23,12 +26,22 @@ use crate::http::spec::openapi::words;
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CampaignAnswer {
     pub id: String,
+    pub name: Option<String>,
+    /// The payload's `kind`, such as `survey`.
+    pub kind: Option<String>,
     #[schema(schema_with = words::campaign_state)]
     pub state: CampaignState,
     /// Increases with each edit.
     pub revision: u64,
     #[schema(schema_with = words::audience)]
     pub audience: AudienceAnswer,
+    /// The share of users who can receive the campaign. `null` means all.
+    #[schema(value_type = Option<f64>)]
+    pub percent: Option<Number>,
+    pub trigger: Option<TriggerAnswer>,
+    /// The stored attributes that are copied into each response.
+    pub record: Vec<String>,
+    pub draft: bool,
     /// The engagement delivered to each user. Omitted in lists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub engagement: Option<CampaignEngagement>,
@@ -55,6 +68,44 @@ pub struct CampaignAnswer {
 pub enum AudienceAnswer {
     Word(&'static str),
     Tags { tags: BTreeMap<String, BTreeSet<String>> },
+    Match { r#match: Box<RawValue> },
+}
+
+/// A campaign's trigger, in a form that can be sent back unchanged in a PUT.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct TriggerAnswer {
+    pub event: String,
+    #[serde(rename = "match")]
+    #[schema(schema_with = words::condition_option)]
+    pub condition: Option<Box<RawValue>>,
+    pub count: u32,
+    pub delay: String,
+    pub expires: String,
+}
+
+impl From<&Trigger> for TriggerAnswer {
+    fn from(trigger: &Trigger) -> TriggerAnswer {
+        TriggerAnswer {
+            event: trigger.event.to_string(),
+            condition: trigger.condition.as_ref().map(condition_json),
+            count: trigger.count,
+            delay: duration::format(trigger.delay),
+            expires: duration::format(trigger.expires),
+        }
+    }
+}
+
+fn condition_json(condition: &Condition) -> Box<RawValue> {
+    RawValue::from_string(condition.text().to_owned()).expect("a parsed condition is valid JSON")
+}
+
+/// Converts hundredths to a percentage, which is an integer if it is whole.
+fn percent(hundredths: u16) -> Option<Number> {
+    if hundredths.is_multiple_of(100) { Some((hundredths / 100).into()) } else { Number::from_f64(f64::from(hundredths) / 100.0) }
+}
+
+fn kind_of(engagement: &Engagement) -> Option<String> {
+    serde_json::from_slice::<Value>(&engagement.payload.0).ok()?["kind"].as_str().map(ToOwned::to_owned)
 }
 
 /// A campaign's engagement, in a form that can be sent back unchanged in a PUT.
@@ -162,13 +213,20 @@ fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnsw
     let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
     CampaignAnswer {
         id: campaign.id().to_string(),
+        name: spec.options.name.clone(),
+        kind: kind_of(&spec.engagement),
         state,
         revision: campaign.revision,
         audience: match &spec.audience {
             Audience::Everyone => AudienceAnswer::Word("everyone"),
             Audience::Listed => AudienceAnswer::Word("listed"),
             Audience::Tags(tags) => AudienceAnswer::Tags { tags: tags.clone() },
+            Audience::Match(condition) => AudienceAnswer::Match { r#match: condition_json(condition) },
         },
+        percent: spec.options.rollout.and_then(percent),
+        trigger: campaign.trigger().map(TriggerAnswer::from),
+        record: spec.options.record.clone(),
+        draft: spec.options.is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),
         starts_at: spec.starts_at.map(|at| at.0),
         ends_at: spec.ends_at.map(|at| at.0),

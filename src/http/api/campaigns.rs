@@ -22,7 +22,7 @@ use crate::protocol::code::Code;
 use crate::protocol::kinds::{self, Fault};
 
 use super::campaign_bodies::{CampaignAnswer, CampaignsAnswer};
-use crate::http::middleware::warnings;
+use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::{schemas, words};
@@ -64,6 +64,7 @@ pub(crate) fn refused(api: &Api, error: CampaignError) -> Problem {
         CampaignError::TooManyValues => return Problem::new(Code::BadRequest, error.to_string()).field("by"),
         CampaignError::TooManyGroups => return Problem::new(Code::BadRequest, error.to_string()).field("interval"),
         CampaignError::Fixed(fixed) => return Problem::new(Code::DifferentEngagement, error.to_string()).field(field_of(fixed)),
+        CampaignError::TooLarge => Code::TooLarge,
         CampaignError::Late => return Problem::new(Code::BadRequest, error.to_string()).field("ends_at"),
         CampaignError::Call(error) => return api.unavailable(error),
         CampaignError::Read(error) => return error.into(),
@@ -81,9 +82,9 @@ pub(crate) fn refused(api: &Api, error: CampaignError) -> Problem {
     params(schemas::CampaignPath),
     request_body(content = schemas::Campaign, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
     responses(
-        (status = 201, description = "The campaign was created. It starts immediately or at `starts_at`.", body = CampaignAnswer),
+        (status = 201, description = "The campaign was created. Unless it is a draft, it starts immediately or at `starts_at`.", body = CampaignAnswer),
         (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignAnswer),
-        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change, and `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
+        (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft, and `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
     ),
 )]
 pub async fn put(
@@ -95,17 +96,26 @@ pub async fn put(
     let id = input::campaign(&request)?;
     let body = read(&api, &request, payload, Size::One).await?;
     let (spec, mut warnings) = campaign::read(&body, &id)?;
+    let mut is_launch = false;
     match campaigns.get(&id).await {
         Ok(before) if before.campaign.is_taken_back() => {
             warnings::warn_in_header(&request, replacement_warning(campaigns.storage().await?.responses_of(&before.campaign)));
         }
-        Ok(before) => warnings.extend(edit_warnings(&before, &spec)),
+        Ok(before) => {
+            is_launch = before.campaign.wanted.options.is_draft && !spec.options.is_draft;
+            warnings.extend(edit_warnings(&before, &spec));
+        }
         Err(CampaignError::NotFound) => {}
         Err(error) => return Err(refused(&api, error)),
     }
     warnings::warn(&request, warnings.iter().map(ToString::to_string).collect());
     let (was, view) = campaigns.change(&id, Change::Put(Box::new(spec))).await.map_err(|error| refused(&api, error))?;
-    respond(&campaigns, view, if was == PutOutcome::Made { StatusCode::CREATED } else { StatusCode::OK }).await
+    let (status, action) = match was {
+        PutOutcome::Made => (StatusCode::CREATED, "campaign.create"),
+        PutOutcome::There => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
+    };
+    audit::set_action(&request, action);
+    respond(&campaigns, view, status).await
 }
 
 async fn respond(campaigns: &Campaigns, view: CampaignView, status: StatusCode) -> Result<HttpResponse, Problem> {
@@ -171,7 +181,14 @@ pub async fn patch(
 ) -> Result<HttpResponse, Problem> {
     let id = input::campaign(&request)?;
     let body = read(&api, &request, payload, Size::One).await?;
-    let (_, view) = campaigns.change(&id, campaign::patch(&body)?).await.map_err(|error| refused(&api, error))?;
+    let change = campaign::patch(&body)?;
+    let action = match change {
+        Change::Pause(true) => "campaign.pause",
+        Change::Pause(false) => "campaign.resume",
+        _ => "campaign.end",
+    };
+    audit::set_action(&request, action);
+    let (_, view) = campaigns.change(&id, change).await.map_err(|error| refused(&api, error))?;
     respond(&campaigns, view, StatusCode::OK).await
 }
 

@@ -8,11 +8,12 @@ use utoipa::ToSchema;
 
 use crate::feed::pages::Feed;
 use crate::feed::readers::{self, NoteError, ReaderStatus};
-use crate::ledger::model::ids::ReaderName;
+use crate::ledger::model::ids::{ReaderName, ShardId};
 use crate::protocol::api::fields::{Fields, new_id};
 use crate::protocol::code::Code;
 
 use super::outcomes::cursor;
+use crate::http::middleware::audit;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
@@ -100,6 +101,10 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is required")))?;
     let cursor = cursor(&text).map_err(bad)?;
     let cursor = Feed::after(Arc::clone(&api.read), &cursor).await?.cursor();
+    // Every shard stores every reader, so one shard shows whether the reader is new.
+    if !api.read.feed_state(ShardId(0)).await?.readers.iter().any(|(existing, _)| *existing == name) {
+        audit::set_action(&request, "reader.create");
+    }
     readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| refused(&api, error))?;
     let all = readers::all(api.read.as_ref()).await?;
     let status = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was deleted by a concurrent request"))?;

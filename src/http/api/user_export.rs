@@ -11,6 +11,7 @@ use futures_util::stream::{self, LocalBoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde::Serialize;
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use crate::campaigns::Campaigns;
@@ -51,6 +52,9 @@ pub struct UserExport<'a> {
     pub merged_ids: Vec<UserId>,
     #[schema(schema_with = words::attributes)]
     pub tags: Box<RawValue>,
+    #[schema(schema_with = words::stored_attributes)]
+    pub attributes: Map<String, Value>,
+    pub triggers: Vec<TriggerCount>,
     /// Tokens issued before this time are rejected.
     pub signed_out_before: Option<u64>,
     /// The campaigns that list the user.
@@ -71,6 +75,13 @@ pub struct UserExport<'a> {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
     pub outcomes: Vec<OutcomeLine<'a>>,
+}
+
+/// The number of the user's events that count towards a campaign's trigger.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct TriggerCount {
+    pub campaign: String,
+    pub count: u32,
 }
 
 /// When an engagement of a group was shown.
@@ -141,7 +152,19 @@ async fn find(api: &Api, campaigns: &Campaigns, user: &UserId) -> Result<(UserSt
 
 impl<'a> UserExport<'a> {
     fn new(api: &Api, user: &'a UserId, state: UserState) -> UserExport<'a> {
-        let UserState { merged_into, merged_ids, tags, signed_out_before, listed_in, shown, devices, deliveries, payloads } = state;
+        let UserState {
+            merged_into,
+            merged_ids,
+            tags,
+            signed_out_before,
+            listed_in,
+            shown,
+            devices,
+            deliveries,
+            payloads,
+            attributes,
+            triggers,
+        } = state;
         let delivery = |view: &DeliveryView| {
             let payload = payloads.iter().find(|(id, _)| *id == view.id && !view.state.is_settled());
             ExportedDelivery { delivery: DeliveryAnswer::from(view), payload: payload.and_then(|(_, payload)| raw_json(payload)) }
@@ -152,6 +175,8 @@ impl<'a> UserExport<'a> {
             merged_into,
             merged_ids,
             tags: tags.as_ref().and_then(raw_json).unwrap_or_else(empty_object),
+            attributes: attributes.to_json(),
+            triggers: triggers.into_iter().map(|(id, count)| TriggerCount { campaign: id.to_string(), count }).collect(),
             signed_out_before: signed_out_before.map(|seconds| seconds.saturating_mul(1_000)),
             listed_in,
             shown: shown

@@ -6,13 +6,16 @@ use futures_util::poll;
 use metrics::{counter, histogram};
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Instant;
+use tokio::task::JoinHandle;
 
 use super::edge::{ClientEdge, refuse};
 use crate::clock;
 use crate::edge::admission;
 use crate::edge::rate::Verdict;
+use crate::edge::tracking::ClientEvent;
 use crate::http::middleware::origin;
 use crate::http::problem::Problem;
 use crate::http::request::input::Run;
@@ -84,6 +87,7 @@ enum Slot<'a> {
         taken_at: Instant,
         answered: Asked<'a>,
     },
+    Tracked(JoinHandle<Batch>),
 }
 
 type Asked<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
@@ -94,6 +98,10 @@ impl Slot<'_> {
             Slot::Done => {}
             Slot::Refused(refusal) => answers.push(&ServerMessage::Error(&refusal)),
             Slot::Pong { reference } => answers.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
+            Slot::Tracked(task) => match task.await {
+                Ok(response) => answers.append(&response),
+                Err(_) => answers.push(&ServerMessage::Error(&Refusal::new(Code::Internal, "internal server error"))),
+            },
             Slot::Asked { key, reference, taken_at, answered } => {
                 let answer = to_answer(answered.await, &key, reference);
                 let result = if let Answer::Error(refusal) = &answer { refusal.code.name() } else { "confirm" };
@@ -167,6 +175,12 @@ impl<'a> Poster<'a> {
             ClientMessage::Defer(defer) => self.say(DeviceMessage::Defer(defer)),
             ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
+            ClientMessage::Track { event, reference } => {
+                let (events, event) =
+                    (Arc::clone(&self.edge.edge.events), ClientEvent { user, event: *event, issued_at: self.issued_at, reference });
+                // A task of its own, because the page that sent a beacon does not wait for the response.
+                Slot::Tracked(tokio::spawn(async move { event.submit(&events).await }))
+            }
             ClientMessage::Ping { reference } => Slot::Pong { reference },
             ClientMessage::Hello(_) => {
                 Slot::Refused(Refusal::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream"))

@@ -4,6 +4,8 @@ use actix_web::dev::Payload;
 use actix_web::http::header::{AUTHORIZATION, HeaderMap};
 use actix_web::{FromRequest, HttpMessage, HttpRequest};
 use arc_swap::ArcSwap;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use metrics::counter;
 use sha2::{Digest as _, Sha256};
 use std::future::{Ready, ready};
@@ -53,12 +55,19 @@ impl ApiKeys {
     /// # Errors
     /// [`Code::Unauthorized`] if the key is missing or unknown.
     pub fn caller(&self, headers: &HeaderMap) -> Result<Caller, Problem> {
-        let refuse = |detail: &str| {
-            counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
-            Problem::new(Code::Unauthorized, detail)
-        };
-        let presented = bearer(headers).ok_or_else(|| refuse("the API key is missing; hint: send `Authorization: Bearer <api key>`"))?;
-        self.find(presented).ok_or_else(|| refuse("unknown API key"))
+        let presented =
+            bearer(headers).ok_or_else(|| unauthorized("the API key is missing; hint: send `Authorization: Bearer <api key>`"))?;
+        self.find(presented).ok_or_else(|| unauthorized("unknown API key"))
+    }
+
+    /// Like [`ApiKeys::caller`], but also accepts the key as the user name of HTTP Basic credentials, which is how
+    /// analytics SDKs send their write key. The password is ignored.
+    pub(crate) fn caller_by_write_key(&self, headers: &HeaderMap) -> Result<Caller, Problem> {
+        let Some(encoded) = credentials(headers, "Basic ") else { return self.caller(headers) };
+        let decoded = STANDARD.decode(encoded).map_err(|_| unauthorized("the Basic credentials are not valid base64"))?;
+        // A key can contain colons, so the password starts after the last colon.
+        let end = decoded.iter().rposition(|byte| *byte == b':').unwrap_or(decoded.len());
+        self.find(&decoded[..end]).ok_or_else(|| unauthorized("unknown API key; hint: use an API key with role publish as the write key"))
     }
 
     /// Captures the key of an authorized request, so that it can be checked again after a reload.
@@ -106,19 +115,28 @@ impl Grant {
 
     fn check(&self) -> Result<(), Problem> {
         let Some(caller) = self.keys.find(self.secret.expose().as_bytes()) else {
-            counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
-            return Err(Problem::new(Code::Unauthorized, "the API key was removed or replaced during the request"));
+            return Err(unauthorized("the API key was removed or replaced during the request"));
         };
         caller.require(self.roles)
     }
 }
 
-/// Returns the credentials of `Authorization: Bearer …`. Multiple headers are ambiguous and yield `None`.
+/// Counts a rejected key and returns the error.
+fn unauthorized(detail: &str) -> Problem {
+    counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "key").increment(1);
+    Problem::new(Code::Unauthorized, detail)
+}
+
 fn bearer(headers: &HeaderMap) -> Option<&[u8]> {
+    credentials(headers, "Bearer ")
+}
+
+/// Returns the part of the `Authorization` header after `prefix`. Multiple headers are ambiguous and yield `None`.
+fn credentials<'a>(headers: &'a HeaderMap, prefix: &str) -> Option<&'a [u8]> {
     let mut all = headers.get_all(AUTHORIZATION);
     let (Some(value), None) = (all.next(), all.next()) else { return None };
-    let (scheme, credentials) = value.as_bytes().split_at_checked("Bearer ".len())?;
-    scheme.eq_ignore_ascii_case(b"Bearer ").then(|| credentials.trim_ascii())
+    let (scheme, credentials) = value.as_bytes().split_at_checked(prefix.len())?;
+    scheme.eq_ignore_ascii_case(prefix.as_bytes()).then(|| credentials.trim_ascii())
 }
 
 /// An authenticated caller. Handlers can extract it after the route table has checked access.
@@ -132,12 +150,12 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Checks that the caller is an admin or has one of the `allowed` roles.
+    /// Checks that the caller is an admin or has one of the `allowed` roles. An editor also has role `read`.
     ///
     /// # Errors
     /// [`Code::Forbidden`], with the required roles in the detail.
     pub fn require(&self, allowed: &[Role]) -> Result<(), Problem> {
-        if self.role == Role::Admin || allowed.contains(&self.role) {
+        if self.role == Role::Admin || allowed.iter().any(|role| self.role.satisfies(*role)) {
             return Ok(());
         }
         counter!(REFUSED_CREDENTIALS_TOTAL, "kind" => "role").increment(1);
@@ -227,6 +245,27 @@ mod tests {
         let problem = caller.require(&[Role::Read]).unwrap_err();
         assert_eq!(problem.code(), Code::Forbidden);
         assert!(problem.detail().contains("role read or admin"), "{problem}");
+    }
+
+    #[test]
+    fn editor_can_read_but_not_publish() {
+        let editor = Caller { name: "pm".to_owned(), role: Role::Editor, key_index: 0 };
+        assert!(editor.require(&[Role::Read]).is_ok() && editor.require(&[Role::Editor]).is_ok());
+        assert!(editor.require(&[Role::Publish]).is_err() && editor.require(&[Role::Admin]).is_err());
+        assert!(Caller { role: Role::Read, ..editor }.require(&[Role::Editor]).is_err());
+    }
+
+    #[test]
+    fn write_key_is_the_basic_user_name() {
+        let keys = ApiKeys::new(vec![key("shop", Role::Publish, "a:b"), key("unset", Role::Admin, "")]);
+        let basic = |credentials: &str| headers(&[&format!("Basic {}", STANDARD.encode(credentials))]);
+        for accepted in [basic("a:b:"), basic("a:b:password"), headers(&["Bearer a:b"])] {
+            assert_eq!(keys.caller_by_write_key(&accepted).unwrap().name, "shop");
+        }
+        for rejected in [basic("a:"), basic(":"), headers(&["Basic a:b"]), headers(&[])] {
+            assert_eq!(keys.caller_by_write_key(&rejected).unwrap_err().code(), Code::Unauthorized);
+        }
+        assert!(keys.caller(&basic("a:b:")).is_err());
     }
 
     #[test]

@@ -53,6 +53,7 @@ pub struct Limits {
     pub bounds: Bounds,
     pub requests: Gate,
     pub batches: Gate,
+    pub(crate) event_batches: Gate,
     pub feeds: Gate,
     /// One token bucket per key, by configuration index. Empty if there is no rate limit.
     publishers: Vec<Mutex<Bucket>>,
@@ -60,6 +61,8 @@ pub struct Limits {
 
 /// Minimum number of buckets, because keys can be added at runtime. Keys beyond the bucket count share buckets.
 const BUCKETS_MIN: usize = 256;
+/// Analytics batches allowed per bulk request slot. They are much smaller, and every application server sends them.
+const EVENT_BATCHES_FACTOR: usize = 4;
 
 impl Limits {
     /// Creates the state with all permits free and all buckets full.
@@ -70,6 +73,7 @@ impl Limits {
         Limits {
             requests: Gate::new("requests", bounds.requests_max),
             batches: Gate::new("batches", bounds.batches_max),
+            event_batches: Gate::new("event_batches", bounds.batches_max.saturating_mul(EVENT_BATCHES_FACTOR)),
             feeds: Gate::new("feeds", bounds.feeds_max),
             publishers: (0..if per_second == 0 { 0 } else { key_count.max(BUCKETS_MIN) }).map(|_| Mutex::new(full)).collect(),
             bounds,
@@ -81,13 +85,20 @@ impl Limits {
     /// # Errors
     /// [`Code::RateLimited`], with the time to wait before retrying.
     pub fn publish(&self, caller: &Caller) -> Result<(), Problem> {
-        if self.publishers.is_empty() {
+        self.publish_batch(caller, 1)
+    }
+
+    /// Charges `count` publishes together. The batch is admitted if one token is available, and the rest becomes debt.
+    /// Otherwise a batch larger than the bucket would fail at the same item on every retry.
+    pub(crate) fn publish_batch(&self, caller: &Caller, count: usize) -> Result<(), Problem> {
+        if self.publishers.is_empty() || count == 0 {
             return Ok(());
         }
         let bucket = &self.publishers[caller.key_index % self.publishers.len()];
         let wait = {
             let mut bucket = bucket.lock().unwrap_or_else(PoisonError::into_inner);
             if bucket.take(clock::monotonic_ms()) == Verdict::Taken {
+                bucket.charge(u32::try_from(count - 1).unwrap_or(u32::MAX));
                 return Ok(());
             }
             bucket.wait()
@@ -144,6 +155,14 @@ mod tests {
         assert!(limits.publish(&caller(0)).is_ok());
         assert_eq!(limits.publish(&caller(0)).unwrap_err().code(), Code::RateLimited);
         assert!(limits.publish(&caller(1)).is_ok());
+    }
+
+    #[test]
+    fn batch_larger_than_bucket_is_admitted_once() {
+        let limits = Limits::new(Bounds { publishes_per_second: 1, ..Bounds::default() }, 1);
+        assert!(limits.publish_batch(&caller(0), 10_000).is_ok());
+        assert!(limits.publish_batch(&caller(0), 1).unwrap_err().retry_after_seconds().unwrap() > 9_000);
+        assert!(limits.publish_batch(&caller(0), 0).is_ok());
     }
 
     #[test]

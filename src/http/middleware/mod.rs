@@ -1,10 +1,11 @@
 //! Request handling shared by all routes.
 //!
 //! The server wraps every request in `measure` (metrics and traces), `deadline` (body timeout) and [`exchange`]
-//! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`], [`auth`] and
-//! `revocation`, and client routes apply [`origin`].
+//! (request ID, sender, warnings, access log), in that order. API routes then apply [`limits`], [`auth`],
+//! `revocation` and `audit`, and client routes apply [`origin`].
 
 pub(super) mod access;
+pub(super) mod audit;
 pub mod auth;
 pub(super) mod deadline;
 pub mod exchange;

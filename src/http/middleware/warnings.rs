@@ -15,7 +15,7 @@ use percent_encoding::{CONTROLS, utf8_percent_encode};
 
 use crate::http::request::input::RouteParameters;
 
-/// Response header that lists unknown parameters and the warning from [`warn_in_header`].
+/// Response header that lists unknown parameters and the warnings from [`warn_in_header`].
 const HEADER: HeaderName = HeaderName::from_static("engage-warning");
 /// Limits on the number of reported parameters and on the length of each name.
 const NAMED_MAX: usize = 8;
@@ -31,12 +31,12 @@ pub fn warn(request: &HttpRequest, warnings: Vec<String>) {
     }
 }
 
-/// A warning from the handler that also goes into the header.
-struct HeaderWarning(String);
+/// Warnings that also go into the header.
+struct HeaderWarnings(Vec<String>);
 
-/// Like [`warn`], for one short warning that also goes into the header, with non-ASCII characters percent-encoded.
+/// Adds a short warning to both the body and the header, where non-ASCII characters are percent-encoded.
 pub fn warn_in_header(request: &HttpRequest, warning: String) {
-    request.extensions_mut().insert(HeaderWarning(warning));
+    request.extensions_mut().get_or_insert_with(|| HeaderWarnings(Vec::new())).0.push(warning);
 }
 
 /// Reports unknown parameters in a header. If the body is a JSON object under `/v1`, also adds all warnings to it as
@@ -47,10 +47,10 @@ pub fn named(mut response: ServiceResponse<BoxBody>) -> ServiceResponse<BoxBody>
         return response;
     }
     let warned = request.extensions_mut().remove::<Warned>().map_or_else(Vec::new, |Warned(warnings)| warnings);
-    let header_warning = request.extensions_mut().remove::<HeaderWarning>().map(|HeaderWarning(warning)| warning);
+    let header_warnings = request.extensions_mut().remove::<HeaderWarnings>().map_or_else(Vec::new, |HeaderWarnings(warnings)| warnings);
     let known: &[&str] = request.extensions().get::<RouteParameters>().map_or(&[], |RouteParameters(known)| known);
     let mut warnings = if request.query_string().is_empty() { Vec::new() } else { warnings(request.query_string(), known) };
-    warnings.extend(header_warning);
+    warnings.extend(header_warnings);
     if warnings.is_empty() && warned.is_empty() {
         return response;
     }

@@ -29,19 +29,24 @@ pub struct Bound {
 /// [`Code::UnsupportedMediaType`], [`Code::TooLarge`], or [`Code::BadRequest`] if the body is truncated or times out.
 pub async fn read_json(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
     check_type(request)?;
+    let body = without_mark(read_bytes(request, payload, bound).await?);
+    if body.starts_with(b"\xff\xfe") || body.starts_with(b"\xfe\xff") {
+        return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: send JSON as UTF-8"));
+    }
+    Ok(body)
+}
+
+/// Reads a body as it was sent, without checking its content type or encoding.
+pub(crate) async fn read_bytes(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
     let told = content_length(request);
     if told.is_some_and(|bytes| bytes > bound.max_bytes) {
         return Err(too_large(bound));
     }
     let buffer = BytesMut::with_capacity(told.unwrap_or(FIRST_BUFFER_BYTES).min(FIRST_BUFFER_BYTES));
-    let body = match tokio::time::timeout(bound.timeout, collect(payload, buffer, bound)).await {
-        Ok(body) => without_mark(body?),
-        Err(_) => return Err(Problem::new(Code::BadRequest, format!("the body was not received within {:?}", bound.timeout))),
-    };
-    if body.starts_with(b"\xff\xfe") || body.starts_with(b"\xfe\xff") {
-        return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: send JSON as UTF-8"));
+    match tokio::time::timeout(bound.timeout, collect(payload, buffer, bound)).await {
+        Ok(body) => body,
+        Err(_) => Err(Problem::new(Code::BadRequest, format!("the body was not received within {:?}", bound.timeout))),
     }
-    Ok(body)
 }
 
 /// Like [`read_json`], but treats a missing or empty body as `{}`.

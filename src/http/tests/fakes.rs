@@ -288,7 +288,8 @@ pub struct FakeNode {
     pub cluster: Arc<Cluster>,
 }
 
-/// Creates a node with the keys `publish-key`, `read-key` and `admin-key`, and a request timeout of 100 ms.
+/// Creates a node with the keys `publish-key`, `read-key`, `editor-key` and `admin-key`, and a request timeout of
+/// 100 ms.
 pub fn node() -> FakeNode {
     node_with(Bounds::default())
 }
@@ -298,7 +299,12 @@ pub fn node_with(bounds: Bounds) -> FakeNode {
     let users = Arc::new(FakeUsers::default());
     let read = Arc::new(FakeRead { users: Arc::clone(&users), facts: Mutex::new(Facts::default()), changed: watch::Sender::new(0) });
     let members = Arc::new(FakeMembers::default());
-    let keys = [("shop", Role::Publish, "publish-key"), ("desk", Role::Read, "read-key"), ("ops", Role::Admin, "admin-key")];
+    let keys = [
+        ("shop", Role::Publish, "publish-key"),
+        ("desk", Role::Read, "read-key"),
+        ("ops", Role::Admin, "admin-key"),
+        ("pm", Role::Editor, "editor-key"),
+    ];
     let api = Api::new(ApiParts {
         users: Arc::clone(&users) as Arc<dyn Users>,
         read: Arc::clone(&read) as Arc<dyn Read>,

@@ -37,13 +37,13 @@ async fn protected_routes_return_401_without_valid_key() {
 #[actix_web::test]
 async fn wrong_role_returns_403() {
     let node = node();
-    let keys = [(Role::Publish, "publish-key"), (Role::Read, "read-key"), (Role::Admin, "admin-key")];
+    let keys = [(Role::Publish, "publish-key"), (Role::Read, "read-key"), (Role::Editor, "editor-key"), (Role::Admin, "admin-key")];
     for entry in ROUTES {
         let Access::Roles(roles) = entry.access else { continue };
         for (role, key) in keys {
             let request = TestRequest::with_uri(&path(entry.path)).method(entry.method.clone());
             let answer = send(&node, request.insert_header((AUTHORIZATION, format!("Bearer {key}")))).await;
-            if role == Role::Admin || roles.contains(&role) {
+            if role == Role::Admin || roles.contains(&role) || (role == Role::Editor && roles.contains(&Role::Read)) {
                 assert!(![401, 403].contains(&answer.status.as_u16()), "{role:?} {} {}", entry.method, entry.path);
             } else {
                 let problem = answer.problem(403, "forbidden");
@@ -67,16 +67,30 @@ async fn role_permissions_match_documentation() {
         "POST /v1/engagements",
     ];
     let campaigns = ["GET /v1/campaigns", "GET /v1/campaigns/{id}"];
-    let of_publishers =
-        ["PUT /v1/campaigns/{id}", "PATCH /v1/campaigns/{id}", "DELETE /v1/campaigns/{id}", "POST /v1/campaigns/{id}/users"];
+    let of_editors = [
+        "PUT /v1/campaigns/{id}",
+        "PATCH /v1/campaigns/{id}",
+        "DELETE /v1/campaigns/{id}",
+        "POST /v1/campaigns/{id}/users",
+        "POST /v1/campaigns/{id}/test",
+    ];
+    assert_eq!(may(Role::Editor), of_editors);
+    let targeting = [
+        "GET /v1/users/{user}/attributes",
+        "PATCH /v1/users/{user}/attributes",
+        "POST /v1/users/{user}/events",
+        "GET /v1/users/{user}/campaigns",
+        "POST /v1/batch",
+    ];
+    let key = ["GET /v1/key"];
     let people = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
     let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], people[0], people[1]];
-    assert_eq!(may(Role::Publish), [&of_one[..], &campaigns, &of_publishers].concat());
+    assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors, &key].concat());
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
-    let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2]];
+    let of_readers = [reads[0], reads[1], "GET /v1/users", reads[2], targeting[0], targeting[3]];
     let results = ["GET /v1/campaigns/{id}/answers", "GET /v1/campaigns/{id}/responses", "GET /v1/campaigns/{id}/summary"];
-    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &results, &outcomes].concat());
+    assert_eq!(may(Role::Read), [&of_readers[..], &campaigns, &results, &outcomes, &key].concat());
     assert_eq!(
         may(Role::Admin),
         [
@@ -96,8 +110,18 @@ async fn role_permissions_match_documentation() {
             "POST /v1/cluster/nodes/{name}/drain",
             "POST /v1/cluster/nodes/{name}/shed",
             "DELETE /v1/cluster/nodes/{name}",
+            "GET /v1/audit",
         ]
     );
+}
+
+#[test]
+fn campaign_webhook_reader_and_node_changes_are_audited() {
+    let is_managed =
+        |path: &str| ["/v1/campaigns", "/v1/webhooks", "/v1/outcomes", "/v1/cluster"].iter().any(|start| path.starts_with(start));
+    let changes = ROUTES.iter().filter(|entry| entry.method != Method::GET && is_managed(entry.path));
+    let unaudited: Vec<_> = changes.filter(|entry| entry.audit_rule().is_none()).map(|entry| entry.path).collect();
+    assert_eq!(unaudited, ["/v1/webhooks/{name}/test"]);
 }
 
 /// Regression test: a dry run of a campaign used to start the real campaign.

@@ -3,7 +3,8 @@
 //! They are ordinary deliveries that are created when a campaign reaches the user, updated in place when it is edited,
 //! and withdrawn when it is withdrawn.
 
-use super::registry::{Campaigns, Due, Listable, Presence};
+use super::registry::{Campaigns, Due, Listable};
+use super::selection::Subject;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::limits::Settings;
@@ -34,6 +35,10 @@ impl User {
         while self.replay.copies_count() > 0 && index < self.replay.len() {
             let delivery = self.replay.get(index);
             match context.campaigns.due_of(&delivery.content) {
+                // The first offer raced with an edit that assumed there was none, so the user starts again.
+                Some(due) if delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
+                    self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
+                }
                 Some(due) if delivery.is_of_campaign() && !is_as(delivery, &due, context.settings.window_length) => {
                     let mut delivery = self.replay.remove(index);
                     let has_new_content = delivery.content.revision() != due.content.revision();
@@ -113,7 +118,7 @@ impl User {
         if self.takes_in_until(context.settings).is_some_and(|until| until > context.at) {
             return;
         }
-        for id in context.campaigns.for_user(context.at, self.profile.as_deref(), self.presence()) {
+        for id in context.campaigns.for_user(&Subject::of(context.user, self, context.at)) {
             if self.has_had(context.campaigns, (context.at, context.settings.version), &id) {
                 continue;
             }
@@ -126,17 +131,13 @@ impl User {
         self.evaluated_change = context.campaigns.changes();
     }
 
-    fn presence(&self) -> Presence {
-        if self.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline }
-    }
-
     /// Returns whether a delivery may still be offered. An edit to the campaign's audience or start time can exclude a
     /// delivery that the user has not seen yet.
     pub fn is_still_meant(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
         let is_beyond_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
         is_beyond_edits
             || mutant!(EditNotHeeded)
-            || context.campaigns.is_meant(&delivery.content, context.at, (self.profile.as_deref(), self.presence()))
+            || context.campaigns.is_meant(&delivery.content, &Subject::of(context.user, self, context.at))
     }
 
     /// Returns whether an open delivery or a record of this ID blocks the campaign.
@@ -185,6 +186,7 @@ impl User {
             content: due.content.clone(),
         };
         self.replay.insert(spread.into_delivery());
+        self.note_delivered(due.content.campaign());
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(id.clone(), Some(window)));
         let listing = self.profile.as_mut().and_then(|profile| {
             profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.number) && listing.is_waiting)
@@ -288,6 +290,11 @@ fn ends(due: &Due, published_at: LedgerTime, window_length: Millis) -> (LedgerTi
     let closes_at = published_at.plus(content.window().unwrap_or(window_length)).min(due.ends_at.unwrap_or(LedgerTime(u64::MAX)));
     let expires_at = content.ttl().map_or(closes_at, |ttl| published_at.plus(ttl));
     (closes_at, expires_at.min(closes_at))
+}
+
+/// Returns whether two contents agree in the fields that progress and holders depend on.
+fn has_same_flow(one: &Content, other: &Content) -> bool {
+    (one.steps(), one.settle_on(), one.targets()) == (other.steps(), other.settle_on(), other.targets())
 }
 
 /// Returns whether a delivery matches its campaign's current content and end time.

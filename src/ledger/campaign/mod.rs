@@ -3,10 +3,14 @@
 //! This file defines a [`Campaign`] and the rules for changing it. Every shard has a copy of each campaign in its
 //! [`registry`], along with its own [`totals`]. `deliveries` creates and updates each user's delivery, `collection`
 //! tracks which campaigns collect responses, and [`tags`] holds the token claims that an audience can select on.
+//! `selection` decides which users a campaign reaches, and [`explain`] puts that decision into words.
 
 pub mod registry;
 pub(super) mod collection;
 pub(super) mod deliveries;
+pub mod options;
+pub(super) mod selection;
+pub mod explain;
 pub mod tags;
 pub mod totals;
 
@@ -14,14 +18,18 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use self::options::{CampaignOptions, EncodedSpec};
 use self::registry::Moment;
-use self::tags::Tags;
 use super::model::engagement::{Engagement, Payload, SettleOn};
 use super::model::ids::EngagementId;
 use super::model::time::LedgerTime;
+use super::model::version::Version;
+use super::targeting::condition::Condition;
+use super::targeting::trigger::Trigger;
 
 /// Campaign settings supplied by the publisher.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedSpec", into = "EncodedSpec")]
 pub struct CampaignSpec {
     /// The engagement to deliver. Its ID is the campaign's ID.
     pub engagement: Engagement,
@@ -34,16 +42,16 @@ pub struct CampaignSpec {
     pub stop_after: Vec<(Reached, u64)>,
     /// Whether this edit delivers the campaign again to users who have settled it.
     pub again: bool,
+    pub options: CampaignOptions,
 }
 
 impl CampaignSpec {
     /// Returns whether two specs are equivalent, comparing engagements by fingerprint.
     fn is_like(&self, other: &CampaignSpec) -> bool {
-        let same = |wanted: &CampaignSpec| {
-            let CampaignSpec { audience, starts_at, ends_at, stop_after, again, .. } = wanted.clone();
-            (audience, starts_at, ends_at, stop_after, again)
-        };
-        self.engagement.fingerprint == other.engagement.fingerprint && same(self) == same(other)
+        let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again, options } = self;
+        engagement.fingerprint == other.engagement.fingerprint
+            && (audience, starts_at, ends_at, stop_after) == (&other.audience, &other.starts_at, &other.ends_at, &other.stop_after)
+            && (again, options) == (&other.again, &other.options)
     }
 }
 
@@ -56,19 +64,8 @@ pub enum Audience {
     Listed,
     /// Connected users who have one of the given values for every key.
     Tags(BTreeMap<String, BTreeSet<String>>),
-}
-
-impl Audience {
-    /// Returns whether a user with these tags matches. Always false for `Listed`.
-    pub(super) fn has(&self, tags: Option<&Tags>) -> bool {
-        match self {
-            Audience::Everyone => true,
-            Audience::Listed => false,
-            Audience::Tags(wanted) => {
-                wanted.iter().all(|(key, values)| tags.is_some_and(|tags| tags.values(key).any(|value| values.contains(value))))
-            }
-        }
-    }
+    /// Connected users whose token tags and stored attributes match the condition.
+    Match(Condition),
 }
 
 /// A campaign total that `stop_after` can limit.
@@ -124,6 +121,7 @@ pub enum CampaignState {
     Running,
     Paused,
     Ended,
+    Draft,
 }
 
 impl Campaign {
@@ -153,6 +151,18 @@ impl Campaign {
         *settle_on == SettleOn::Completed && !is_tour()
     }
 
+    /// Returns the trigger, if any.
+    #[must_use]
+    pub fn trigger(&self) -> Option<&Trigger> {
+        self.wanted.options.trigger.as_ref()
+    }
+
+    /// Returns the lowest rule version that can decode the campaign.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        if matches!(self.ended, Some(CampaignEnd::Stopped(_))) { Version::RESPONSE_STORE } else { self.wanted.version() }
+    }
+
     fn has_reached_enough(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::Reached(_)))
     }
@@ -160,7 +170,9 @@ impl Campaign {
     /// Returns the state at `at`.
     #[must_use]
     pub fn state(&self, at: LedgerTime) -> CampaignState {
-        if self.ended.is_some() || self.wanted.ends_at.is_some_and(|ends_at| ends_at <= at) {
+        if self.wanted.options.is_draft && self.ended.is_none() {
+            CampaignState::Draft
+        } else if self.ended.is_some() || self.wanted.ends_at.is_some_and(|ends_at| ends_at <= at) {
             CampaignState::Ended
         } else if self.is_paused {
             CampaignState::Paused
@@ -176,7 +188,7 @@ impl Campaign {
         Engagement { campaign: self.number, revision: self.content_revision, ..self.wanted.engagement.clone() }
     }
 
-    /// Returns a copy with an empty payload, for listings.
+    /// Returns a copy with an empty payload.
     #[must_use]
     pub fn without_payload(&self) -> Campaign {
         let engagement = Engagement { payload: Payload(bytes::Bytes::new()), ..self.wanted.engagement.clone() };
@@ -197,6 +209,8 @@ pub enum Change {
     },
     /// Ends the campaign permanently and keeps its results.
     End,
+    /// A `Put` that may change [`Fixed`] fields. The caller must have seen that no shard has offered the campaign.
+    Replace(Box<CampaignSpec>),
 }
 
 /// The result of a [`Change`].
@@ -215,24 +229,32 @@ pub enum CampaignReply {
     Fixed(Fixed),
     /// The limit on running campaigns was reached.
     Full,
-    /// A new campaign's `ends_at` has already passed.
+    /// The `ends_at` of a campaign that is being launched has already passed.
     Late,
     /// The limit on stored campaigns was reached, and none of them is deleted.
     TooManyStored,
+    /// The limit on the combined size of all campaigns' conditions was reached.
+    TooLarge,
 }
 
-/// An engagement field that cannot change after the campaign is created.
+/// A field that cannot change after the campaign's first offer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fixed {
     Steps,
     SettleOn,
     Targets,
+    /// A launched campaign cannot become a draft again.
+    Draft,
 }
 
 impl Fixed {
     /// Returns the first immutable field that differs.
-    pub(super) fn of(before: &Engagement, after: &Engagement) -> Option<Fixed> {
-        if before.steps != after.steps {
+    fn of(before: &CampaignSpec, after: &CampaignSpec) -> Option<Fixed> {
+        let becomes_draft = after.options.is_draft && !before.options.is_draft;
+        let (before, after) = (&before.engagement, &after.engagement);
+        if becomes_draft {
+            Some(Fixed::Draft)
+        } else if before.steps != after.steps {
             Some(Fixed::Steps)
         } else if before.settle_on != after.settle_on {
             Some(Fixed::SettleOn)
@@ -248,10 +270,12 @@ impl Fixed {
 pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, next_number): (Moment, u64)) -> CampaignReply {
     let at = moment.at;
     let live = before.filter(|before| !before.is_taken_back());
+    let keeps_fixed = !matches!(change, Change::Replace(_));
+    let is_late = |wanted: &CampaignSpec| !wanted.options.is_draft && wanted.ends_at.is_some_and(|ends_at| ends_at <= at);
     let (before, change) = match (live, change) {
         (Some(before), change) => (before, change),
-        (None, Change::Put(wanted)) if wanted.ends_at.is_some_and(|ends_at| ends_at <= at) => return CampaignReply::Late,
-        (None, Change::Put(wanted)) => {
+        (None, Change::Put(wanted) | Change::Replace(wanted)) if is_late(&wanted) => return CampaignReply::Late,
+        (None, Change::Put(wanted) | Change::Replace(wanted)) => {
             return CampaignReply::Made(Arc::new(Campaign {
                 wanted: *wanted,
                 number: next_number,
@@ -271,10 +295,11 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     };
     let next = Campaign { edition: before.edition + 1, ..before.as_ref().clone() };
     let next = match change {
-        Change::Put(wanted) if wanted.is_like(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
-        Change::Put(_) if before.is_withdrawn() => return CampaignReply::Ended,
-        Change::Put(wanted) => {
-            if let Some(fixed) = Fixed::of(&before.wanted.engagement, &wanted.engagement) {
+        Change::Put(wanted) | Change::Replace(wanted) if wanted.is_like(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
+        Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
+        Change::Put(wanted) | Change::Replace(wanted) if before.wanted.options.is_draft && is_late(&wanted) => return CampaignReply::Late,
+        Change::Put(wanted) | Change::Replace(wanted) => {
+            if let Some(fixed) = Fixed::of(&before.wanted, &wanted).filter(|_| keeps_fixed) {
                 return CampaignReply::Fixed(fixed);
             }
             let revision = before.revision + 1;

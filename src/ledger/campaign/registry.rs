@@ -9,15 +9,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::collection::Collection;
+use super::selection::Subject;
 use super::totals::Totals;
 use super::{Audience, Campaign, CampaignEnd, CampaignReply, CampaignState, Change, changed};
+use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
-use crate::ledger::user::profile::Profile;
 use crate::ledger::user::settled::Settled;
 
 /// Maximum number of campaigns that have not ended.
@@ -28,6 +29,10 @@ const SWEEP_EVERY: Millis = Millis(60);
 const CLOCKS_APART: Millis = Millis(3_600_000);
 /// Maximum number of stored campaigns, including ended and deleted ones.
 pub const KNOWN_MAX: usize = 1_024;
+/// Maximum sum of `CampaignSpec::targeting_bytes` over the stored campaigns, so that their list fits into one message.
+pub const TARGETING_MAX_BYTES: usize = 1024 * 1024;
+/// A longer payload `kind` is left out of listings.
+const KIND_MAX_BYTES: usize = 32;
 
 /// All campaigns of a shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -69,6 +74,8 @@ pub(super) struct StoredCampaign {
     content: Content,
     /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
     pub asks_for_responses: bool,
+    /// Derived: the payload for listings.
+    brief_payload: Payload,
 }
 
 /// The part of a [`StoredCampaign`] that is written to snapshots.
@@ -92,9 +99,9 @@ pub struct CampaignView {
 /// Selects the campaigns that a query returns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CampaignFilter {
-    /// All campaigns, without payloads.
+    /// All campaigns. Each payload is reduced to its `kind`.
     All,
-    /// One campaign, without its payload.
+    /// One campaign, in the same form.
     Brief(EngagementId),
     /// One campaign, with its payload.
     Whole(EngagementId),
@@ -127,6 +134,13 @@ impl Campaigns {
         };
         if begins && self.running_count(at) >= RUNNING_MAX {
             return CampaignReply::Full;
+        }
+        if let CampaignReply::Made(campaign) | CampaignReply::Changed(campaign) = &reply
+            && campaign.wanted.targeting_bytes() > 0
+            && self.iter().filter(|other| other.id() != id).chain([campaign]).map(|any| any.wanted.targeting_bytes()).sum::<usize>()
+                > TARGETING_MAX_BYTES
+        {
+            return CampaignReply::TooLarge;
         }
         match &reply {
             CampaignReply::Made(campaign) => {
@@ -270,7 +284,7 @@ impl Campaigns {
     }
 
     /// Returns the campaign of a delivery, unless it was withdrawn.
-    fn of(&self, content: &Content) -> Option<&StoredCampaign> {
+    pub(super) fn of(&self, content: &Content) -> Option<&StoredCampaign> {
         let kept = self.by_id.get(&content.id())?;
         let campaign = &kept.snapshot.campaign;
         (Some(campaign.number) == content.campaign() && !campaign.is_withdrawn()).then_some(kept)
@@ -302,10 +316,10 @@ impl Campaigns {
 
     /// Returns whether a delivery's campaign has started and still targets the user. An offline user's tags are unknown
     /// and are assumed to match.
-    pub fn is_meant(&self, content: &Content, at: LedgerTime, (profile, presence): (Option<&Profile>, Presence)) -> bool {
+    pub fn is_meant(&self, content: &Content, subject: &Subject<'_>) -> bool {
         self.of(content).map(|kept| &kept.snapshot.campaign).is_some_and(|campaign| {
-            let is_unknown = presence == Presence::Offline && campaign.wanted.audience != Audience::Listed;
-            has_started(campaign, at) && (is_unknown || campaign.is_for(profile))
+            let is_launched = has_started(campaign, subject.at) && !campaign.wanted.options.is_draft;
+            is_launched && subject.is_in_rollout(campaign) && (!subject.can_check(campaign) || subject.is_in_audience(campaign))
         })
     }
 
@@ -315,12 +329,19 @@ impl Campaigns {
     }
 
     /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
-    pub fn for_user(&self, at: LedgerTime, profile: Option<&Profile>, presence: Presence) -> Vec<EngagementId> {
-        let running =
-            self.by_id.iter().filter(|(_, kept)| kept.snapshot.campaign.state(at) == CampaignState::Running && !self.is_blocked(kept));
-        let can_tell = |campaign: &Campaign| presence == Presence::Connected || campaign.wanted.audience == Audience::Listed;
-        let is_meant = |campaign: &Campaign| can_tell(campaign) && campaign.is_for(profile);
-        running.filter(|(_, kept)| is_meant(&kept.snapshot.campaign)).map(|(id, _)| id.clone()).collect()
+    pub fn for_user(&self, subject: &Subject<'_>) -> Vec<EngagementId> {
+        let is_running =
+            |kept: &StoredCampaign| kept.snapshot.campaign.state(subject.at) == CampaignState::Running && !self.is_blocked(kept);
+        let selecting = self.by_id.iter().filter(|(_, kept)| is_running(kept) && subject.is_selected_by(&kept.snapshot.campaign));
+        selecting.map(|(id, _)| id.clone()).collect()
+    }
+
+    pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {
+        self.by_id.get(id).map(|kept| &kept.snapshot.campaign)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Campaign>> {
+        self.by_id.values().map(|kept| &kept.snapshot.campaign)
     }
 
     /// Returns the content and end time for a new delivery of a campaign.
@@ -367,8 +388,8 @@ impl Campaigns {
         !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > asks_since
     }
 
-    /// Returns whether a delivery expired unseen before the user's turn: either before the campaign's current start
-    /// time, or at an end time that has since been postponed.
+    /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
+    /// at an end time that has since been postponed, or after a trigger.
     pub fn is_from_before(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
         let starts_at = self.by_id.get(id).and_then(|kept| kept.snapshot.campaign.wanted.starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
@@ -421,8 +442,10 @@ impl Campaigns {
     pub fn views(&self, which: &CampaignFilter) -> Vec<CampaignView> {
         let view = |kept: &StoredCampaign| {
             let CampaignSnapshot { campaign, totals, .. } = &kept.snapshot;
-            let campaign =
-                if matches!(which, CampaignFilter::Whole(_)) { Arc::clone(campaign) } else { Arc::new(campaign.without_payload()) };
+            let mut campaign = Arc::clone(campaign);
+            if !matches!(which, CampaignFilter::Whole(_)) {
+                Arc::make_mut(&mut campaign).wanted.engagement.payload = kept.brief_payload.clone();
+            }
             CampaignView { campaign, totals: totals.clone() }
         };
         match which {
@@ -457,14 +480,11 @@ impl Campaigns {
     }
 }
 
-impl Campaign {
-    /// Returns whether the user is in the audience, by tags or by listing.
-    fn is_for(&self, profile: Option<&Profile>) -> bool {
-        match &self.wanted.audience {
-            Audience::Listed => profile.is_some_and(|profile| profile.is_listed(self.number)),
-            audience => audience.has(profile.and_then(|profile| profile.tags.as_ref())),
-        }
-    }
+/// Returns a JSON object with only the payload's `kind`, or an empty payload if it has none.
+fn brief_payload(payload: &Payload) -> Payload {
+    let payload = serde_json::from_slice::<serde_json::Value>(&payload.0).unwrap_or_default();
+    let kind = payload["kind"].as_str().filter(|kind| kind.len() <= KIND_MAX_BYTES);
+    Payload(kind.map(|kind| serde_json::json!({"kind": kind}).to_string()).unwrap_or_default().into())
 }
 
 fn has_started(campaign: &Campaign, at: LedgerTime) -> bool {
@@ -492,7 +512,8 @@ pub(crate) enum Listable {
 impl StoredCampaign {
     fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
         let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
-        StoredCampaign { snapshot, content, asks_for_responses }
+        let brief_payload = brief_payload(&snapshot.campaign.wanted.engagement.payload);
+        StoredCampaign { snapshot, content, asks_for_responses, brief_payload }
     }
 
     /// Updates the campaign to a later edition.
@@ -508,6 +529,8 @@ impl StoredCampaign {
         if campaign.content_revision != before.content_revision {
             self.content = Content::of(&campaign.engagement());
             self.asks_for_responses = campaign.asks_for_responses();
+            self.brief_payload = brief_payload(&campaign.wanted.engagement.payload);
+            totals.steps.resize(usize::from(campaign.wanted.engagement.steps), 0);
         }
         *before = campaign;
     }

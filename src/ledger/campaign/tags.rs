@@ -1,7 +1,7 @@
 //! Tags: key-value pairs from a user's token, which a campaign's audience can select on.
 
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::ledger::model::engagement::Payload;
@@ -58,13 +58,18 @@ impl Tags {
         self.0.len() as u64
     }
 
-    fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.split_terminator(BEHIND).filter_map(|pair| pair.split_once(BETWEEN))
     }
 
     /// Returns the values of a key.
     pub fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
         self.pairs().filter(move |(known, _)| *known == key).map(|(_, value)| value)
+    }
+
+    /// Returns whether a key has one of these values.
+    pub(crate) fn has_any(&self, key: &str, values: &BTreeSet<String>) -> bool {
+        self.values(key).any(|value| values.contains(value))
     }
 
     /// Encodes the tags as a JSON object. A key with several values becomes a list.

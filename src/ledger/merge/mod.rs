@@ -26,6 +26,7 @@ use super::model::time::{LedgerTime, Millis};
 use super::model::version::Version;
 use super::outcomes::outcome::Reason;
 use super::responses::Cause;
+use super::targeting::Targeting;
 use super::user::context::Context;
 use super::user::delivery::{Delivery, Ending};
 use super::user::due::NEVER;
@@ -89,6 +90,9 @@ impl Part {
             Moved::Delivery(delivery) => delivery.was_put_off || delivery.brought_on_by != 0,
             _ => false,
         };
+        if self.things.iter().any(|thing| matches!(thing, Moved::Targeting(_))) {
+            return Version::TARGETING;
+        }
         if self.things.iter().any(is_newer) { Version::EXTENDED_MERGE_PARTS } else { Version::MERGES }
     }
 
@@ -109,6 +113,7 @@ pub(crate) enum Moved {
     Shown(GroupShown),
     Key(OtherKey),
     Merge(Merge),
+    Targeting(Box<Targeting>),
 }
 
 impl Moved {
@@ -118,6 +123,7 @@ impl Moved {
         let texts = match self {
             Moved::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
             Moved::Spread(spread) => spread.content.text_bytes(),
+            Moved::Targeting(targeting) => targeting.bytes() as usize,
             Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) => 0,
         };
         THING_BYTES + texts
@@ -271,10 +277,11 @@ impl User {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
             context.tell(device.connection, Action::Close(CloseReason::Merged));
         }
-        let mut deliveries: Vec<Delivery> = self.replay.iter().map(|delivery| delivery.put_down(self.off_screens_at(delivery))).collect();
+        let real = self.replay.iter().filter(|delivery| !delivery.is_test);
+        let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.put_down(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
         let User { settled, spreads, profile, .. } = std::mem::take(self);
-        let Profile { listed, groups, signed_out, merges, other_keys, .. } = profile.map(|profile| *profile).unwrap_or_default();
+        let Profile { listed, groups, signed_out, merges, other_keys, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
         // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
         let is_heeded =
             |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
@@ -284,7 +291,7 @@ impl User {
         let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery));
         let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
         let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(other_keys.into_iter().map(Moved::Key));
-        let moving = moving.chain(merges.into_iter().map(Moved::Merge)).collect();
+        let moving = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
         let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving) });
         self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
@@ -298,7 +305,7 @@ impl User {
                 Moved::Spread(spread) => self.spreads.push(spread),
                 Moved::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
                 Moved::Merge(merge) => self.profile.get_or_insert_default().merges.push(merge),
-                Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) => {}
+                Moved::Settled(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Targeting(_) => {}
             }
         }
     }
@@ -343,6 +350,11 @@ impl User {
             Moved::Spread(spread) => self.take_spread(context, spread),
             Moved::Listing(listing) => self.take_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
+            Moved::Targeting(targeting) => {
+                self.ensure_targeting().absorb(*targeting);
+                self.pass_triggers(context);
+                self.ensure_targeting().pass_time(context.at);
+            }
             Moved::Key(key) => self.profile.get_or_insert_default().other_keys.push(key),
             Moved::Merge(merge) => {
                 let merges = &mut self.profile.get_or_insert_default().merges;

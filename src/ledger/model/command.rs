@@ -1,4 +1,4 @@
-//! Commands that the ledger applies. They are safe to retry, although a repeated `Notice` repeats its outcome.
+//! Commands that the ledger applies. They are safe to retry, except that a repeated `Notice` or `Test` runs again.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -8,11 +8,14 @@ use super::ids::{ConnectionId, DeviceId, EdgeId, EngagementId, NoteName, ReaderN
 use super::limits::Settings;
 use super::time::Millis;
 use super::version::Version;
+use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::tags::Tags;
-use crate::ledger::campaign::{Campaign, CampaignEnd, Change};
+use crate::ledger::campaign::{Campaign, Change};
 use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::attributes::AttributePatch;
+use crate::ledger::targeting::trigger::Track;
 
 /// An input to the ledger. A command with a `user` field changes only that user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +79,14 @@ pub enum Command {
     ResponseStore { is_full: bool },
     /// Defers a delivery that the device holds, or asks to resume it. Returns [`super::reply::Reply::Done`].
     Defer { user: UserId, device: DeviceId, connection: ConnectionId, defer: Defer },
+    /// Changes the user's stored attributes. Returns [`super::reply::Reply::Attributes`].
+    SetAttributes { user: UserId, patch: AttributePatch },
+    /// Counts an event towards the triggers that it matches. Returns [`super::reply::Reply::Track`].
+    Track { user: UserId, track: Track },
+    /// Shows a campaign to the user as a test. Returns [`super::reply::Reply::Test`].
+    Test { user: UserId, campaign: EngagementId },
+    /// Appends an entry to the audit log. Returns [`super::reply::Reply::Done`].
+    Audit(Box<AuditEntry>),
 }
 
 impl Command {
@@ -103,6 +114,9 @@ impl Command {
             | Command::List { user, .. }
             | Command::SignOut { user, .. }
             | Command::Merge { user, .. }
+            | Command::SetAttributes { user, .. }
+            | Command::Track { user, .. }
+            | Command::Test { user, .. }
             | Command::Reset { user, .. } => Some(user),
             Command::Advance
             | Command::Takeover { .. }
@@ -113,6 +127,7 @@ impl Command {
             | Command::BringCampaign(_)
             | Command::DropCampaign { .. }
             | Command::ResponseStore { .. }
+            | Command::Audit(_)
             | Command::Note { .. } => None,
         }
     }
@@ -145,6 +160,9 @@ impl Command {
             Command::Withdraw { id, .. } => Command::Withdraw { user, id },
             Command::Reset { id, .. } => Command::Reset { user, id },
             Command::List { campaign, .. } => Command::List { user, campaign },
+            Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
+            Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, ..track } },
+            Command::Test { campaign, .. } => Command::Test { user, campaign },
             _ => return None,
         })
     }
@@ -163,11 +181,16 @@ impl Command {
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
-            Command::BringCampaign(campaign) if matches!(campaign.ended, Some(CampaignEnd::Stopped(_))) => Version::RESPONSE_STORE,
+            Command::SetAttributes { .. }
+            | Command::Track { .. }
+            | Command::Test { .. }
+            | Command::Audit(_)
+            | Command::ChangeCampaign { change: Change::Replace(_), .. } => Version::TARGETING,
+            Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
+            Command::BringCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
             | Command::Note { .. }
             | Command::ChangeCampaign { .. }
-            | Command::BringCampaign(_)
             | Command::DropCampaign { .. }
             | Command::List { .. }
             | Command::SignOut { .. }

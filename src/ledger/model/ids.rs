@@ -137,6 +137,14 @@ text_id!(
     /// The name of a group of engagements that a user sees one at a time.
     GroupName, 64);
 
+text_id!(
+    /// The name of an event, such as `checkout`.
+    EventName, 128);
+
+text_id!(
+    /// The sender's ID for one event.
+    EventId, 128);
+
 /// Identifies a window. It is never reused for a user.
 ///
 /// The ID is derived from ledger time plus a counter, so it stays unique even after a node with `storage = "memory"`

@@ -10,6 +10,7 @@ pub mod engagement;
 pub mod ids;
 pub mod limits;
 pub mod time;
+pub mod duration;
 pub mod version;
 pub mod view;
 pub mod window;

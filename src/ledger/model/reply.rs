@@ -12,6 +12,7 @@ use crate::ledger::campaign::CampaignReply;
 use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::notes::NoteReply;
+use crate::ledger::targeting::attributes::Attributes;
 
 /// The result of applying one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,43 @@ pub enum Reply {
     Merged(Box<Command>),
     /// A merge is in progress, so the command had no effect. The caller should retry.
     NotYet,
+    Attributes(AttributesReply),
+    Track(TrackReply),
+    Test(TestReply),
+}
+
+/// The result of changing a user's attributes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AttributesReply {
+    /// The attributes after the change.
+    Set(Attributes),
+    /// The result would exceed the limits for one user.
+    TooLarge,
+    /// `limits.ledger_bytes_per_shard` was reached.
+    Full,
+}
+
+/// The result of an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TrackReply {
+    /// The event is counted, possibly by an earlier command, or no running campaign needs it.
+    Done,
+    /// The event was not tested against one of this shard's triggers. The caller should test it again and retry.
+    Stale,
+    /// `limits.ledger_bytes_per_shard` was reached.
+    Full,
+    /// The user signed out after the token was issued.
+    SignedOut,
+}
+
+/// The result of testing a campaign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TestReply {
+    /// The test is queued or offered.
+    Started(State),
+    /// There is no such campaign.
+    Unknown,
+    Full(Bound),
 }
 
 /// The result of a merge step.

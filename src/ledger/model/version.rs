@@ -29,7 +29,7 @@ impl Version {
     pub const FIFTH: Version = Version(5);
     /// Rule version 6: merges handle device-scoped engagements per device, and a withdrawal waits for a merge.
     pub const SIXTH: Version = Version(6);
-    /// Rule version 7: the response store, ending a campaign, and complete erasure.
+    /// Rule version 7: the response store, ending a campaign, complete erasure and targeting.
     pub const SEVENTH: Version = Version(7);
     /// The newest rule version that this build supports.
     pub const NEWEST: Version = Version::SEVENTH;
@@ -371,6 +371,9 @@ impl Version {
 
     /// The first version whose nodes read zones and edge roles in the cluster metadata.
     pub(crate) const NODE_PROFILES: Version = Version::SEVENTH;
+
+    /// The first version that decodes attributes, conditions, triggers, drafts, tests and audit entries.
+    pub(crate) const TARGETING: Version = Version::SEVENTH;
 
     /// The edge keeps recent payloads, so an owner can refer to them by ID.
     pub(crate) fn caches_payloads(self) -> bool {

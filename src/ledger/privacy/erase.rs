@@ -3,7 +3,7 @@
 use crate::ledger::ledger::{Ledger, UserTotals};
 use crate::ledger::model::command::{Command, Key};
 use crate::ledger::model::ids::UserId;
-use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
+use crate::ledger::model::reply::{AckReply, AttachReply, Reply, TrackReply};
 use crate::ledger::responses::ResponseChange;
 
 impl Ledger {
@@ -46,6 +46,7 @@ impl Ledger {
             Command::Ack { by, ack: sent, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: sent.id.clone(), window: sent.window })),
             Command::Dismiss { by, id, window, .. } if by.issued_at > 0 => (by.issued_at, ack(Key { id: id.clone(), window: *window })),
             Command::DismissWithData { by, key, .. } if by.issued_at > 0 => (by.issued_at, ack(key.clone())),
+            Command::Track { track, .. } if track.issued_at > 0 => (track.issued_at, Reply::Track(TrackReply::SignedOut)),
             _ => return None,
         };
         let before = self.erased_sign_outs.before(self.settings.hash_key, command.user()?, self.now)?;

@@ -11,6 +11,7 @@ use crate::ledger::model::view::{DeliveryView, DeviceView};
 use crate::ledger::outcomes::log::OutcomeLog;
 use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::state::User;
 
 /// Maximum number of outcomes in one page. Each has up to 4 KiB of data.
@@ -35,6 +36,9 @@ pub struct UserState {
     pub deliveries: Vec<DeliveryView>,
     /// The payloads of open direct publishes. Campaign payloads are the same for all users and are left out.
     pub payloads: Vec<(EngagementId, Payload)>,
+    pub attributes: Attributes,
+    /// The number of events counted towards each campaign's trigger.
+    pub triggers: Vec<(EngagementId, u32)>,
 }
 impl_extensible!(UserState);
 
@@ -69,7 +73,8 @@ impl Ledger {
 impl User {
     fn export(&self, at: LedgerTime) -> UserState {
         let profile = self.profile.as_deref().cloned().unwrap_or_default();
-        let contents = self.replay.iter().filter(|delivery| delivery.device().is_none()).map(|delivery| &delivery.content);
+        let contents =
+            self.replay.iter().filter(|delivery| delivery.device().is_none() && !delivery.is_test).map(|delivery| &delivery.content);
         let contents = contents.chain(self.spreads.iter().map(|spread| &spread.content));
         UserState {
             merged_into: self.merged_into().cloned(),
@@ -81,6 +86,13 @@ impl User {
             devices: self.view().devices,
             deliveries: self.all_delivery_views(at),
             payloads: contents.filter(|content| content.campaign().is_none()).map(|content| (content.id(), content.payload())).collect(),
+            attributes: self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default(),
+            triggers: self
+                .targeting()
+                .iter()
+                .flat_map(|it| &it.progress)
+                .map(|progress| (progress.campaign.clone(), progress.count))
+                .collect(),
         }
     }
 }

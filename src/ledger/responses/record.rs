@@ -6,10 +6,12 @@ use super::import::Import;
 use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
+use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::{Delivery, Ending};
 use crate::ledger::user::state::User;
@@ -49,7 +51,7 @@ impl User {
     }
 
     fn record(&self, context: &mut Context<'_>, delivery: &Delivery, (state, is_superseded): (State, bool), cause: Cause) {
-        if !context.settings.version.stores_responses() {
+        if !context.settings.version.stores_responses() || delivery.is_test {
             return;
         }
         let Some(collector) = context.campaigns.collector_of(&delivery.content) else { return };
@@ -65,11 +67,24 @@ impl User {
             is_superseded,
         };
         if collector.stores(&record) {
-            record.attributes = self.profile.as_ref().and_then(|profile| profile.tags.as_ref()).map(Tags::to_json);
+            record.attributes =
+                self.response_attributes(context.campaigns.get(&delivery.id()).map_or(&[], |campaign| &campaign.wanted.options.record));
             context.campaigns.note_response(collector.number);
             let key = ResponseKey { campaign: collector.number, user: context.user.clone(), window: delivery.window };
             context.responses.push(ResponseChange::Put(Response { key, record }, cause));
         }
+    }
+
+    /// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.
+    fn response_attributes(&self, names: &[String]) -> Option<Payload> {
+        let tags = self.profile.as_ref()?.tags.as_ref();
+        let stored = |name: &String| Some((name.clone(), self.targeting()?.attributes.get(name)?.to_json()));
+        let mut object: serde_json::Map<_, _> = names.iter().filter_map(stored).collect();
+        if object.is_empty() {
+            return tags.map(Tags::to_json);
+        }
+        object.extend(tags.map(|tags| Attributes::from_tags(tags).to_json()).unwrap_or_default());
+        Some(Payload(serde_json::Value::Object(object).to_string().into()))
     }
 
     /// Gives a delivery that a merge brings a new window if its response would replace this user's own. Two shards can

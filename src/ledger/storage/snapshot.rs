@@ -1,7 +1,7 @@
 //! Writes a ledger as a sequence of chunks and restores it.
 //!
-//! A snapshot has a header, followed by campaigns, sign-outs of erased users, users, outcome segments and unpacked
-//! outcomes. Equal ledgers give identical bytes. Derived state is not written.
+//! A snapshot has a header, followed by campaigns, sign-outs of erased users, audit entries, users, outcome segments
+//! and unpacked outcomes. Equal ledgers give identical bytes. Derived state is not written.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -10,6 +10,7 @@ use super::content::RecentContents;
 use super::extensible::impl_extensible;
 use super::notes::Notes;
 use super::store::{KnownUser, Store};
+use crate::ledger::audit::AuditLog;
 use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::ledger::{Ledger, UserTotals};
@@ -23,6 +24,7 @@ use crate::ledger::outcomes::outcome::Outcome;
 use crate::ledger::outcomes::readers::Readers;
 use crate::ledger::outcomes::segment::Segment;
 use crate::ledger::privacy::sign_outs::ErasedSignOuts;
+use crate::ledger::targeting::Targeting;
 use crate::ledger::user::profile::Profile;
 use crate::ledger::user::state::User;
 
@@ -47,6 +49,7 @@ pub struct View {
     notes: Notes,
     campaigns: Campaigns,
     erased_sign_outs: ErasedSignOuts,
+    audit: AuditLog,
     response_sequence: u64,
 }
 
@@ -71,6 +74,7 @@ impl View {
             notes: ledger.notes.clone(),
             campaigns: ledger.campaigns.clone(),
             erased_sign_outs: ledger.erased_sign_outs.clone(),
+            audit: ledger.audit.clone(),
             response_sequence: ledger.response_sequence,
         }
     }
@@ -119,6 +123,7 @@ impl View {
                 response_sequence: self.response_sequence,
                 collection: self.campaigns.collection.clone(),
                 sign_out_count: self.erased_sign_outs.iter().len() as u64,
+                audit_count: self.audit.iter().len() as u64,
             }));
         }
         let head = std::iter::once(head);
@@ -128,7 +133,8 @@ impl View {
         let segments = Chunked { items: self.outcomes.segments().filter(move |_| !is_released), next: None };
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
-        head.chain(campaigns).chain(sign_outs).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
+        let audit = Chunked { items: self.audit.iter(), next: None };
+        head.chain(campaigns).chain(sign_outs).chain(audit).chain(users).chain(segments).chain(Chunked { items: one_by_one, next: None })
     }
 }
 
@@ -150,6 +156,7 @@ struct HeadExtension {
     response_sequence: u64,
     collection: Collection,
     sign_out_count: u64,
+    audit_count: u64,
 }
 impl_extensible!(HeadExtension);
 
@@ -173,21 +180,26 @@ impl Serialize for NewerOfUser<'_> {
         match self.1 {
             version if version.uses_original_format() => serializer.serialize_unit(),
             version if !version.has_extended_user_snapshot() => (reset_in, evaluated_change, profile).serialize(serializer),
-            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at).serialize(serializer),
+            version if version < Version::TARGETING => {
+                (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at).serialize(serializer)
+            }
+            _ => (reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, self.0.targeting()).serialize(serializer),
         }
     }
 }
 
 /// The decoded form of [`NewerOfUser`].
-pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime);
+pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>);
 
 /// Decodes a [`ReadOfUser`] in the given snapshot format and returns the remaining bytes.
 fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(ReadOfUser, &[u8])> {
-    if format >= format_of(Version::EXTENDED_USER_SNAPSHOT) {
+    if format >= format_of(Version::TARGETING) {
         return postcard::take_from_bytes(bytes);
     }
     let ((reset_in, evaluated_change, profile), rest) = postcard::take_from_bytes(bytes)?;
-    Ok(((reset_in, evaluated_change, profile, 0, LedgerTime(0)), rest))
+    let is_extended = format >= format_of(Version::EXTENDED_USER_SNAPSHOT);
+    let ((tags_issued_at, next_turn_at), rest) = if is_extended { postcard::take_from_bytes(rest)? } else { (Default::default(), rest) };
+    Ok(((reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, None), rest))
 }
 
 fn format_of(version: Version) -> u16 {
@@ -256,6 +268,7 @@ pub struct Restore {
     ledger: Ledger,
     campaigns_left: u64,
     sign_outs_left: u64,
+    audit_left: u64,
     users_left: u64,
     segments_left: u64,
     outcomes_left: u64,
@@ -275,6 +288,7 @@ impl Default for Restore {
             ledger: Ledger::default(),
             campaigns_left: 0,
             sign_outs_left: 0,
+            audit_left: 0,
             users_left: 0,
             segments_left: 0,
             outcomes_left: 0,
@@ -308,6 +322,11 @@ impl Restore {
                     postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode a sign-out"))?;
                 self.ledger.erased_sign_outs.restore(id, signed_out);
                 self.sign_outs_left -= 1;
+                rest = left;
+            } else if self.audit_left > 0 {
+                let (entry, left) = postcard::take_from_bytes(rest).map_err(|_| SnapshotError::Damaged("cannot decode an audit entry"))?;
+                self.ledger.audit.restore(entry);
+                self.audit_left -= 1;
                 rest = left;
             } else if self.users_left > 0 {
                 let damaged = |_| SnapshotError::Damaged("cannot decode a user");
@@ -366,6 +385,7 @@ impl Restore {
                 response_sequence: self.ledger.response_sequence,
                 collection: self.ledger.campaigns.collection,
                 sign_out_count: self.sign_outs_left,
+                audit_count: self.audit_left,
             } = extension;
         }
         self.has_head = true;
@@ -397,7 +417,7 @@ impl Restore {
     /// # Errors
     /// Returns [`SnapshotError::Damaged`] if chunks are missing.
     pub fn finish(self) -> Result<Ledger, SnapshotError> {
-        let left = [self.campaigns_left, self.sign_outs_left, self.users_left, self.segments_left, self.outcomes_left];
+        let left = [self.campaigns_left, self.sign_outs_left, self.audit_left, self.users_left, self.segments_left, self.outcomes_left];
         if !self.has_head || left.iter().any(|count| *count > 0) {
             return Err(SnapshotError::Damaged("unexpected end of data"));
         }
@@ -408,7 +428,11 @@ impl Restore {
 impl User {
     /// Sets the fields that are serialized separately, by [`NewerOfUser`].
     pub(crate) fn take_newer(&mut self, newer: ReadOfUser) {
-        (self.reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at) = newer;
+        let targeting;
+        (self.reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at, targeting) = newer;
+        if let Some(profile) = &mut self.profile {
+            profile.targeting = targeting;
+        }
     }
 
     /// Makes equal contents share one allocation.

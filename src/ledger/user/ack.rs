@@ -101,7 +101,7 @@ impl User {
 
     /// Replies to an ack for a delivery that is not open. A settled state never changes, so this only reports it.
     fn answer_settled(&self, context: &Context<'_>, device: &DeviceId, key: &Key, step: u32) -> AckReply {
-        match self.settled.find(key, device) {
+        match self.settled.find(key, device).or_else(|| self.find_test(key, device)) {
             None => AckReply::Unknown { id: key.id.clone(), window: key.window },
             Some(record) if step > u32::from(record.steps) => {
                 AckReply::OutOfRange { id: key.id.clone(), window: key.window, steps: record.steps }

@@ -39,12 +39,14 @@ pub(crate) struct OutcomeSubject {
     pub reason: Option<Reason>,
     /// The user's answers so far.
     pub data: Option<Payload>,
+    /// A test reports no outcomes.
+    pub is_test: bool,
 }
 
 impl OutcomeSubject {
     /// Describes an engagement without referring to a particular delivery.
     pub fn engagement(id: EngagementId, window: Option<WindowId>) -> OutcomeSubject {
-        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None }
+        OutcomeSubject { id, window, device: None, step: 0, reason: None, data: None, is_test: false }
     }
 
     /// Describes a delivery at its current step, on `device` or else on the delivery's own device.
@@ -56,6 +58,7 @@ impl OutcomeSubject {
             step: u32::from(delivery.step),
             reason: None,
             data: None,
+            is_test: delivery.is_test,
         }
     }
 }
@@ -68,7 +71,10 @@ impl Context<'_> {
 
     /// Appends an outcome to the log.
     pub fn report(&mut self, what: OutcomeKind, about: OutcomeSubject) {
-        let OutcomeSubject { id, window, device, step, reason, data } = about;
+        let OutcomeSubject { id, window, device, step, reason, data, is_test } = about;
+        if is_test {
+            return;
+        }
         let data = data.filter(|_| self.settings.version.outcomes_carry_data());
         let outcome = Outcome { at: self.at, what, user: self.user.clone(), device, id, window, step, reason, data, is_anonymous: false };
         self.outcomes.push(outcome, self.settings, self.campaigns.exist_since());

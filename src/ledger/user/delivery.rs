@@ -53,14 +53,17 @@ pub(crate) struct Delivery {
     /// The number of corrected answers that were reported as outcomes.
     #[serde(default)]
     pub corrections: u8,
+    /// Whether this is a test of a campaign. See `targeting::test_delivery`.
+    #[serde(default)]
+    pub is_test: bool,
 }
 impl_extensible!(
     Delivery,
     released: 11,
     first: u64,
-    as_released: |delivery| delivery.unseen_at == LedgerTime(0) && !delivery.was_put_off && delivery.brought_on_by == 0 && delivery.corrections == 0,
-    until 12: |delivery| !delivery.was_put_off && delivery.brought_on_by == 0 && delivery.corrections == 0,
-    until 14: |delivery| delivery.corrections == 0
+    as_released: |delivery| delivery.unseen_at == LedgerTime(0) && delivery.fits_12_fields(),
+    until 12: Delivery::fits_12_fields,
+    until 14: Delivery::fits_14_fields
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -116,12 +119,21 @@ pub(crate) enum Deferral {
 }
 
 impl Delivery {
+    fn fits_12_fields(&self) -> bool {
+        !self.was_put_off && self.brought_on_by == 0 && self.fits_14_fields()
+    }
+
+    fn fits_14_fields(&self) -> bool {
+        self.corrections == 0 && !self.is_test
+    }
+
     pub fn id(&self) -> EngagementId {
         self.content.id()
     }
 
+    /// Returns whether this is a real delivery of the engagement. A test is found only by its key.
     pub fn is_of(&self, id: &EngagementId) -> bool {
-        self.content.is_of(id)
+        !self.is_test && self.content.is_of(id)
     }
 
     /// Returns the device of a device-scoped delivery.
@@ -190,7 +202,9 @@ impl Delivery {
 
     /// Returns whether `key`, sent by `device`, refers to this delivery.
     pub fn is_key(&self, key: &Key, device: &DeviceId) -> bool {
-        self.window == key.window && self.is_of(&key.id) && self.device().is_none_or(|own| own == device || mutant!(AckForAnotherDevice))
+        self.window == key.window
+            && self.content.is_of(&key.id)
+            && self.device().is_none_or(|own| own == device || mutant!(AckForAnotherDevice))
     }
 
     /// Returns whether the delivery is limited to one holder at a time.
@@ -410,7 +424,7 @@ impl Delivery {
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
-            is_cut_off: ends_with_campaign,
+            is_cut_off: ends_with_campaign || ending.state == State::Expired && context.campaigns.has_trigger(&self.content),
         });
         let closes_at = match turn.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),

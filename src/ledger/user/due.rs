@@ -38,6 +38,7 @@ impl User {
         }
         self.report_unseen(context);
         self.pass_turns(at);
+        self.pass_triggers(context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
             let stays = self.still_counting(context);
             self.settled.forget(at, context.settings.window_carry);

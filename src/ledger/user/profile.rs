@@ -1,4 +1,4 @@
-//! Optional user state: tags, campaign listings, group history, sign-out and merges. Most users have none of it.
+//! Optional user state: tags, campaign listings, group history, sign-out, merges and targeting.
 
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
@@ -8,6 +8,7 @@ use crate::ledger::merge::aliases::OtherKey;
 use crate::ledger::merge::{LED_ON_FOR, Merge, Merged, Moved, Stage};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::Targeting;
 
 /// The maximum `spacing` of an engagement.
 pub const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
@@ -27,6 +28,9 @@ pub(crate) struct Profile {
     /// The IDs that were merged into this one.
     pub merges: Vec<Merge>,
     pub other_keys: Vec<OtherKey>,
+    /// Snapshots write this separately, see `NewerOfUser`.
+    #[serde(skip)]
+    pub targeting: Option<Box<Targeting>>,
 }
 
 /// The user's entry in a campaign's list.
@@ -65,7 +69,8 @@ pub(crate) struct SignedOut {
 impl Profile {
     pub fn is_empty(&self) -> bool {
         let has_merged = self.merged.is_some() || !self.merges.is_empty() || !self.other_keys.is_empty();
-        self.tags.is_none() && self.listed.is_empty() && self.groups.is_empty() && self.signed_out.is_none() && !has_merged
+        let is_targeted = self.tags.is_some() || !self.listed.is_empty() || self.targeting.is_some();
+        !is_targeted && self.groups.is_empty() && self.signed_out.is_none() && !has_merged
     }
 
     pub fn is_listed(&self, number: u64) -> bool {
@@ -78,7 +83,8 @@ impl Profile {
         let lists = self.listed.len() * size_of::<Listing>() + self.groups.len() * size_of::<GroupShown>();
         let merges = self.merges.len() * size_of::<Merge>() + self.other_keys.len() * size_of::<OtherKey>();
         let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(Moved::bytes).sum::<usize>();
-        PROFILE_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes)
+        let targeting = self.targeting.as_deref().map_or(0, Targeting::bytes);
+        PROFILE_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes) + targeting
     }
 
     /// Records that an engagement of a group was shown for the first time.
@@ -119,6 +125,7 @@ impl Profile {
         self.merged.take_if(|merged| merged.moving.is_none() && merged.at.plus(LED_ON_FOR) <= at);
         self.merges.retain(|merge| merge.stage != Stage::Over || merge.at.plus(LED_ON_FOR) > at);
         self.other_keys.retain(|key| key.at.plus(LED_ON_FOR) > at);
+        self.targeting.iter_mut().for_each(|targeting| targeting.pass_time(at));
     }
 
     /// Returns when the next entry expires.
@@ -127,6 +134,7 @@ impl Profile {
         let merged = self.merged.iter().filter(|merged| merged.moving.is_none()).map(|merged| merged.at);
         let merges = self.merges.iter().filter(|merge| merge.stage == Stage::Over).map(|merge| merge.at);
         let redirected = merged.chain(merges).chain(self.other_keys.iter().map(|key| key.at)).map(|at| at.plus(LED_ON_FOR));
-        groups.chain(self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT))).chain(redirected).min()
+        let signed_out = self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT));
+        groups.chain(signed_out).chain(redirected).chain(self.targeting.as_deref().and_then(Targeting::next_due)).min()
     }
 }

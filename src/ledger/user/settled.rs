@@ -48,7 +48,8 @@ pub(crate) struct Turn {
     pub round: u32,
     pub was_offered: bool,
     pub was_seen: bool,
-    /// Whether the delivery expired because the campaign ended.
+    /// Whether the delivery expired because the campaign ended, or expired in a campaign with a trigger. If it was not
+    /// seen, the user can receive the campaign again.
     pub is_cut_off: bool,
 }
 

@@ -71,6 +71,7 @@ impl Spread {
             was_put_off: false,
             brought_on_by: 0,
             corrections: 0,
+            is_test: false,
         }
     }
 

@@ -345,7 +345,8 @@ impl User {
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.replay.remove(index);
         self.end(context, &delivery, &ending);
-        self.remember(&delivery.into_settled(&ending, context), context);
+        let (is_test, record) = (delivery.is_test, delivery.into_settled(&ending, context));
+        if is_test { self.remember_test(record) } else { self.remember(&record, context) }
     }
 
     /// Stores the record of a settled delivery.
@@ -487,6 +488,9 @@ impl User {
             }
             self.evaluated_change =
                 if self.profile.as_ref().is_some_and(|profile| !profile.listed.is_empty()) { self.evaluated_change } else { 0 };
+        }
+        if let Some(profile) = &mut self.profile {
+            profile.targeting.take_if(|targeting| targeting.is_empty());
         }
         self.profile.take_if(|profile| profile.is_empty());
     }

@@ -46,7 +46,7 @@ impl User {
 
     fn views(&self, at: LedgerTime, of_settled: impl Fn(&Settled) -> bool, of_open: impl Fn(&Content) -> bool) -> Vec<DeliveryView> {
         let settled = self.settled.iter().filter(|record| of_settled(record)).map(settled_view);
-        let open = self.replay.iter().filter(|delivery| of_open(&delivery.content));
+        let open = self.replay.iter().filter(|delivery| !delivery.is_test && of_open(&delivery.content));
         let open = open.map(|delivery| DeliveryView { waits: self.waits(delivery, at), ..open_view(delivery, at) });
         // A spread is listed itself until a device gets a delivery of it.
         let spreads =
@@ -59,7 +59,7 @@ impl User {
 
 impl User {
     /// Returns why a delivery is held back.
-    fn waits(&self, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
+    pub fn waits(&self, delivery: &Delivery, at: LedgerTime) -> Option<Waits> {
         if !delivery.needs_turn() {
             return (!delivery.may_be_on_screen()).then_some(Waits::App);
         }

@@ -25,7 +25,7 @@ const ACK_REFUSED: [Code; 7] =
     [Code::BadMessage, Code::UnknownDelivery, Code::StepOutOfRange, Code::TooLarge, Code::RateLimited, Code::Unavailable, Code::Internal];
 
 /// Counters with a single label: metric name, label name and label values.
-const COUNTED: [(&str, &str, &[&str]); 7] = [
+const COUNTED: [(&str, &str, &[&str]); 8] = [
     (names::SESSION_DROPPED_TOTAL, "reason", &["attempt", "lease", "offered", "gone"]),
     (names::SESSION_ATTACHES_TOTAL, "greeting", &["hello", "again"]),
     (names::CONNECTIONS_OPENED_TOTAL, "kind", &["websocket", "stream"]),
@@ -37,6 +37,7 @@ const COUNTED: [(&str, &str, &[&str]); 7] = [
         &[
             "requests",
             "batches",
+            "event_batches",
             "feeds",
             "publishes",
             "connects_per_second",
@@ -47,6 +48,7 @@ const COUNTED: [(&str, &str, &[&str]); 7] = [
             "ledger_bytes_per_shard",
         ],
     ),
+    (names::EVENTS_TOTAL, "result", &["committed", "unmatched", "invalid"]),
     (names::PROPOSALS_TOTAL, "result", &["applied", "unavailable", "unknown"]),
 ];
 

@@ -7,6 +7,7 @@ use super::*;
 use crate::edge::testing::fakes::{FakeLedger, ack, attach, device, until, user, yes};
 use crate::edge::testing::harness::{self, FakeOwners, TestNode};
 use crate::ledger::model::command::By;
+use crate::ledger::targeting::attributes::AttributePatch;
 
 fn registry(ledger: Arc<FakeLedger>, limits: Limits) -> Arc<Registry> {
     harness::registry(ledger, FakeOwners::new(), limits)
@@ -126,6 +127,17 @@ async fn actor_count_is_limited() {
     assert!(call("u1").await.is_ok());
     until("the actors stop", || registry.actor_count() == 0).await;
     assert!(call("u3").await.is_ok());
+}
+
+#[actix_web::test]
+async fn attribute_import_keeps_no_actors() {
+    let registry = registry(FakeLedger::agreeable(), Limits { actor_idle_ms: 3_600_000, ..Limits::default() });
+    let set = |name: &str| registry.call(Command::SetAttributes { user: user(name), patch: AttributePatch::default() });
+    registry.call(command("active")).await.unwrap();
+    for name in ["active", "u1", "u2", "u1"] {
+        set(name).await.unwrap();
+    }
+    until("only the active user's actor is left", || registry.actor_count() == 1).await;
 }
 
 #[actix_web::test]

@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 
 use super::fields::{BodyError, Fields, new_id, text_of};
 use super::publish::{NOT_BEFORE, NOT_BEFORE_LEAST, Purpose, UNSEEN_AFTER, engagement_of, not_before};
+use super::targeting;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change, Reached};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, UserId};
@@ -15,7 +16,8 @@ use crate::ledger::model::time::LedgerTime;
 use crate::protocol::kinds::Fault;
 
 /// The fields of a campaign.
-pub const FIELDS: &[&str] = &["engagement", "audience", "starts_at", "ends_at", "stop_after", "again"];
+pub const FIELDS: &[&str] =
+    &["engagement", "audience", "starts_at", "ends_at", "stop_after", "again", "name", "draft", "percent", "trigger", "record"];
 /// The fields of a campaign's engagement. `scope` and `mode` accept only their defaults.
 pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "payload",
@@ -73,10 +75,11 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
     }
     let audience = fields.raw("audience").filter(|audience| audience.get() != "null");
     let ((engagement, mut warnings), _) = engagement.map_err(|error| error.under("engagement"))?;
+    let options = targeting::options(&fields)?;
     for fault in &mut warnings {
-        // The fix would change `settle_on` or `steps`, which are immutable while the campaign exists.
-        if fault.field != UNSEEN_AFTER {
-            fault.must.push_str("; hint: to change this, delete the campaign and PUT it again");
+        // The fix would change `settle_on` or `steps`, which are immutable after the first offer.
+        if fault.field != UNSEEN_AFTER && !options.is_draft {
+            fault.must.push_str("; hint: to change this after the first offer, delete the campaign and PUT it again");
         }
         fault.field = format!("engagement.{}", fault.field);
     }
@@ -89,11 +92,15 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
         ends_at,
         stop_after: fields.raw("stop_after").filter(|goals| goals.get() != "null").map_or(Ok(Vec::new()), goals)?,
         again: fields.flag("again")?,
+        options,
     };
+    if let Audience::Tags(tags) = &spec.audience {
+        warnings.extend(targeting::comparison_warnings(tags));
+    }
     Ok((spec, warnings))
 }
 
-const AUDIENCES: &str = "must be \"everyone\", \"listed\" or {\"tags\":{\"plan\":[\"pro\",\"team\"]}}";
+const AUDIENCES: &str = r#"must be "everyone", "listed", {"tags":{"plan":["pro","team"]}} or {"match":{"seats":{"$gt":5}}}"#;
 
 /// Parses `starts_at`. As in `not_before`, 0 means immediately.
 fn start(fields: &Fields<'_>) -> Result<Option<LedgerTime>, BodyError> {
@@ -114,6 +121,9 @@ fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
         Some("everyone") => return Ok(Audience::Everyone),
         Some("listed") => return Ok(Audience::Listed),
         _ => {}
+    }
+    if let Some(condition) = Fields::read(audience.get().as_bytes(), &["match"]).ok().and_then(|fields| fields.raw("match")) {
+        return targeting::condition(condition).map(Audience::Match).map_err(|error| error.under("audience"));
     }
     let bad = || BodyError::bad("audience", AUDIENCES);
     let audience: Value = serde_json::from_str(audience.get()).map_err(|_| bad())?;

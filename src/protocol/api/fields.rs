@@ -110,7 +110,8 @@ impl<'a> Fields<'a> {
         self.values.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
     }
 
-    fn value(&self, name: &str) -> Option<&'a RawValue> {
+    /// Returns a field's raw value, unless it is `null`.
+    pub(super) fn value(&self, name: &str) -> Option<&'a RawValue> {
         self.raw(name).filter(|value| !is_null(value))
     }
 

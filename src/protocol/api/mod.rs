@@ -9,6 +9,8 @@ pub mod fingerprint;
 pub mod publish;
 pub mod many;
 pub mod campaign;
+pub mod targeting;
 pub mod cursor;
+pub(crate) mod analytics;
 #[cfg(test)]
 mod tests;

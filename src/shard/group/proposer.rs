@@ -465,9 +465,13 @@ impl Proposer {
             return None;
         }
         // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
-        // upgrade. Neither does a `Defer`, which a client must not send under older rules.
+        // upgrade. Neither does a `Defer`, which a client must not send under older rules, or an audit entry, because
+        // draining or backing up a node must not prevent a rollback.
         let is_optional = |command: &Command| {
-            matches!(command, Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. } | Command::Defer { .. })
+            matches!(
+                command,
+                Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)
+            )
         };
         // An erasure is complete only under the newest rules.
         let is_needed =

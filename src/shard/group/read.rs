@@ -23,6 +23,7 @@ use crate::ledger::outcomes::outcome::{CursorExpired, Outcome};
 use crate::ledger::outcomes::past::PastView;
 use crate::ledger::privacy::export::ExportPage;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ports::{Read, ReadError, ShardStatus};
 use crate::shard::hash;
 use crate::shard::shards::Shards;
@@ -172,6 +173,13 @@ impl Read for Shards {
         let read = |ledger: &Ledger| (if after == 0 { ledger.user_state(user) } else { None }, ledger.outcomes().clone());
         let ((state, outcomes), user) = (self.read_user(user, read).await?, user.clone());
         blocking::run(move || Some(ExportPage::new(state, &outcomes, &user, after))).await.map_err(|_| ReadError)
+    }
+
+    async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
+        let read = |ledger: &Ledger| ledger.query_targeting(query, LedgerTime(clock::cluster_ms()));
+        let Some(user) = query.user() else { return self.read_shard(shard, read).await };
+        self.apply_quiet_commands(user).await?;
+        self.read_user(user, read).await
     }
 
     fn outcomes_changed(&self) -> watch::Receiver<u64> {

@@ -52,8 +52,15 @@ impl Replica {
             window: Some(Millis(60_000)),
             ..Engagement::new(survey(), Payload("{}".into()))
         };
-        let spec =
-            CampaignSpec { engagement, audience: Audience::Everyone, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false };
+        let spec = CampaignSpec {
+            engagement,
+            audience: Audience::Everyone,
+            starts_at: None,
+            ends_at: None,
+            stop_after: Vec::new(),
+            again: false,
+            options: Default::default(),
+        };
         replica.apply(Command::ChangeCampaign { id: survey(), change: Change::Put(Box::new(spec)) });
         replica
     }

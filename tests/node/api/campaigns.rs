@@ -46,8 +46,8 @@ async fn it_reaches_who_is_there_and_who_comes_is_edited_counted_and_taken_back(
     let mut first = tagged(&ann, "phone", &id).await;
     first.expect("caught_up").await;
     let begun = put(&api, &id, &for_tag(&id, &json!({"payload": {"q": 1}, "steps": 2}))).await.ok(201);
-    let fields =
-        "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals";
+    let fields = "id state revision audience engagement starts_at ends_at stop_after ended_by created_at deleted_at blocked_by responses totals \
+        name kind draft percent trigger record";
     assert_eq!(keys(&begun), words(fields));
     assert_eq!((&begun["state"], &begun["revision"], &begun["engagement"]["window"]), (&json!("running"), &json!(1), &json!("forever")));
     let offer = first.expect("offer").await;
@@ -285,6 +285,7 @@ async fn what_can_not_be_is_refused_by_the_name_of_its_field_and_changes_nothing
 
     let mut listed = with("audience", json!({"tags": {"test": [id]}}));
     put(&api, &id, &listed).await.ok(201);
+    tagged(&fresh("ann"), "phone", &id).await.expect("offer").await;
     listed["engagement"]["steps"] = json!(3);
     assert_eq!(put(&api, &id, &listed).await.problem(409, "different_engagement")["field"], "engagement.steps");
     let users = format!("/v1/campaigns/{id}/users");

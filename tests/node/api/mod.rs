@@ -1,7 +1,10 @@
 //! CONTRACT §7: reading, withdrawing, forgetting, the feed of outcomes, bounds, roles and errors.
 
+mod audit;
+mod batch;
 mod bounds;
 mod campaigns;
+mod drafts;
 mod errors;
 mod feed;
 mod merges;
@@ -13,6 +16,8 @@ mod roles;
 mod self_signed;
 mod span_export;
 mod summary;
+mod targeting;
+mod triggers;
 mod users;
 mod webhook_proxy;
 mod webhooks;

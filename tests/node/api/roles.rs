@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::nodes::common;
+use crate::nodes::{common, dedicated};
 use crate::support::api::{Answer, Api, engagement, engagements};
 use crate::support::fresh;
 use crate::support::token::token;
@@ -27,6 +27,9 @@ fn calls(user: &str) -> Vec<(Method, String)> {
         (Method::GET, format!("/v1/users/{user}")),
         (Method::DELETE, format!("/v1/users/{user}")),
         (Method::GET, "/v1/outcomes?limit=1".to_owned()),
+        (Method::GET, format!("/v1/users/{user}/attributes")),
+        (Method::GET, format!("/v1/users/{user}/campaigns")),
+        (Method::GET, "/v1/key".to_owned()),
     ]
 }
 
@@ -73,6 +76,23 @@ async fn a_reader_may_not_change_anything() {
         }
     }
     assert_eq!(Api::admin(common()).delivery(&user, "x").await["state"], "queued");
+}
+
+#[tokio::test]
+async fn editor_manages_campaigns_but_not_users_or_operations() {
+    let key = "key-of-the-editor-0123456789abcdef012";
+    let node = dedicated(&[("auth.api_keys", &format!("maria:{key}:editor"))]);
+    let api = Api::with_key(&node, Some(key));
+    assert_eq!(api.get("/v1/key").await.ok(200), json!({"name": "maria", "role": "editor"}));
+    let draft = json!({"engagement": {"payload": 1}, "audience": "everyone", "draft": true});
+    api.send(api.request(Method::PUT, "/v1/campaigns/nps").json(&draft)).await.ok(201);
+    api.post("/v1/campaigns/nps/test", &json!({"user": "maria"})).await.ok(200);
+    api.get("/v1/campaigns/nps/summary").await.ok(200);
+    api.delete("/v1/campaigns/nps").await.ok(200);
+    api.publish("ann", &json!({"id": "x", "payload": 1})).await.problem(403, "forbidden");
+    for path in ["/v1/audit", "/v1/webhooks", "/v1/cluster", "/v1/cluster/backup?shard=0", "/v1/users/ann/export"] {
+        api.get(path).await.problem(403, "forbidden");
+    }
 }
 
 #[tokio::test]

@@ -114,6 +114,36 @@ fn page_views_are_counted() {
 }
 
 #[test]
+fn page_views_are_compared_with_conditions() {
+    let job = ["page-views", "--conditions", "8", "--nodes", "1", "--memory", "--shards", "2", "--users", "5", "--rate", "4"];
+    let report = run_job(&job, SPANS[0]);
+    assert_eq!((figure(&report, "campaigns"), figure(&report, "page_views")), (8.0, 25.0), "{report}");
+    assert!(figure(&report, "baseline_cpu_ms_per_view") >= 0.0 && figure(&report, "server_cpu_ms_per_view") >= 0.0, "{report}");
+    let rejected = bench(&["deliver", "--conditions", "8"]);
+    assert!(rejected.code == 1 && rejected.stderr.contains("use --conditions with page-views"), "{}", rejected.stderr);
+}
+
+#[test]
+fn unnamed_events_cause_no_commit() {
+    let report = run_job(&["events", "--memory", "--shards", "2", "--users", "50", "--batch", "10"], "300ms");
+    assert!(figure(&report, "events_per_second") > 0.0 && figure(&report, "commands_committed") == 0.0, "{report}");
+}
+
+#[test]
+fn triggers_are_compared_with_publishes() {
+    let report = run_job(&["triggers", "--nodes", "1", "--memory", "--shards", "2", "--users", "20", "--rate", "40"], SPANS[0]);
+    assert_eq!((figure(&report, "events"), figure(&report, "publishes")), (10.0, 10.0), "{report}");
+    assert!(figure(&report, "ratio_p50") > 0.0 && figure(&report, "ratio_p99") > 0.0, "{report}");
+}
+
+#[test]
+fn attributes_are_measured() {
+    let report = run_job(&["attributes", "--memory", "--shards", "1", "--users", "250"], "300ms");
+    assert!(figure(&report, "users") == 250.0 && figure(&report, "ledger_bytes_per_user") > 0.0, "{report}");
+    assert!(figure(&report, "memory_bytes_per_user").is_finite() && figure(&report, "marginal_bytes_per_user").is_finite(), "{report}");
+}
+
+#[test]
 fn campaign_reaches_every_user() {
     let job = ["campaign", "--nodes", "1", "--memory", "--shards", "2", "--users", "40"];
     for rate in [&[][..], &["--rate", "50"][..]] {

@@ -4,6 +4,7 @@ mod checks;
 mod histories;
 mod commands;
 mod results;
+mod targeting;
 mod inputs;
 mod trouble;
 mod first_start;

@@ -72,6 +72,10 @@ pub const PATHS: &[(&str, u64)] = &[
     ("campaign_finished", 1),
     ("update", 10),
     ("campaign_ended", 3),
+    // Events count once. About four seeds in ten have a trigger, and each of those reaches all three paths.
+    ("trigger_reached", 1),
+    ("trigger_one_short", 1),
+    ("event_resent", 1),
     // Responses survive faults and a small feed, and erasures remove them.
     ("response_checked", 100),
     ("response_in_progress", 5),

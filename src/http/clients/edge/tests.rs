@@ -19,6 +19,7 @@ use crate::edge::connections::Connections;
 use crate::edge::testing::fakes::{FakeLedger, effect, offer, until, user, yes, yes_and};
 use crate::edge::testing::harness::{FakeOwners, TestNode};
 use crate::edge::token_keys::TokenKeys;
+use crate::events::Events;
 use crate::http::server;
 use crate::http::server::socket::on_connect;
 use crate::ledger::Command;
@@ -28,6 +29,7 @@ use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EdgeId};
 use crate::owner::limits::Limits;
 use crate::owner::registry::Registry;
+use crate::ports::testing::LoneLedger;
 use crate::protocol::token::{Verifier, mint_hs256};
 
 const SECRET: &[u8] = b"0123456789abcdef0123456789abcdef";
@@ -54,7 +56,8 @@ fn node(ledger: Arc<FakeLedger>, limits: Limits) -> Node {
     let limits = registry.limits();
     let connections = Connections::new(EdgeId(1), Arc::clone(&limits));
     let keys = TokenKeys::new(Verifier::from_secret(SECRET).unwrap());
-    let edge = Edge { sessions, connections: Arc::clone(&connections), keys, limits: Arc::clone(&limits) };
+    let events = Events::new(registry.clone(), Arc::new(LoneLedger::default()), Duration::from_secs(5));
+    let edge = Edge { sessions, connections: Arc::clone(&connections), keys, limits: Arc::clone(&limits), events };
     let origins = vec!["https://app.example.com".to_owned()];
     let data = web::Data::new(ClientEdge::new(Arc::new(edge), Arc::clone(&registry) as Arc<dyn Users>, origins));
     let place = Arc::clone(&registry);

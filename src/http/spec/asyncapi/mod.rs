@@ -19,7 +19,7 @@ const ABOUT: &str = "The protocol between client apps and Engage nodes. Once a c
     `/v1/stream`, receives server-sent events, and posts further messages to `/v1/messages`. Each text frame or event contains one \
     message or an array of messages. Clients ignore unknown message types and fields.\n\n\
     The server responds to every ack with one `confirm` or `error`. Until then, the client keeps the ack and resends it in its next \
-    hello. Timestamps are milliseconds since the Unix epoch.";
+    hello. It responds to every `track` with `tracked` or `error`. Timestamps are milliseconds since the Unix epoch.";
 
 /// Extension for WebSocket close codes, which AsyncAPI cannot express.
 const CLOSES: &str = "x-close-codes";

@@ -56,6 +56,7 @@ pub fn from_client() -> Vec<(&'static str, Value)> {
                 json!({"id": id(), "window": window_id(), "deferred": {"type": "boolean", "description": "`true` defers a held delivery, so that it does not block its group. `false` asks to resume it."}, "request": request()}),
             ),
         ),
+        ("Track", track()),
         ("Visible", message("visible", &["visible"], json!({"visible": {"type": "boolean"}}))),
         ("Seen", message("seen", &["id"], json!({"id": id()}))),
         ("Token", message("token", &["token"], json!({"token": token()}))),
@@ -98,6 +99,7 @@ pub fn from_server() -> Vec<(&'static str, Value)> {
         ("Grant", message("grant", &["id", "window", "request"], json!({"id": id(), "window": window_id(), "request": request()}))),
         ("Notice", message("notice", &["id", "payload", "at"], json!({"id": id(), "payload": payload(), "at": time()}))),
         ("WindowOpened", message("window", &["window"], json!({"window": window()}))),
+        ("Tracked", message("tracked", &[], json!({"ref": number_of_client()}))),
         ("Error", error()),
         ("Pong", message("pong", &["server_time"], json!({"ref": number_of_client(), "server_time": time()}))),
         ("Bye", bye()),
@@ -130,7 +132,7 @@ fn parts() -> Vec<(&'static str, Value)> {
         ("Post", post()),
         (
             "Answers",
-            json!({"description": "One `confirm`, `error` or `pong` for each message that needs a response, in order.", "type": "array", "items": answer(&["Confirm", "Error", "Pong"])}),
+            json!({"description": "One `confirm`, `tracked`, `error` or `pong` for each message that needs a response, in order.", "type": "array", "items": answer(&["Confirm", "Tracked", "Error", "Pong"])}),
         ),
         ("ClientFrame", frame("ClientMessage")),
         ("ServerFrame", frame("ServerMessage")),
@@ -151,6 +153,16 @@ fn hello() -> Value {
         "client": {"description": "Client name and version as a string. Informational only."},
     });
     message("hello", &["device"], fields)
+}
+
+fn track() -> Value {
+    let fields = json!({
+        "event": about(words::id(), "The event's name."),
+        "properties": {"type": ["object", "null"], "description": "Values for a trigger's `match`, up to 4 KiB."},
+        "id": optional(about(words::id(), "An event sent again with the same name and ID within 24 hours counts once.")),
+        "ref": optional(number_of_client()),
+    });
+    message("track", &["event"], fields)
 }
 
 fn hello_ack() -> Value {

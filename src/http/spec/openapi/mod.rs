@@ -20,8 +20,8 @@ use utoipa::{Modify, OpenApi};
 use super::asyncapi;
 use crate::http::admin::{backup, cluster, metrics, replicas, shed};
 use crate::http::api::{
-    bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, merge, outcomes, publish, readers,
-    user_export, user_search, users, webhooks,
+    audit, batch, bulk, campaign_answers, campaign_responses, campaign_summary, campaigns, delivery_responses, key, merge, outcomes,
+    publish, readers, targeting, user_export, user_search, users, webhooks,
 };
 use crate::http::problem;
 
@@ -56,6 +56,14 @@ use crate::http::problem;
         campaign_summary::summary,
         users::sign_out,
         merge::merge,
+        targeting::attributes,
+        targeting::patch_attributes,
+        targeting::track,
+        targeting::explain,
+        targeting::test,
+        batch::send,
+        key::get,
+        audit::list,
         readers::list,
         readers::note,
         readers::end,
@@ -90,11 +98,12 @@ use crate::http::problem;
     servers((url = "/", description = "The node that serves this document. Any node in the cluster accepts any request.")),
     tags(
         (name = "publish", description = "Publish, withdraw and reset engagements. Requires role `publish` or `admin`."),
-        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read`, sign-out and merge require `publish`, and erasing and exporting require `admin`. Role `admin` can use every route."),
-        (name = "outcomes", description = "Read the outcomes of deliveries. Requires role `read` or `admin`."),
-        (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request."),
+        (name = "users", description = "Read and manage users. Any role can read a user. Searching requires role `read` or `editor`, sign-out, merge, events and setting attributes require `publish`, and erasing and exporting require `admin`. Role `admin` can use every route."),
+        (name = "outcomes", description = "Read the outcomes of deliveries. Requires role `read`, `editor` or `admin`."),
+        (name = "campaigns", description = "Deliver one engagement to many users, and edit, track or end it with a single request. Changes require role `publish`, `editor` or `admin`."),
         (name = "webhooks", description = "Send outcomes to URLs. Requires role `admin`."),
         (name = "cluster", description = "Inspect and manage nodes and shards. Requires role `admin`."),
+        (name = "access", description = "Inspect the caller's API key, and read the audit log."),
         (name = "clients", description = "The client protocol. Requires a user token."),
         (name = "node", description = "Health, metrics and static files. These routes need no authentication and expose no user data."),
     ),
@@ -102,11 +111,14 @@ use crate::http::problem;
 struct Document;
 
 /// The tags whose routes need an API key.
-const KEY_TAGS: [&str; 6] = ["publish", "campaigns", "users", "outcomes", "webhooks", "cluster"];
+const KEY_TAGS: [&str; 7] = ["publish", "campaigns", "users", "outcomes", "webhooks", "cluster", "access"];
+
+/// The operation that also accepts the API key as HTTP Basic credentials.
+const WRITE_KEY_OPERATION: &str = "sendBatch";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
-const NEVER: [(&str, &[&str]); 12] = [
+const NEVER: [(&str, &[&str]); 15] = [
     ("cluster", &["400", "503"]),
     ("figures", &["400", "503"]),
     ("replicas", &["400", "503"]),
@@ -119,6 +131,9 @@ const NEVER: [(&str, &[&str]); 12] = [
     ("getEngagement", &["403"]),
     ("listCampaigns", &["400", "403"]),
     ("getCampaign", &["403"]),
+    ("getAttributes", &["403"]),
+    ("explainCampaigns", &["403"]),
+    ("getKey", &["400", "403", "503"]),
 ];
 
 /// Adds the security requirements and common error responses to each operation.
@@ -130,6 +145,9 @@ impl Modify for Keys {
         let components = document.components.get_or_insert_default();
         components.add_security_scheme("api_key", bearer("An API key from `auth.api_keys` in the configuration."));
         components.add_security_scheme("token", bearer("A user's JWT. It can also be sent in the hello."));
+        let basic =
+            HttpBuilder::new().scheme(HttpAuthScheme::Basic).description(Some("An API key as the user name, with an empty password."));
+        components.add_security_scheme("write_key", SecurityScheme::Http(basic.build()));
         for operation in operations(document) {
             let has_tag = |tag: &str| operation.tags.iter().flatten().any(|name| name == tag);
             let (needs_key, is_client) = (KEY_TAGS.iter().any(|tag| has_tag(tag)), has_tag("clients"));
@@ -138,7 +156,9 @@ impl Modify for Keys {
                 operation.security = Some(Vec::new());
             }
             if needs_key {
-                operation.security = Some(vec![SecurityRequirement::new("api_key", [] as [&str; 0])]);
+                let accepts_basic = operation.operation_id.as_deref() == Some(WRITE_KEY_OPERATION);
+                let schemes = std::iter::once("api_key").chain(accepts_basic.then_some("write_key"));
+                operation.security = Some(schemes.map(|scheme| SecurityRequirement::new(scheme, [] as [&str; 0])).collect());
                 add_problem(operation, "401", "`unauthorized`: the API key is missing or unknown.");
                 add_problem(operation, "403", "`forbidden`: the key's role does not allow this request.");
             }

@@ -4,6 +4,8 @@
 //! `deny_unknown_fields` reaches the schema.
 #![expect(dead_code, reason = "only used to generate the document")]
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
@@ -80,6 +82,62 @@ pub struct Campaign {
     stop_after: Option<Goals>,
     /// Whether to offer the campaign again to users who have settled it.
     again: Option<bool>,
+    /// A display name.
+    #[schema(min_length = 1, max_length = 200, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    name: Option<String>,
+    /// A draft is offered to no one. A PUT without this flag launches it.
+    draft: Option<bool>,
+    /// The share of users who can receive the campaign, with up to two decimals. Raising it keeps all selected users.
+    #[schema(minimum = 0, maximum = 100)]
+    percent: Option<f64>,
+    trigger: Option<Trigger>,
+    /// The stored attributes to copy into each response.
+    #[schema(max_items = 16)]
+    record: Option<Vec<String>>,
+}
+
+/// The events after which a campaign is offered to a user.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Trigger {
+    /// The event's name.
+    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    event: String,
+    #[serde(rename = "match")]
+    #[schema(schema_with = words::condition_option)]
+    condition: Option<String>,
+    /// The number of matching events needed. Defaults to 1.
+    #[schema(minimum = 1, maximum = 1000)]
+    count: Option<u16>,
+    /// The time from the last needed event until the offer, up to 30d. Defaults to 0s.
+    #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("10s"))]
+    delay: Option<String>,
+    /// If the campaign is not shown this long after the delay, it waits for the next matching event. 1s to 30d. Defaults
+    /// to 1h.
+    #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("1h"))]
+    expires: Option<String>,
+}
+
+/// Something that a user did.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UserEvent {
+    /// The event's name.
+    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    event: String,
+    /// Values for a trigger's `match`, up to 32 KiB. Nested objects get dotted names.
+    properties: Option<BTreeMap<String, serde_json::Value>>,
+    /// Makes it safe to send the event again within 24 hours.
+    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    id: Option<String>,
+}
+
+/// The user who receives a test.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CampaignTest {
+    #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
+    user: String,
 }
 
 /// The campaign is not offered to new users once any of these counts is reached.
@@ -389,6 +447,8 @@ pub struct Problem {
     reasons: Option<Vec<String>>,
     /// `true` if this error is the result of a dry run.
     dry_run: Option<bool>,
+    /// For `/v1/batch`: a copy of `detail`, which analytics SDKs expect under this name.
+    message: Option<String>,
 }
 
 /// Result of a health check.

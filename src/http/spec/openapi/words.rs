@@ -3,10 +3,11 @@
 
 use serde::Serialize;
 use serde_json::Value;
-use utoipa::openapi::schema::SchemaType;
+use utoipa::openapi::schema::{AdditionalProperties, SchemaType};
 use utoipa::openapi::{Array, ArrayBuilder, Object, ObjectBuilder, OneOfBuilder, Ref, Schema, Type};
 
 use crate::ledger::campaign::CampaignState;
+use crate::ledger::campaign::explain::Cause;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
@@ -44,7 +45,7 @@ pub fn of_messages() -> Vec<(&'static str, Object)> {
     ]
 }
 
-/// Returns the enums that only the HTTP API uses, by name.
+/// Returns the enums and maps that only the HTTP API uses, by name.
 pub fn of_api() -> Vec<(&'static str, Object)> {
     let published = ["queued", "duplicate", "updated", "sent"];
     let of_item: Vec<&str> = published.into_iter().chain(["error"]).collect();
@@ -69,10 +70,19 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
             "CampaignState",
             one_of(
                 "The state of a campaign.",
-                &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended],
+                &[CampaignState::Scheduled, CampaignState::Running, CampaignState::Paused, CampaignState::Ended, CampaignState::Draft],
             ),
         ),
-        ("AudienceWord", one_of("A campaign audience that does not use tags.", &["everyone", "listed"])),
+        ("ExplainReason", one_of("The main reason why a campaign is or is not shown to a user.", &Cause::ALL)),
+        ("Condition", condition()),
+        (
+            "AttributePatch",
+            values_by_name(
+                "Attributes to set. `null` removes one.",
+                OneOfBuilder::new().item(ObjectBuilder::new().schema_type(Type::Null)),
+            ),
+        ),
+        ("AudienceWord", one_of("A campaign audience without tags or a condition.", &["everyone", "listed"])),
         (
             "ListedStatus",
             one_of(
@@ -132,20 +142,52 @@ pub fn settle_on() -> Ref {
 pub fn audience() -> OneOfBuilder {
     let words = Ref::from_schema_name("AudienceWord");
     // Tag values have the same types as in tokens. A single value does not need an array.
-    let value = || ObjectBuilder::new().schema_type(SchemaType::from_iter([Type::String, Type::Number, Type::Boolean]));
-    let values = OneOfBuilder::new().item(value()).item(ArrayBuilder::new().items(value()).min_items(Some(1)));
+    let values = OneOfBuilder::new().item(scalar()).item(ArrayBuilder::new().items(scalar()).min_items(Some(1)));
     let of_key = ObjectBuilder::new().schema_type(Type::Object).additional_properties(Some(Schema::OneOf(values.build())));
     let tags = ObjectBuilder::new().schema_type(Type::Object).property("tags", of_key).required("tags");
-    let about = "`everyone`: all users who connect while the campaign runs. `listed`: users added with POST …/users. `tags`: users who have one of the given values for every given tag.";
-    OneOfBuilder::new().item(words).item(tags).description(Some(about))
+    let about = "`everyone`: all users who connect while the campaign runs. `listed`: users added with POST …/users. `tags`: users who have one of the given values for every given tag. `match`: users whose tags and stored attributes match the condition.";
+    let condition = ObjectBuilder::new().schema_type(Type::Object).property("match", Ref::from_schema_name("Condition")).required("match");
+    OneOfBuilder::new().item(words).item(tags).item(condition).description(Some(about))
+}
+
+/// Schema of an optional condition.
+pub fn condition_option() -> OneOfBuilder {
+    or_null("Condition", "A test of the event's properties.")
+}
+
+/// Schema of the reason why a campaign is or is not shown.
+pub fn explain_reason() -> Ref {
+    Ref::from_schema_name("ExplainReason")
 }
 
 /// Schema of a user's tags, or of the attributes of a response.
 pub fn attributes() -> Object {
-    let text = || ObjectBuilder::new().schema_type(Type::String);
-    let values = Schema::OneOf(OneOfBuilder::new().item(text()).item(ArrayBuilder::new().items(text())).build());
-    let about = "The user's token tags. A response has the tags that the user had when it began.";
+    let about = "The user's token tags, as strings. A response has the tags that the user had when it began, and the stored attributes that its campaign lists in `record`.";
+    values_by_name(about, OneOfBuilder::new())
+}
+
+/// Schema of a user's stored attributes.
+pub fn stored_attributes() -> Object {
+    values_by_name("The user's stored attributes.", OneOfBuilder::new())
+}
+
+/// Builds an object whose values are scalars, lists of scalars, or one of `others`.
+fn values_by_name(about: &str, others: OneOfBuilder) -> Object {
+    let values = Schema::OneOf(others.item(scalar()).item(ArrayBuilder::new().items(scalar())).build());
     ObjectBuilder::new().schema_type(Type::Object).additional_properties(Some(values)).description(Some(about)).build()
+}
+
+fn scalar() -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(SchemaType::from_iter([Type::String, Type::Number, Type::Boolean]))
+}
+
+fn condition() -> Object {
+    let about = "A condition in GrowthBook's format, such as `{\"seats\":{\"$gt\":5}}`, with up to 100 operators, 8 levels and 16 KiB. The operators are `$eq $ne $in $nin $gt $gte $lt $lte $exists $and $or $not`, `$veq $vne $vgt $vgte $vlt $vlte` for versions, and `$olderThan $newerThan` for dates.";
+    ObjectBuilder::new()
+        .schema_type(Type::Object)
+        .additional_properties(Some(AdditionalProperties::FreeForm(true)))
+        .description(Some(about))
+        .build()
 }
 
 /// Schema of a delivery's state.

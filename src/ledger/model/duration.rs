@@ -2,7 +2,7 @@
 //!
 //! A duration is one integer and one unit. Signs, fractions, spaces and sums are not allowed.
 
-use crate::ledger::model::time::Millis;
+use super::time::Millis;
 
 const MS: u64 = 1;
 const SECOND: u64 = 1_000;

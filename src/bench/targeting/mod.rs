@@ -1,0 +1,22 @@
+//! The jobs that measure targeting: attributes, conditions, events and triggers. All load goes through the public API.
+
+mod segment;
+pub(super) mod attributes;
+pub(super) mod conditions;
+pub(super) mod events;
+pub(super) mod triggers;
+
+use serde_json::json;
+
+use super::BenchError;
+use super::target_nodes::TargetNodes;
+
+/// The ID of the campaign that has a trigger.
+const TRIGGERED_ID: &str = "after-checkout";
+/// An event that triggers the campaign.
+const TRIGGERING_EVENT: &str = r#"{"event":"checkout","id":"order-1","properties":{"total":80,"currency":"EUR","items":3}}"#;
+
+async fn put_triggered_campaign(nodes: &TargetNodes, payload_bytes: usize) -> Result<(), BenchError> {
+    let spec = json!({"audience": "everyone", "trigger": {"event": "checkout", "match": {"total": {"$gt": 50}}}});
+    nodes.put_targeted_campaign(TRIGGERED_ID, spec, payload_bytes).await
+}

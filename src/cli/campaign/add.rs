@@ -1,0 +1,93 @@
+//! `engage campaign add`: adds users to a listed audience.
+
+use std::cell::Cell;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail};
+use clap::Args;
+
+use super::contents;
+use crate::cli::target::{Need, Target};
+use crate::cli::user_list::ListOptions;
+use crate::cli::waiting::{WaitLimit, is_transient};
+use crate::cli::{output, pasted};
+use crate::client::{Api, ApiError, ManyItem};
+use crate::config::Span;
+
+/// The maximum number of users per request.
+const BATCH_USERS_MAX: usize = 10_000;
+/// How long to retry an unavailable node while adding users.
+const RETRY_TIMEOUT: Span = Span::from_secs(60);
+
+#[derive(Debug, Args)]
+pub(super) struct Add {
+    /// Campaign ID
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    id: String,
+    /// User IDs to add
+    #[arg(value_parser = pasted::text)]
+    users: Vec<String>,
+    /// File of user IDs, one per line or in a column of a CSV; - reads stdin
+    #[arg(long, value_name = "FILE", required_unless_present = "users")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    list_options: ListOptions,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Add {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let mut users = self.users.clone();
+        if let Some(file) = &self.file {
+            users.extend(self.list_options.read(&contents(file)?)?);
+        }
+        if users.is_empty() {
+            bail!("the list contains no users");
+        }
+        let api = self.target.api(Need::ManageCampaigns)?;
+        let (mut listed, mut known, mut rejected) = (0, 0, 0);
+        for part in users.chunks(BATCH_USERS_MAX) {
+            let results = match self.list(&api, part).await {
+                Err(error) if listed + known > 0 => {
+                    let so_far = format!("{} of {} users added so far; it is safe to run the command again", listed + known, users.len());
+                    return Err(error).context(so_far);
+                }
+                results => results?,
+            };
+            // Match results by position: the node omits the user ID from a result if the ID is invalid.
+            for (user, item) in part.iter().zip(results) {
+                match item.status.as_str() {
+                    "listed" => listed += 1,
+                    "duplicate" => known += 1,
+                    _ => {
+                        rejected += 1;
+                        output::note(format_args!("cannot add {user:?}: {}", item.detail.unwrap_or_default()));
+                    }
+                }
+            }
+        }
+        output::ignore_broken_pipe(output::data(format!(
+            "{} added to {}, {known} already listed",
+            output::count(listed, "user"),
+            self.id
+        )))?;
+        if rejected > 0 {
+            Err(anyhow::anyhow!("{rejected} could not be added; hint: run the command again, users who were added stay listed"))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Adds one batch of users, retrying while the node is unavailable.
+    async fn list(&self, api: &Api, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
+        let is_told = Cell::new(false);
+        let again = |error: &ApiError| {
+            if is_transient(error) && !is_told.replace(true) {
+                output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
+            }
+            is_transient(error)
+        };
+        WaitLimit::new(RETRY_TIMEOUT).call(async || api.list_people(&self.id, users).await, again).await
+    }
+}

@@ -1,0 +1,109 @@
+//! Formats campaigns as a table and as text.
+
+use serde_json::Value;
+
+use crate::cli::{escape, output};
+use crate::client::{Campaign, CampaignStatus, CampaignTrigger, ResponseStorage};
+
+/// The percentage of the response store's limit at which `list` prints a warning.
+const STORAGE_WARNING_PERCENT: u64 = 80;
+/// Longer conditions are shortened in the table.
+const CONDITION_CHARS_MAX: usize = 48;
+
+/// Formats the audience and the rollout percentage. A condition is shortened to `chars_max` characters.
+fn audience(status: &CampaignStatus, chars_max: usize) -> String {
+    let users = match &status.campaign.audience {
+        Value::String(word) => word.clone(),
+        other if other["match"].is_object() => shortened(other["match"].to_string(), chars_max),
+        other => {
+            let tags = other["tags"].as_object().cloned().unwrap_or_default();
+            let any_of = |values: &Value| values.as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>().join("|");
+            tags.iter().map(|(key, values)| format!("{key}={}", any_of(values))).collect::<Vec<_>>().join(" ")
+        }
+    };
+    match status.percent.as_ref().and_then(serde_json::Number::as_f64) {
+        Some(percent) => format!("{percent}% of {users}"),
+        None => users,
+    }
+}
+
+fn shortened(text: String, chars_max: usize) -> String {
+    if text.chars().count() <= chars_max { text } else { text.chars().take(chars_max - 1).chain(['…']).collect() }
+}
+
+fn trigger(trigger: &CampaignTrigger) -> String {
+    let CampaignTrigger { event, count, delay, expires, .. } = trigger;
+    let matching = trigger.condition.as_ref().map(|condition| format!(" matching {condition}")).unwrap_or_default();
+    format!("trigger {event}{matching}, count {count}, delay {delay}, expires {expires}")
+}
+
+pub(super) fn storage_warning(storage: ResponseStorage) -> Option<String> {
+    let percent = storage.bytes.saturating_mul(100) / storage.max_bytes.max(1);
+    let state = match percent {
+        _ if storage.full => "full, so campaigns that collect responses are not offered to more users".to_owned(),
+        STORAGE_WARNING_PERCENT.. => format!("{percent}% full"),
+        _ => return None,
+    };
+    Some(format!("the response store is {state}; hint: export and delete old campaigns, or raise responses.max_bytes"))
+}
+
+pub(super) fn rows(all: &[CampaignStatus]) -> Vec<Vec<String>> {
+    let head = ["CAMPAIGN", "STATE", "AUDIENCE", "OFFERED", "SHOWN", "COMPLETED", "OPEN", "RESPONSES", "TRIGGER", "NAME", "NOTE"]
+        .map(str::to_owned)
+        .to_vec();
+    let row = |status: &CampaignStatus| {
+        let campaign = &status.campaign;
+        let totals = &campaign.totals;
+        let counts = [totals.offered, totals.shown, totals.completed, totals.open].map(|count| count.to_string());
+        let responses = status.responses.map_or_else(|| "-".to_owned(), |count| count.to_string());
+        let deleted = status.deleted_at.map(|_| "deleted".to_owned());
+        let note = deleted.or_else(|| status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}")));
+        let event = status.trigger.as_ref().map(|trigger| trigger.event.clone());
+        let labels = [event, status.name.clone()].map(|label| label.unwrap_or_else(|| "-".to_owned()));
+        let first = [campaign.id.clone(), campaign.state.clone(), audience(status, CONDITION_CHARS_MAX)];
+        first.into_iter().chain(counts).chain([responses]).chain(labels).chain(note).map(|cell| escape::line(&cell)).collect()
+    };
+    std::iter::once(head).chain(all.iter().map(row)).collect()
+}
+
+pub(super) fn sentences(status: &CampaignStatus) -> String {
+    let campaign = &status.campaign;
+    let Campaign { id, state, revision, totals, .. } = campaign;
+    let ended_by = campaign.ended_by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
+    let steps: Vec<String> = totals.steps.iter().map(ToString::to_string).collect();
+    let mut lines = vec![format!("{id}: {state}{ended_by}, revision {revision}, for {}", audience(status, usize::MAX))];
+    lines.extend(status.name.as_ref().map(|name| format!("name {name}")));
+    lines.extend(status.trigger.as_ref().map(trigger));
+    lines.extend((!status.record.is_empty()).then(|| format!("record {}", status.record.join(", "))));
+    lines.push(format!(
+        "offered {}, shown {}, steps {}, completed {}, dismissed {}",
+        totals.offered,
+        totals.shown,
+        steps.join("/"),
+        totals.completed,
+        totals.dismissed
+    ));
+    lines.push(format!(
+        "waiting {}, open {}, expired {}, withdrawn {}, dropped {}",
+        totals.waiting, totals.open, totals.expired, totals.withdrawn, totals.dropped
+    ));
+    lines.extend(status.responses.map(|count| format!("responses {count}")));
+    lines.extend(status.blocked_by.as_ref().map(|cause| format!("blocked by {cause}: not offered to more users")));
+    lines.extend(status.deleted_at.map(|at| format!("deleted at {}", output::time(at))));
+    lines.iter().map(|line| escape::line(line)).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn storage_warning_starts_at_80_percent() {
+        let warning =
+            |bytes: u64| storage_warning(serde_json::from_value(json!({"bytes": bytes, "max_bytes": 100, "full": bytes >= 100})).unwrap());
+        assert_eq!(warning(79), None);
+        assert!(warning(80).unwrap().contains("80% full") && warning(100).unwrap().contains("not offered"));
+    }
+}

@@ -1,0 +1,182 @@
+//! `engage campaign`: the subcommands, and those that need only a campaign ID.
+
+mod put;
+mod targeting;
+mod add;
+mod display;
+
+use std::io::Read as _;
+
+use anyhow::{Context as _, bail};
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use self::add::Add;
+use self::display::{rows, sentences, storage_warning};
+use self::put::Put;
+pub(super) use self::targeting::tag;
+use super::results::{Download, Responses, Summarize};
+use super::target::{Need, Target};
+use super::{escape, output, pasted};
+use crate::client::{Api, CampaignStatus};
+
+#[derive(Debug, Args)]
+pub(super) struct Campaigns {
+    #[command(subcommand)]
+    verb: CampaignVerb,
+}
+
+#[derive(Debug, Subcommand)]
+enum CampaignVerb {
+    /// Create or edit a campaign; devices that are showing it receive the new payload
+    Put(Box<Put>),
+    /// Launch a draft without changing its settings
+    Launch(CampaignArgs),
+    /// Show a campaign to one user now, whatever its state, audience or trigger; a test affects no results
+    Test(Test),
+    /// List all campaigns
+    List(OutputOptions),
+    /// Show a campaign and its totals
+    Show(CampaignArgs),
+    /// Add users to a campaign created with --listed
+    Add(Add),
+    /// Pause a campaign, stopping all offers
+    Pause(CampaignArgs),
+    /// Resume a paused campaign
+    Resume(CampaignArgs),
+    /// End a campaign and withdraw it from all devices; without --keep-results, this is the same as `delete`
+    End(End),
+    /// Delete a campaign and withdraw it from all devices; its results are removed after outcomes.keep
+    Delete(CampaignArgs),
+    /// Print survey answers, one line per user
+    Answers(Download),
+    /// Print the responses of all rounds, one per line
+    Responses(Responses),
+    /// Show counts and scores, optionally by period and attribute
+    Summary(Summarize),
+}
+
+#[derive(Debug, Args)]
+struct CampaignArgs {
+    /// Campaign ID
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    id: String,
+    #[command(flatten)]
+    options: OutputOptions,
+}
+
+#[derive(Debug, Args)]
+struct Test {
+    #[command(flatten)]
+    campaign: CampaignArgs,
+    /// ID of the user who receives the test
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    user: String,
+}
+
+#[derive(Debug, Args)]
+struct End {
+    /// Keep the results until the campaign is deleted; its ID cannot be reused until then
+    #[arg(long)]
+    keep_results: bool,
+    #[command(flatten)]
+    campaign: CampaignArgs,
+}
+
+#[derive(Debug, Args)]
+struct OutputOptions {
+    /// Print the response as JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Campaigns {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        match &self.verb {
+            CampaignVerb::Put(put) => put.run().await,
+            CampaignVerb::Launch(one) => one.launch().await,
+            CampaignVerb::Test(test) => test.run().await,
+            CampaignVerb::List(options) => {
+                let list = options.target.api(Need::AnyRole)?.campaign_list().await?;
+                output::warnings(&list.warnings);
+                output::warnings(list.storage.and_then(storage_warning).as_slice());
+                if options.json { output::json(&list.campaigns) } else { output::data(output::table(&rows(&list.campaigns))) }
+            }
+            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::AnyRole)?.campaign_status(&one.id).await?),
+            CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": true})).await?),
+            CampaignVerb::Resume(one) => {
+                one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": false})).await?)
+            }
+            CampaignVerb::End(End { keep_results: true, campaign: one }) => one.options.show(&one.api()?.stop_campaign(&one.id).await?),
+            // Scripts rely on `end` to free the ID for the next `put`.
+            CampaignVerb::End(End { keep_results: false, campaign: one }) | CampaignVerb::Delete(one) => one.delete().await,
+            CampaignVerb::Add(add) => add.run().await,
+            CampaignVerb::Answers(download) => download.answers().await,
+            CampaignVerb::Responses(responses) => responses.run().await,
+            CampaignVerb::Summary(summary) => summary.run().await,
+        }
+    }
+}
+
+impl CampaignArgs {
+    fn api(&self) -> anyhow::Result<Api> {
+        self.options.target.api(Need::ManageCampaigns)
+    }
+
+    async fn launch(&self) -> anyhow::Result<()> {
+        let api = self.api()?;
+        let status = api.campaign_status(&self.id).await?;
+        // A PUT on a deleted campaign would create a new one.
+        if status.deleted_at.is_some() || status.campaign.state == "ended" {
+            bail!("campaign {} has ended and cannot be launched; hint: create a new one with `engage campaign put`", self.id);
+        }
+        if !status.draft {
+            output::note(format_args!("campaign {} is not a draft; nothing was changed", self.id));
+            return self.options.show(&status);
+        }
+        self.options.show(&api.launch_campaign(&status).await?)
+    }
+
+    async fn delete(&self) -> anyhow::Result<()> {
+        let status = self.api()?.delete_campaign(&self.id).await?;
+        // The totals show whether there may be results if the node does not report the number of responses.
+        if status.responses.map_or(status.campaign.totals.shown > 0, |count| count > 0) {
+            output::note(format_args!(
+                "warning: the campaign is deleted, and its results will be removed after outcomes.keep or when its ID is reused; hint: save them with `engage campaign responses {} --csv`; `end --keep-results` ends a campaign without deleting it",
+                self.id
+            ));
+        }
+        self.options.show(&status)
+    }
+}
+
+impl OutputOptions {
+    fn show(&self, status: &CampaignStatus) -> anyhow::Result<()> {
+        output::warnings(&status.campaign.warnings);
+        if self.json { output::json(status) } else { output::data(sentences(status)) }
+    }
+}
+
+impl Test {
+    async fn run(&self) -> anyhow::Result<()> {
+        let test = self.campaign.api()?.test_campaign(&self.campaign.id, &self.user).await?;
+        if self.campaign.options.json {
+            return output::json(&test);
+        }
+        if test.state == "queued" {
+            output::note(format_args!("the user has no visible device; the test stays queued for up to an hour"));
+        }
+        output::data(escape::line(&format!("{}: test {} for {}", test.id, test.state, test.user)))
+    }
+}
+
+fn contents(file: &std::path::Path) -> anyhow::Result<Vec<u8>> {
+    if file.as_os_str() == "-" {
+        let mut all = Vec::new();
+        std::io::stdin().lock().read_to_end(&mut all)?;
+        return Ok(all);
+    }
+    std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))
+}

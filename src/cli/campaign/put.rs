@@ -1,0 +1,134 @@
+//! `engage campaign put`: builds a campaign from options or reads it from a file.
+
+use std::path::PathBuf;
+
+use anyhow::Context as _;
+use clap::Args;
+use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
+
+use super::targeting::{Targeting, TargetingBody};
+use super::{OutputOptions, contents};
+use crate::cli::input::{self, DateAs};
+use crate::cli::target::Need;
+use crate::cli::{encoding, pasted};
+
+#[derive(Debug, Args)]
+pub(super) struct Put {
+    /// Campaign ID of your choice
+    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    id: String,
+    /// Read the whole campaign from a JSON file in the HTTP API's format; - reads stdin
+    #[arg(long, value_name = "FILE", conflicts_with_all = [
+        "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "starts_at", "ends_at", "stop_after", "again",
+        "name", "draft", "condition", "percent", "trigger", "trigger_match", "trigger_count", "trigger_delay", "trigger_expires", "record",
+    ])]
+    file: Option<PathBuf>,
+    /// Content to show, as any JSON value
+    #[arg(long, allow_hyphen_values = true, required_unless_present = "file", value_parser = pasted::payload)]
+    payload: Option<Box<RawValue>>,
+    /// Name to display in lists and in the console
+    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    name: Option<String>,
+    /// Save the campaign without offering it; `engage campaign launch`, or a `put` without --draft, launches it
+    #[arg(long)]
+    draft: bool,
+    #[command(flatten)]
+    targeting: Targeting,
+    /// User attribute to store with each response; can be repeated or comma-separated
+    #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = pasted::text)]
+    record: Vec<String>,
+    /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
+    #[arg(long, value_parser = input::whole::<u8>(1..=100))]
+    steps: Option<u8>,
+    /// Deliver once per user in each window of this length, such as 7d or "90 days" [default: once ever]
+    #[arg(long, value_name = "DURATION", value_parser = input::window())]
+    window: Option<String>,
+    /// Priority from -100 to 100; higher is offered first [default: 0]
+    #[arg(long, allow_negative_numbers = true, value_parser = input::whole::<i8>(-100..=100))]
+    priority: Option<i8>,
+    /// Group name; a user sees only one engagement of a group at a time
+    #[arg(long)]
+    group: Option<String>,
+    /// Minimum time since another engagement of the group was shown
+    #[arg(long, value_name = "DURATION", requires = "group", value_parser = input::period())]
+    spacing: Option<String>,
+    /// Start time, such as 2026-12-24T18:00:00Z or "24 Dec 2026 18:00 Europe/Berlin"
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
+    starts_at: Option<u64>,
+    /// Time after which no further users are offered the campaign; a date includes that day
+    #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::EndOfDay))]
+    ends_at: Option<u64>,
+    /// Stop offering to further users after this many completions
+    #[arg(long, value_name = "COUNT", value_parser = input::whole(0..=u64::MAX))]
+    stop_after: Option<u64>,
+    /// Offer the campaign again to users who have already settled it
+    #[arg(long)]
+    again: bool,
+    #[command(flatten)]
+    options: OutputOptions,
+}
+
+/// The body of the PUT request. A struct, because a `Value` would sort the payload's fields.
+///
+/// Fields that older nodes reject are omitted unless their option was given.
+#[derive(Serialize)]
+struct CampaignBody<'a> {
+    engagement: Engagement<'a>,
+    #[serde(flatten)]
+    targeting: TargetingBody<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    draft: Option<bool>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    record: Vec<String>,
+    starts_at: Option<u64>,
+    ends_at: Option<u64>,
+    stop_after: Option<Value>,
+    again: bool,
+}
+
+#[derive(Serialize)]
+struct Engagement<'a> {
+    payload: Option<&'a RawValue>,
+    steps: Option<u8>,
+    window: Option<&'a str>,
+    priority: Option<i8>,
+    group: Option<&'a str>,
+    spacing: Option<&'a str>,
+}
+
+impl Put {
+    pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let body = self.body()?;
+        self.options.show(&self.options.target.api(Need::ManageCampaigns)?.put_campaign_with_status(&self.id, &body).await?)
+    }
+
+    fn body(&self) -> anyhow::Result<Box<RawValue>> {
+        if let Some(file) = &self.file {
+            let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
+            return pasted::as_written(&text).with_context(|| format!("{} is not JSON", file.display()));
+        }
+        let engagement = Engagement {
+            payload: self.payload.as_deref(),
+            steps: self.steps,
+            window: self.window.as_deref(),
+            priority: self.priority,
+            group: self.group.as_deref(),
+            spacing: self.spacing.as_deref(),
+        };
+        Ok(to_raw_value(&CampaignBody {
+            engagement,
+            targeting: self.targeting.body()?,
+            name: self.name.as_deref(),
+            draft: self.draft.then_some(true),
+            record: self.record.clone(),
+            starts_at: self.starts_at,
+            ends_at: self.ends_at,
+            stop_after: self.stop_after.map(|count| json!({ "completed": count })),
+            again: self.again,
+        })?)
+    }
+}

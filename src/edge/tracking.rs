@@ -1,0 +1,75 @@
+//! Handles the `track` messages of clients. They go to the user's shard as calls, independently of the session.
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+
+use super::client_queue::ClientQueue;
+use super::outbox::{Ending, Outbox as _, OutboxError};
+use crate::events::{EventError, Events};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::targeting::trigger::Event;
+use crate::ports::calls::CallError;
+use crate::protocol::batch::Batch;
+use crate::protocol::code::Code;
+use crate::protocol::refusal::Refusal;
+use crate::protocol::server_message::ServerMessage;
+
+/// Maximum number of events without a response on one connection.
+const IN_FLIGHT_MAX: usize = 64;
+
+/// An event from a client.
+pub struct ClientEvent {
+    pub user: UserId,
+    pub event: Event,
+    /// The `iat` claim of the client's token, or 0 if it has none.
+    pub issued_at: u64,
+    pub reference: Option<i64>,
+}
+
+impl ClientEvent {
+    /// Submits the event and returns the response for the client.
+    pub async fn submit(self, events: &Events) -> Batch {
+        // A token without `iat` gets 1, which is earlier than any sign-out time.
+        let result = events.track(&self.user, &self.event, self.issued_at.max(1)).await;
+        let mut response = Batch::default();
+        match result {
+            Ok(()) => response.push(&ServerMessage::Tracked { reference: self.reference }),
+            Err(error) => response.push(&ServerMessage::Error(&refusal(error).with_reference(self.reference))),
+        }
+        response
+    }
+}
+
+fn refusal(error: EventError) -> Refusal {
+    match error {
+        EventError::Full => Refusal::new(Code::Unavailable, "the user's shard is full"),
+        EventError::SignedOut => Refusal::new(Code::Unauthorized, error.to_string()),
+        EventError::Call(CallError::Overloaded) => Refusal::new(Code::RateLimited, "too many requests are queued for this user"),
+        EventError::Call(_) | EventError::Read(_) => Refusal::new(Code::Unavailable, "a shard did not respond; hint: send the event again"),
+    }
+}
+
+/// The events in flight on one connection. Most connections send none, so the limit is allocated on first use.
+#[derive(Default)]
+pub(super) struct Tracking(Option<Arc<Semaphore>>);
+
+impl Tracking {
+    /// Submits an event in a task of its own, so that it still counts if the client disconnects.
+    pub fn start(&mut self, events: &Arc<Events>, queue: &Arc<ClientQueue>, event: ClientEvent) -> Result<(), Refusal> {
+        let slots = Arc::clone(self.0.get_or_insert_with(|| Arc::new(Semaphore::new(IN_FLIGHT_MAX))));
+        let Ok(slot) = slots.try_acquire_owned() else {
+            let refusal = Refusal::new(Code::RateLimited, "too many events are waiting for a response; hint: send it again in a second");
+            return Err(refusal.with_reference(event.reference));
+        };
+        let (events, queue) = (Arc::clone(events), Arc::clone(queue));
+        tokio::spawn(async move {
+            let response = event.submit(&events).await;
+            drop(slot);
+            if queue.answer(response) == Err(OutboxError::Full) {
+                queue.close(Ending::slow_consumer());
+            }
+        });
+        Ok(())
+    }
+}

@@ -1,0 +1,27 @@
+//! `GET /v1/key`: describes the caller's API key. The console uses it to decide which pages to show.
+
+use actix_web::HttpResponse;
+use actix_web::http::header::CACHE_CONTROL;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::http::middleware::auth::Caller;
+
+/// The caller's API key.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub struct KeyInfo {
+    /// The key's name in the configuration.
+    pub name: String,
+    /// `read`, `editor`, `publish` or `admin`.
+    #[schema(value_type = String)]
+    pub role: &'static str,
+}
+
+/// Get the caller's key name and role
+#[utoipa::path(
+    get, path = "/v1/key", tag = "access", operation_id = "getKey",
+    responses((status = 200, description = "The key that authenticated this request.", body = KeyInfo)),
+)]
+pub async fn get(caller: Caller) -> HttpResponse {
+    HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(KeyInfo { name: caller.name, role: caller.role.as_str() })
+}

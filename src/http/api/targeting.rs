@@ -1,0 +1,195 @@
+//! Targeting routes: a user's attributes and events, tests of a campaign, and why campaigns are or are not shown.
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use bytes::Bytes;
+use serde::Serialize;
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+use super::campaigns::refused;
+use crate::campaigns::CampaignError;
+use crate::events::EventError;
+use crate::http::middleware::auth::Caller;
+use crate::http::problem::Problem;
+use crate::http::request::{body, input};
+use crate::http::spec::openapi::{schemas, words};
+use crate::http::state::{Api, CallError};
+use crate::ledger::campaign::explain::{Cause, Explanation};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::reply::{AttributesReply, State, TestReply};
+use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
+use crate::ledger::{Command, Reply};
+use crate::protocol::api::fields::{BodyError, Fields};
+use crate::protocol::api::targeting;
+use crate::protocol::code::Code;
+
+/// A user's stored attributes.
+#[derive(Serialize, ToSchema)]
+pub struct UserAttributes {
+    pub user: String,
+    #[schema(schema_with = words::stored_attributes)]
+    pub attributes: Map<String, Value>,
+}
+
+/// An accepted event.
+#[derive(Serialize, ToSchema)]
+pub struct TrackedEvent {
+    pub user: String,
+    pub event: String,
+}
+
+/// A test of a campaign.
+#[derive(Serialize, ToSchema)]
+pub struct StartedTest {
+    pub user: String,
+    pub id: String,
+    /// `offered`, or `queued` if no device can take it now.
+    #[schema(schema_with = words::state)]
+    pub state: State,
+}
+
+/// The status of every campaign for one user.
+#[derive(Serialize, ToSchema)]
+pub struct ExplainedCampaigns {
+    /// Newest first. Deleted campaigns are omitted.
+    pub campaigns: Vec<ExplainedCampaign>,
+}
+
+/// Why one campaign is or is not shown to a user.
+#[derive(Serialize, ToSchema)]
+pub struct ExplainedCampaign {
+    pub id: String,
+    pub name: Option<String>,
+    #[schema(schema_with = words::explain_reason)]
+    pub reason: Cause,
+    /// A sentence for support staff. Its wording may change.
+    pub detail: String,
+}
+
+/// Get a user's attributes
+#[utoipa::path(
+    get, path = "/v1/users/{user}/attributes", tag = "users", operation_id = "getAttributes",
+    params(schemas::UserPath),
+    responses((status = 200, description = "The stored attributes, without token tags. Empty if the user is unknown.", body = UserAttributes)),
+)]
+pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let user = input::user(&request)?;
+    let TargetingReply::Attributes(attributes) = query(&api, &user, TargetingQuery::Attributes).await? else {
+        return Err(api.unavailable(CallError::TooNew));
+    };
+    Ok(HttpResponse::Ok().json(UserAttributes { user: user.to_string(), attributes: attributes.to_json() }))
+}
+
+/// Change a user's attributes
+///
+/// Merges the object into the stored attributes. `null` removes a key. A user has at most 64 keys and 4 KiB, which expire
+/// 400 days after the last change. A connected user who starts to match a campaign is offered it immediately.
+#[utoipa::path(
+    patch, path = "/v1/users/{user}/attributes", tag = "users", operation_id = "setAttributes",
+    params(schemas::UserPath),
+    request_body(content = ref("#/components/schemas/AttributePatch"), example = json!({"plan": "pro", "seats": 12, "trial": null})),
+    responses((status = 200, description = "All stored attributes after the change.", body = UserAttributes)),
+)]
+pub async fn patch_attributes(
+    api: web::Data<Api>,
+    caller: Caller,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> Result<HttpResponse, Problem> {
+    let user = input::publishes_to(&request)?;
+    let patch = targeting::attribute_patch(&read(&api, &request, payload).await?)?;
+    api.limits.publish(&caller)?;
+    let attributes = set_attributes(&api, user.clone(), patch).await?;
+    Ok(HttpResponse::Ok().json(UserAttributes { user: user.to_string(), attributes: attributes.to_json() }))
+}
+
+/// Commits a change of attributes and returns the result.
+pub(crate) async fn set_attributes(api: &Api, user: UserId, patch: AttributePatch) -> Result<Attributes, Problem> {
+    match api.call(Command::SetAttributes { user, patch }).await?.reply {
+        Reply::Attributes(AttributesReply::Set(attributes)) => Ok(attributes),
+        Reply::Attributes(AttributesReply::TooLarge) => Err(BodyError::from(AttributesError::TooLarge).into()),
+        Reply::Attributes(AttributesReply::Full) => Err(event_problem(api, EventError::Full)),
+        _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a change of attributes")),
+    }
+}
+
+/// Track an event
+///
+/// Counts the event towards the triggers of running campaigns. Events are not stored, and one that matches no trigger is
+/// accepted and dropped. An event sent again with the same name and `id` within 24 hours counts once.
+#[utoipa::path(
+    post, path = "/v1/users/{user}/events", tag = "users", operation_id = "trackEvent",
+    params(schemas::UserPath),
+    request_body(content = schemas::UserEvent, example = json!({"event": "checkout", "properties": {"total": 80}, "id": "order-1042"})),
+    responses((status = 200, description = "The event's effect, if any, is committed.", body = TrackedEvent)),
+)]
+pub async fn track(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let user = input::publishes_to(&request)?;
+    let event = targeting::event(&read(&api, &request, payload).await?)?;
+    api.limits.publish(&caller)?;
+    api.events.track(&user, &event, 0).await.map_err(|error| event_problem(&api, error))?;
+    Ok(HttpResponse::Ok().json(TrackedEvent { user: user.to_string(), event: event.name.to_string() }))
+}
+
+pub(crate) fn event_problem(api: &Api, error: EventError) -> Problem {
+    match error {
+        EventError::Full => Problem::new(Code::BufferFull, error.to_string()),
+        EventError::SignedOut => Problem::new(Code::Unauthorized, error.to_string()),
+        EventError::Call(error) => api.unavailable(error),
+        EventError::Read(error) => error.into(),
+    }
+}
+
+/// Explain which campaigns a user sees
+///
+/// Returns the main reason why each campaign is or is not shown. It also works for an unknown user.
+#[utoipa::path(
+    get, path = "/v1/users/{user}/campaigns", tag = "users", operation_id = "explainCampaigns",
+    params(schemas::UserPath),
+    responses((status = 200, description = "One entry per campaign.", body = ExplainedCampaigns)),
+)]
+pub async fn explain(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+    let TargetingReply::Explanations(explanations) = query(&api, &input::user(&request)?, TargetingQuery::Explain).await? else {
+        return Err(api.unavailable(CallError::TooNew));
+    };
+    let entry = |Explanation { id, name, cause, detail }| ExplainedCampaign { id: id.to_string(), name, reason: cause, detail };
+    Ok(HttpResponse::Ok().json(ExplainedCampaigns { campaigns: explanations.into_iter().map(entry).collect() }))
+}
+
+/// Test a campaign on one user
+///
+/// Offers the campaign now, whatever its state, audience or trigger. If the user has no visible device, the test waits for
+/// an hour. It replaces an open test, and affects no total, response, outcome or spacing.
+#[utoipa::path(
+    post, path = "/v1/campaigns/{id}/test", tag = "campaigns", operation_id = "testCampaign",
+    params(schemas::CampaignPath),
+    request_body(content = schemas::CampaignTest),
+    responses(
+        (status = 200, description = "The test is committed.", body = StartedTest),
+        (status = 404, description = "`not_found`: the campaign does not exist or is deleted."),
+    ),
+)]
+pub async fn test(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
+    let id = input::campaign(&request)?;
+    let user = Fields::read(&read(&api, &request, payload).await?, &["user"])?.id("user", UserId::parse)?;
+    match api.call(Command::Test { user: user.clone(), campaign: id.clone() }).await?.reply {
+        Reply::Test(TestReply::Started(state)) => {
+            Ok(HttpResponse::Ok().json(StartedTest { user: user.to_string(), id: id.to_string(), state }))
+        }
+        Reply::Test(TestReply::Unknown) => Err(refused(&api, CampaignError::NotFound)),
+        Reply::Test(TestReply::Full(_)) => Err(Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit")),
+        _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a test")),
+    }
+}
+
+/// Runs a query about a user, or about the user that the ID was merged into.
+async fn query(api: &Api, user: &UserId, about: fn(UserId) -> TargetingQuery) -> Result<TargetingReply, Problem> {
+    let user = api.now_known_as(user).await?;
+    Ok(api.read.targeting(api.read.shard_of(&user), &about(user)).await?)
+}
+
+async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
+    let bounds = &api.limits.bounds;
+    body::read_json(request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
+}

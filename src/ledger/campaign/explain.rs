@@ -1,0 +1,219 @@
+//! Explains why each campaign is or is not shown to a user. This is a read, so commands never depend on its wording.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::registry::{Presence, StoredCampaign};
+use super::selection::Subject;
+use super::{Audience, Campaign, CampaignEnd, CampaignState};
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::ids::{EngagementId, UserId};
+use crate::ledger::model::reply::State;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::view::Waits;
+use crate::ledger::targeting::number::Number;
+use crate::ledger::targeting::progress::Stage;
+use crate::ledger::user::delivery::Delivery;
+use crate::ledger::user::state::User;
+
+/// The main reason why a campaign is or is not shown to a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    Draft,
+    Scheduled,
+    Paused,
+    Ended,
+    Storage,
+    Audience,
+    Percent,
+    Trigger,
+    Spacing,
+    Group,
+    Page,
+    Offline,
+    Open,
+    Settled,
+}
+
+impl Cause {
+    /// All variants.
+    pub const ALL: [Cause; 14] = {
+        use Cause::*;
+        [Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled]
+    };
+}
+
+/// The status of one campaign for one user.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Explanation {
+    pub id: EngagementId,
+    pub name: Option<String>,
+    pub cause: Cause,
+    /// A sentence for support staff.
+    pub detail: String,
+}
+
+type Finding = (Cause, Cow<'static, str>);
+
+const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
+const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
+
+/// One user's state, for explaining any campaign.
+struct Inquiry<'a> {
+    ledger: &'a Ledger,
+    user: &'a User,
+    subject: Subject<'a>,
+}
+
+impl Ledger {
+    /// Explains every campaign that is not deleted, newest first.
+    pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
+        let user = self.seen(id).unwrap_or_default();
+        let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, at) };
+        let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|kept| !kept.snapshot.campaign.is_taken_back()).collect();
+        all.sort_by_key(|kept| Reverse(kept.snapshot.campaign.number));
+        let explain = |kept: &StoredCampaign| {
+            let (campaign, (cause, detail)) = (&kept.snapshot.campaign, inquiry.find(kept));
+            Explanation { id: campaign.id().clone(), name: campaign.wanted.options.name.clone(), cause, detail: detail.into_owned() }
+        };
+        all.into_iter().map(explain).collect()
+    }
+}
+
+impl Inquiry<'_> {
+    fn find(&self, kept: &StoredCampaign) -> Finding {
+        let campaign = &kept.snapshot.campaign;
+        let storage = || self.ledger.campaigns.is_blocked(kept).then_some(STORE_FULL);
+        if let Some(finding) = self.not_running(campaign) {
+            return finding;
+        }
+        if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
+            let may_be_excluded = delivery.holders().is_empty() && !delivery.is_seen() && self.subject.can_check(campaign);
+            let storage = storage().filter(|_| delivery.state == State::Queued);
+            return storage.or_else(|| self.excluded(campaign).filter(|_| may_be_excluded)).unwrap_or_else(|| self.open(delivery));
+        }
+        let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign)).or_else(|| self.untriggered(campaign));
+        finding.unwrap_or(match self.subject.presence {
+            Presence::Offline => NOT_CONNECTED,
+            Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
+        })
+    }
+
+    fn not_running(&self, campaign: &Campaign) -> Option<Finding> {
+        Some(match (campaign.state(self.subject.at), campaign.ended) {
+            (CampaignState::Running, _) => return None,
+            (CampaignState::Draft, _) => (Cause::Draft, "the campaign is a draft and has not been launched".into()),
+            (CampaignState::Paused, _) => (Cause::Paused, "the campaign is paused".into()),
+            (CampaignState::Scheduled, _) => {
+                (Cause::Scheduled, format!("the campaign starts in {}", self.until(campaign.wanted.starts_at?)).into())
+            }
+            (CampaignState::Ended, Some(CampaignEnd::Reached(_))) => (Cause::Ended, "the campaign has reached its quota".into()),
+            (CampaignState::Ended, _) => (Cause::Ended, "the campaign has ended".into()),
+        })
+    }
+
+    fn open(&self, delivery: &Delivery) -> Finding {
+        let (user, at) = (self.user, self.subject.at);
+        let holder = delivery.holders().iter().find(|holder| holder.deferral.is_none());
+        match (user.waits(delivery, at), holder) {
+            (Some(Waits::App), _) => (Cause::Page, "the user's device has it, but waits for the right page or for the app".into()),
+            (Some(Waits::Group), _) => (Cause::Group, "another engagement of its group is on the user's screen".into()),
+            (Some(Waits::Spacing(until)), _) => (
+                Cause::Spacing,
+                format!("the user recently saw another engagement of its group; it can be shown in {}", self.until(until)).into(),
+            ),
+            (Some(Waits::Snooze(until) | Waits::NotBefore(until)), _) => {
+                (Cause::Open, format!("it is snoozed and can be shown in {}", self.until(until)).into())
+            }
+            (None, Some(holder)) if delivery.is_seen() => (Cause::Open, format!("it is on the screen of device {}", holder.device).into()),
+            (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
+            (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
+            (None, None) if self.subject.presence == Presence::Offline => NOT_CONNECTED,
+            (None, None) if user.devices.active().is_none() => {
+                (Cause::Offline, "the app is not visible on any of the user's devices".into())
+            }
+            (None, None) => (Cause::Open, "it waits until the user's device can take another engagement".into()),
+        }
+    }
+
+    fn settled(&self, campaign: &Campaign) -> Option<Finding> {
+        let (campaigns, at, version) = (&self.ledger.campaigns, self.subject.at, self.ledger.settings.version);
+        if !self.user.has_had(campaigns, (at, version), campaign.id()) {
+            return None;
+        }
+        let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| record.times.settled_at) else {
+            return Some((Cause::Open, "an engagement with the same ID was published to the user's devices".into()));
+        };
+        let what = match record.state {
+            State::Completed => "the user completed it",
+            State::Dismissed => "the user dismissed it",
+            State::Withdrawn => "it was withdrawn",
+            _ => "it expired",
+        };
+        let next = match campaigns.counts_until(&record, version) {
+            LedgerTime(u64::MAX) => "it is not shown again".to_owned(),
+            until => format!("it can be shown again in {}", self.until(until)),
+        };
+        Some((Cause::Settled, format!("{what} {} ago; {next}", approximately(at.since(record.times.settled_at))).into()))
+    }
+
+    /// Checks the audience and the rollout.
+    fn excluded(&self, campaign: &Campaign) -> Option<Finding> {
+        let subject = &self.subject;
+        let is_offline = subject.presence == Presence::Offline;
+        let audience = match &campaign.wanted.audience {
+            _ if subject.is_in_audience(campaign) => None,
+            Audience::Match(condition) => {
+                condition.mismatch(subject.facts()).map(|detail| match is_offline && detail.contains(" is not set;") {
+                    true => format!("{detail}. Token tags are checked only while the user is connected"),
+                    false => detail,
+                })
+            }
+            Audience::Tags(_) if is_offline => None,
+            Audience::Tags(required) => self.missing_tag(required),
+            Audience::Everyone | Audience::Listed => Some("the user is not on the campaign's list".to_owned()),
+        };
+        audience.map(|detail| (Cause::Audience, detail.into())).or_else(|| {
+            let percent = Number::parse(&format!("{}e-2", campaign.wanted.options.rollout?))?;
+            (!subject.is_in_rollout(campaign))
+                .then(|| (Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
+        })
+    }
+
+    fn missing_tag(&self, required: &BTreeMap<String, BTreeSet<String>>) -> Option<String> {
+        let tags = self.subject.tags;
+        let (key, values) = required.iter().find(|(key, values)| !tags.is_some_and(|tags| tags.has_any(key, values)))?;
+        let actual: Vec<&str> = tags.iter().flat_map(|tags| tags.values(key)).collect();
+        let actual = if actual.is_empty() { "not set".to_owned() } else { actual.join(", ") };
+        Some(format!("the tag {key} is {actual}; the campaign requires {}", Vec::from_iter(values.iter().cloned()).join(" or ")))
+    }
+
+    fn untriggered(&self, campaign: &Campaign) -> Option<Finding> {
+        let (trigger, progress) = (campaign.trigger()?, self.subject.progress(campaign));
+        let (event, count) = (&trigger.event, progress.map_or(0, |progress| progress.count));
+        let detail = match progress.map(|progress| progress.stage) {
+            Some(Stage::Ready { .. }) => return None,
+            Some(Stage::Delayed { ready_at, .. }) => format!("the user has triggered it, and it is due in {}", self.until(ready_at)),
+            _ if count >= trigger.count => {
+                format!("the user triggered it, but did not see it in time; it waits for the next {event} event")
+            }
+            _ => format!("the user has sent {count} of {} matching {event} events", trigger.count),
+        };
+        Some((Cause::Trigger, detail.into()))
+    }
+
+    fn until(&self, time: LedgerTime) -> String {
+        approximately(time.since(self.subject.at))
+    }
+}
+
+/// Rounds a duration to the largest unit of which it has at least two.
+fn approximately(span: Millis) -> String {
+    let units = [("days", 86_400_000), ("hours", 3_600_000), ("minutes", 60_000), ("seconds", 1_000)];
+    let unit = units.into_iter().find(|(_, unit_ms)| span.0 >= 2 * unit_ms);
+    unit.map_or_else(|| "a moment".to_owned(), |(name, unit_ms)| format!("{} {name}", span.0.saturating_add(unit_ms / 2) / unit_ms))
+}

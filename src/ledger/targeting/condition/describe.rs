@@ -1,0 +1,99 @@
+//! Explains in words why a condition does not match.
+
+use super::{Condition, Facts, Node, Relation, Test, age_ms};
+use crate::ledger::model::duration;
+use crate::ledger::targeting::attributes::{Scalar, Value};
+
+/// Limits on the alternatives of an `$or`, and on the characters of a value, that an explanation quotes.
+const ALTERNATIVES_MAX: usize = 3;
+const QUOTE_MAX_CHARS: usize = 80;
+
+/// The result that a node must have, which each `$not` above it reverses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Required {
+    Match,
+    Mismatch,
+}
+
+impl Condition {
+    /// Returns a sentence that explains why the facts do not match, or `None` if they do.
+    #[must_use]
+    pub fn mismatch(&self, facts: Facts<'_>) -> Option<String> {
+        if self.matches(facts) {
+            return None;
+        }
+        let mut causes = Vec::new();
+        self.root.find_causes(facts, Required::Match, &mut causes);
+        Some(if causes.is_empty() { "the campaign's condition matches no user".to_owned() } else { causes.join(". Alternatively, ") })
+    }
+}
+
+impl Node {
+    /// Appends the reasons why this node does not have the required result.
+    fn find_causes(&self, facts: Facts<'_>, required: Required, causes: &mut Vec<String>) {
+        match (self, required) {
+            _ if causes.len() >= ALTERNATIVES_MAX => {}
+            (Node::Not(node), Required::Match) => node.find_causes(facts, Required::Mismatch, causes),
+            (Node::Not(node), Required::Mismatch) => node.find_causes(facts, Required::Match, causes),
+            // One child is enough to fail this node.
+            (Node::All(nodes), Required::Match) | (Node::Any(nodes), Required::Mismatch) => {
+                if let Some(node) = nodes.iter().find(|node| node.matches(facts) != (required == Required::Match)) {
+                    node.find_causes(facts, required, causes);
+                }
+            }
+            (Node::All(nodes) | Node::Any(nodes), _) => nodes.iter().for_each(|node| node.find_causes(facts, required, causes)),
+            (Node::Attribute(name, test), _) => {
+                let actual = facts.get(name).map_or_else(|| "not set".to_owned(), |(value, _)| test.describe_value(value, facts));
+                causes.push(format!("{name} is {actual}; the campaign requires {}", test.requirement(required)));
+            }
+        }
+    }
+}
+
+impl Test {
+    fn describe_value(&self, value: &Value, facts: Facts<'_>) -> String {
+        let needs_date = matches!(self, Test::OlderThan(_) | Test::NewerThan(_));
+        let is_date = matches!(value, Value::One(scalar) if age_ms(scalar, facts.now).is_some());
+        if needs_date && !is_date { format!("{}, which is not an RFC 3339 date", quote(value)) } else { quote(value) }
+    }
+
+    fn requirement(&self, required: Required) -> String {
+        let one = |scalar: &Scalar| quote(&Value::One(scalar.clone()));
+        let positive = match self {
+            Test::Exists if required == Required::Mismatch => return "that it is not set".to_owned(),
+            Test::Exists => "a value".to_owned(),
+            Test::Resembles(value) => quote(value),
+            Test::Equals(scalar) => one(scalar),
+            Test::OneOf(scalars) => match scalars.as_slice() {
+                [only] => one(only),
+                scalars => format!("one of {}", quote(&Value::List(scalars.into()))),
+            },
+            Test::Compare(relation, scalar) => format!("{} {}", relation.words(), one(scalar)),
+            Test::Version { relation, operand, .. } => format!("{} version {}", relation.words(), shorten(operand)),
+            Test::OlderThan(span) => format!("a date more than {} ago", duration::format(*span)),
+            Test::NewerThan(span) => format!("a date less than {} ago", duration::format(*span)),
+        };
+        if required == Required::Match { positive } else { format!("anything but {positive}") }
+    }
+}
+
+impl Relation {
+    fn words(self) -> &'static str {
+        match self {
+            Relation::Less => "less than",
+            Relation::AtMost => "at most",
+            Relation::Equal => "exactly",
+            Relation::AtLeast => "at least",
+            Relation::Greater => "more than",
+        }
+    }
+}
+
+/// Writes a value as JSON, so that `5` and `"5"` look different.
+fn quote(value: &Value) -> String {
+    shorten(&value.to_json().to_string())
+}
+
+fn shorten(text: &str) -> String {
+    text.char_indices().nth(QUOTE_MAX_CHARS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}

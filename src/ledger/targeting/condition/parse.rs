@@ -1,0 +1,184 @@
+//! Parses and validates a condition.
+//!
+//! Stored conditions are parsed again when they are loaded, so these rules must never become stricter.
+
+use std::sync::Arc;
+
+use serde_json::{Map, Value as Json};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::{Condition, Node, Relation, Test, formats};
+use crate::ledger::model::duration;
+use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
+
+/// Maximum size of a condition's JSON text.
+pub const CONDITION_MAX_BYTES: usize = 16 * 1024;
+/// A bare value counts as one operator.
+const OPERATORS_MAX: usize = 100;
+/// The outer object is the first level. Each `$and`, `$or` and `$not` adds one.
+const LEVELS_MAX: usize = 8;
+const OPERATORS: &str = "$eq $ne $in $nin $gt $gte $lt $lte $exists $not $veq $vne $vgt $vgte $vlt $vlte $olderThan $newerThan";
+
+/// Why a condition is invalid.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("condition{path} {must}")]
+pub struct ConditionError {
+    /// The location within the condition, such as `.$or[1].seats.$gt`. Empty for the whole condition.
+    pub path: String,
+    /// The broken rule, worded to follow the location.
+    pub must: String,
+}
+
+type Parsed<T> = Result<T, ConditionError>;
+
+fn invalid(must: impl Into<String>) -> ConditionError {
+    ConditionError { path: String::new(), must: must.into() }
+}
+
+/// Prefixes the path of an error with an object key.
+fn under<T>(key: &str, parsed: Parsed<T>) -> Parsed<T> {
+    let shown = key.chars().take(NAME_MAX_BYTES);
+    parsed.map_err(|error| ConditionError { path: format!(".{}{}", shown.collect::<String>(), error.path), ..error })
+}
+
+impl Condition {
+    /// Parses JSON text.
+    ///
+    /// # Errors
+    /// [`ConditionError`] for an unknown operator, an operand of the wrong type, or too many operators or levels.
+    pub fn parse(text: &str) -> Result<Condition, ConditionError> {
+        let json: Json =
+            serde_json::from_str(text).map_err(|error| invalid(format!("must be JSON with at most {LEVELS_MAX} levels: {error}")))?;
+        let mut parser = Parser { operator_count: 0 };
+        let root = parser.condition(&json, 1)?;
+        if parser.operator_count > OPERATORS_MAX {
+            return Err(invalid(format!(
+                "has {} operators, but the limit is {OPERATORS_MAX}; hint: use `$in` for lists",
+                parser.operator_count
+            )));
+        }
+        Ok(Condition { text: text.into(), root: Arc::new(root), fingerprint: xxh3_64(json.to_string().as_bytes()) })
+    }
+}
+
+struct Parser {
+    operator_count: usize,
+}
+
+impl Parser {
+    fn condition(&mut self, json: &Json, level: usize) -> Parsed<Node> {
+        check_level(level)?;
+        let object = json.as_object().ok_or_else(|| invalid(r#"must be an object, such as {"plan":"pro"}"#))?;
+        object.iter().map(|(key, json)| under(key, self.entry(key, json, level))).collect::<Parsed<_>>().map(all)
+    }
+
+    fn entry(&mut self, key: &str, json: &Json, level: usize) -> Parsed<Node> {
+        self.operator_count += usize::from(key.starts_with('$'));
+        match key {
+            "$and" => self.list(json, level).map(all),
+            // As in GrowthBook, an empty `$or` matches everything.
+            "$or" => self.list(json, level).map(|nodes| if nodes.is_empty() { Node::All(nodes) } else { Node::Any(nodes) }),
+            "$not" => self.condition(json, level + 1).map(not),
+            _ if key.starts_with('$') => Err(invalid("is not an operator that combines conditions; hint: use $and, $or or $not")),
+            _ if !is_name(key) => Err(invalid(format!("must be a name of 1 to {NAME_MAX_BYTES} bytes without control characters"))),
+            name => self.attribute(name, json, level),
+        }
+    }
+
+    fn list(&mut self, json: &Json, level: usize) -> Parsed<Vec<Node>> {
+        let items = json.as_array().ok_or_else(|| invalid("must be a list of conditions"))?;
+        let item = |(index, json)| {
+            self.condition(json, level + 1).map_err(|error| ConditionError { path: format!("[{index}]{}", error.path), ..error })
+        };
+        items.iter().enumerate().map(item).collect()
+    }
+
+    fn attribute(&mut self, name: &str, json: &Json, level: usize) -> Parsed<Node> {
+        check_level(level)?;
+        if let Json::Object(operators) = json {
+            return self.operators(name, operators, level);
+        }
+        self.operator_count += 1;
+        match Value::from_json(json) {
+            Some(value) => Ok(Node::Attribute(name.into(), Test::Resembles(value))),
+            None if json.is_null() => Ok(not(Node::Attribute(name.into(), Test::Exists))),
+            None => Err(invalid("must be a list of strings, numbers or booleans")),
+        }
+    }
+
+    fn operators(&mut self, name: &str, operators: &Map<String, Json>, level: usize) -> Parsed<Node> {
+        if operators.is_empty() {
+            return Err(invalid(r#"must be a value or have an operator, such as {"$gt":5}"#));
+        }
+        self.operator_count += operators.len();
+        let node = |(key, operand): (&String, &Json)| match key.as_str() {
+            "$not" => under(key, self.attribute(name, operand, level + 1).map(not)),
+            _ => under(key, operator(name, key, operand)),
+        };
+        operators.iter().map(node).collect::<Parsed<_>>().map(all)
+    }
+}
+
+fn check_level(level: usize) -> Parsed<()> {
+    if level > LEVELS_MAX { Err(invalid(format!("is nested too deeply; a condition has at most {LEVELS_MAX} levels"))) } else { Ok(()) }
+}
+
+fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
+    let node = |test| Node::Attribute(name.into(), test);
+    let scalar = |must: &str| Scalar::from_json(operand).ok_or_else(|| invalid(must));
+    let compare = |relation| match Scalar::from_json(operand) {
+        Some(Scalar::Text(text)) if formats::is_impossible_date(&text) => Err(invalid(r#"must be a valid date, such as "2027-01-31""#)),
+        Some(operand @ (Scalar::Number(_) | Scalar::Text(_))) => Ok(node(Test::Compare(relation, operand))),
+        _ => Err(invalid("must be a number or a string")),
+    };
+    let version = |relation| match operand.as_str().filter(|text| text.contains(|c: char| c.is_ascii_digit())) {
+        Some(text) => Ok(node(Test::Version { relation, operand: text.into(), key: formats::version_key(text) })),
+        None => Err(invalid(r#"must be a version string, such as "2.10.0""#)),
+    };
+    let span = || {
+        let span = operand.as_str().and_then(|text| duration::parse(text).ok());
+        span.ok_or_else(|| invalid(r#"must be a duration, such as "30d" or "12h"; hint: compare with a fixed date using $lt or $gt"#))
+    };
+    match key {
+        "$eq" if operand.is_null() => Ok(not(node(Test::Exists))),
+        "$eq" => scalar("must be a string, a number, a boolean or null; hint: use `$in` for a list").map(Test::Equals).map(node),
+        "$in" => match Value::from_json(operand) {
+            Some(Value::List(mut items)) => {
+                items.sort();
+                Ok(node(Test::OneOf(items.into())))
+            }
+            _ => Err(invalid("must be a list of strings, numbers or booleans")),
+        },
+        "$ne" => operator(name, "$eq", operand).map(not),
+        "$nin" => operator(name, "$in", operand).map(not),
+        "$vne" => operator(name, "$veq", operand).map(not),
+        "$exists" => match operand {
+            Json::Bool(true) => Ok(node(Test::Exists)),
+            Json::Bool(false) => Ok(not(node(Test::Exists))),
+            _ => Err(invalid("must be true or false")),
+        },
+        "$lt" => compare(Relation::Less),
+        "$lte" => compare(Relation::AtMost),
+        "$gte" => compare(Relation::AtLeast),
+        "$gt" => compare(Relation::Greater),
+        "$vlt" => version(Relation::Less),
+        "$vlte" => version(Relation::AtMost),
+        "$veq" => version(Relation::Equal),
+        "$vgte" => version(Relation::AtLeast),
+        "$vgt" => version(Relation::Greater),
+        "$olderThan" => span().map(Test::OlderThan).map(node),
+        "$newerThan" => span().map(Test::NewerThan).map(node),
+        _ if key.starts_with('$') => Err(invalid(format!("is an unknown operator; hint: use one of {OPERATORS}"))),
+        _ => {
+            Err(invalid(r#"is not an operator; hint: operators start with $, and nested values have dotted names such as "address.city""#))
+        }
+    }
+}
+
+fn not(node: Node) -> Node {
+    Node::Not(Box::new(node))
+}
+
+fn all(mut nodes: Vec<Node>) -> Node {
+    if nodes.len() == 1 { nodes.remove(0) } else { Node::All(nodes) }
+}

@@ -1,0 +1,209 @@
+//! Counts a user's events towards each campaign's trigger, and runs the trigger's timers.
+//!
+//! ```text
+//! counting ─ count reached ─ delayed ─ delay over ─ ready ─ delivery created ─ delivered ─ shown: entry removed
+//!     └───────────────────────────── not shown in time ─┴──────────────────────────┘
+//! ```
+//!
+//! An expiry keeps the count, so the next matching event triggers the campaign again.
+
+use serde::{Deserialize, Serialize};
+
+use super::RETENTION;
+use super::trigger::{Track, Trigger};
+use crate::ledger::campaign::Campaign;
+use crate::ledger::model::ids::EngagementId;
+use crate::ledger::model::reply::{State, TrackReply};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::{Delivery, Ending};
+use crate::ledger::user::state::User;
+
+/// How long, and for how many of a user's newest matching events, a repeated ID is recognized.
+const DEDUPLICATION: Millis = Millis(24 * 3_600_000);
+const COUNTED_MAX: usize = 1_024;
+
+/// A user's progress towards one campaign's trigger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub(crate) struct Progress {
+    pub campaign: EngagementId,
+    /// The campaign's number.
+    pub number: u64,
+    /// The trigger's fingerprint. If an edit changes it, the count starts again.
+    trigger: u64,
+    pub count: u32,
+    last_event_at: LedgerTime,
+    pub stage: Stage,
+}
+impl_extensible!(Progress);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Stage {
+    Counting,
+    Delayed { ready_at: LedgerTime, until: LedgerTime },
+    Ready { until: LedgerTime },
+    Delivered { until: LedgerTime },
+}
+
+impl Progress {
+    /// Returns whether this entry counts the events of the campaign's current trigger.
+    pub fn is_of(&self, campaign: &Campaign) -> bool {
+        self.number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
+    }
+
+    /// Returns when the current stage ends.
+    pub fn due(&self) -> LedgerTime {
+        match self.stage {
+            Stage::Counting => self.last_event_at.plus(RETENTION),
+            Stage::Delayed { ready_at, .. } => ready_at,
+            Stage::Ready { until } | Stage::Delivered { until } => until,
+        }
+    }
+
+    /// Counts an event. The user must not have an open delivery of the campaign.
+    fn count_event(&mut self, trigger: &Trigger, at: LedgerTime) {
+        (self.count, self.last_event_at) = (self.count.saturating_add(1), at);
+        if self.count >= trigger.count && matches!(self.stage, Stage::Counting | Stage::Delivered { .. }) {
+            let ready_at = at.plus(trigger.delay);
+            self.stage = Stage::Delayed { ready_at, until: ready_at.plus(trigger.expires) };
+        }
+    }
+
+    /// Adds the progress of a merged ID. If only the sum reaches the count, the next event triggers the campaign.
+    pub(super) fn absorb(&mut self, other: Progress) {
+        if other.trigger == self.trigger {
+            self.count = self.count.saturating_add(other.count);
+            self.last_event_at = self.last_event_at.max(other.last_event_at);
+            self.stage = if self.stage == Stage::Counting { other.stage } else { self.stage };
+        } else if other.last_event_at > self.last_event_at {
+            *self = other;
+        }
+    }
+}
+
+/// The times and keys of a user's recent matching events, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct CountedEvents(Vec<(LedgerTime, u64)>);
+
+impl CountedEvents {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn bytes(&self) -> usize {
+        size_of_val(&*self.0)
+    }
+
+    fn contains(&self, key: u64) -> bool {
+        self.0.iter().any(|(_, known)| *known == key)
+    }
+
+    fn insert(&mut self, key: u64, at: LedgerTime) {
+        // After a merge, the last entry may be stamped by a clock that was ahead.
+        self.0.insert(self.0.partition_point(|(known, _)| *known <= at), (at, key));
+        self.0.drain(..self.0.len().saturating_sub(COUNTED_MAX));
+    }
+
+    pub fn absorb(&mut self, other: CountedEvents) {
+        other.0.into_iter().for_each(|(at, key)| self.insert(key, at));
+    }
+
+    pub fn pass_time(&mut self, at: LedgerTime) {
+        self.0.drain(..self.0.partition_point(|(counted_at, _)| counted_at.plus(DEDUPLICATION) <= at));
+    }
+
+    /// Returns when the newest key expires. Older ones are removed whenever the user is processed.
+    pub fn next_due(&self) -> Option<LedgerTime> {
+        self.0.last().map(|(at, _)| at.plus(DEDUPLICATION))
+    }
+}
+
+impl User {
+    /// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
+    pub(crate) fn track(&mut self, context: &mut Context<'_>, track: &Track) -> TrackReply {
+        if track.issued_at > 0 && self.is_signed_out(track.issued_at) {
+            return TrackReply::SignedOut;
+        }
+        if self.targeting().is_some_and(|targeting| targeting.counted.contains(track.key)) && !mutant!(EventCountsTwice) {
+            return TrackReply::Done;
+        }
+        let Some(mut campaigns) = context.campaigns.triggered_by(track, context.at) else { return TrackReply::Stale };
+        if campaigns.is_empty() {
+            return TrackReply::Done;
+        }
+        if context.bytes_left == 0 {
+            return TrackReply::Full;
+        }
+        campaigns.retain(|campaign| !self.has_had(context.campaigns, (context.at, context.settings.version), campaign.id()));
+        let targeting = self.ensure_targeting();
+        targeting.counted.insert(track.key, context.at);
+        targeting.progress.retain(|progress| context.campaigns.has_number(&progress.campaign, progress.number));
+        for campaign in campaigns {
+            let Some(trigger) = campaign.trigger() else { continue };
+            let earlier = targeting.progress.iter().position(|progress| progress.number == campaign.number);
+            let earlier = earlier.map(|index| targeting.progress.remove(index)).filter(|progress| progress.is_of(&campaign));
+            let mut progress = earlier.unwrap_or_else(|| Progress {
+                campaign: campaign.id().clone(),
+                number: campaign.number,
+                trigger: trigger.fingerprint(),
+                count: 0,
+                last_event_at: context.at,
+                stage: Stage::Counting,
+            });
+            progress.count_event(trigger, context.at);
+            targeting.progress.push(progress);
+        }
+        self.pass_triggers(context);
+        TrackReply::Done
+    }
+
+    /// Ends the stages that are due.
+    pub(crate) fn pass_triggers(&mut self, context: &mut Context<'_>) {
+        let at = context.at;
+        while let Some(list) = self.targeting_mut().map(|targeting| &mut targeting.progress)
+            && let Some(index) = list.iter().position(|progress| progress.due() <= at)
+        {
+            match list[index].stage {
+                Stage::Counting => drop(list.remove(index)),
+                Stage::Delayed { until, .. } => {
+                    list[index].stage = Stage::Ready { until };
+                    self.evaluated_change = 0;
+                }
+                Stage::Ready { .. } | Stage::Delivered { .. } => {
+                    list[index].stage = Stage::Counting;
+                    let number = list[index].number;
+                    self.expire_unseen(context, number);
+                }
+            }
+        }
+    }
+
+    fn expire_unseen(&mut self, context: &mut Context<'_>, campaign: u64) {
+        let is_late = |delivery: &Delivery| {
+            delivery.content.campaign() == Some(campaign) && !delivery.is_seen() && context.campaigns.has_trigger(&delivery.content)
+        };
+        if let Some(index) = self.replay.position(is_late) {
+            self.settle(context, index, Ending::because(State::Expired, Reason::Ttl));
+        }
+    }
+
+    /// Records that a campaign has a delivery, so that one trigger never creates a second.
+    pub(crate) fn note_delivered(&mut self, campaign: Option<u64>) {
+        let list = self.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
+        for progress in list.filter(|progress| Some(progress.number) == campaign) {
+            if let Stage::Ready { until } = progress.stage {
+                progress.stage = Stage::Delivered { until };
+            }
+        }
+    }
+
+    /// Resets the count of a campaign that was shown. Its next round needs the full count again.
+    pub(crate) fn finish_trigger(&mut self, campaign: Option<u64>) {
+        if let Some(targeting) = self.targeting_mut() {
+            targeting.progress.retain(|progress| Some(progress.number) != campaign);
+        }
+    }
+}

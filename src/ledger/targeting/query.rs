@@ -1,0 +1,80 @@
+//! Reads of triggers, attributes, explanations and the audit log, which one node sends to a shard's owner.
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::attributes::Attributes;
+use super::trigger::Trigger;
+use crate::ledger::audit::AuditEntry;
+use crate::ledger::campaign::explain::Explanation;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::LedgerTime;
+
+/// A read. Add new variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TargetingQuery {
+    /// The triggers of all launched campaigns that have not ended. `known` is the digest of the caller's copy.
+    Triggers {
+        known: u64,
+    },
+    Attributes(UserId),
+    Explain(UserId),
+    /// The newest audit entries.
+    Audit {
+        limit: usize,
+    },
+}
+
+/// The result of a [`TargetingQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TargetingReply {
+    /// The shard's owner runs a version without targeting.
+    Unsupported,
+    /// The caller's copy of the triggers is current.
+    SameTriggers,
+    /// The digest of an empty list is 0.
+    Triggers {
+        digest: u64,
+        triggers: Vec<Trigger>,
+    },
+    Attributes(Attributes),
+    /// One entry per campaign that is not deleted, newest first.
+    Explanations(Vec<Explanation>),
+    /// Newest first.
+    Audit(Vec<AuditEntry>),
+}
+
+impl TargetingQuery {
+    /// Returns the user whose state the query reads.
+    #[must_use]
+    pub fn user(&self) -> Option<&UserId> {
+        match self {
+            TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
+            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } => None,
+        }
+    }
+}
+
+impl Ledger {
+    /// Runs a query as of `at`, which may be later than the last command.
+    #[must_use]
+    pub fn query_targeting(&self, query: &TargetingQuery, at: LedgerTime) -> TargetingReply {
+        let at = at.max(self.now);
+        match query {
+            TargetingQuery::Triggers { known } => {
+                let fold = |digest, trigger: &Trigger| xxh3_64_with_seed(&trigger.fingerprint().to_le_bytes(), digest);
+                match self.campaigns.triggers(at).fold(0, fold) {
+                    digest if digest == *known => TargetingReply::SameTriggers,
+                    digest => TargetingReply::Triggers { digest, triggers: self.campaigns.triggers(at).cloned().collect() },
+                }
+            }
+            TargetingQuery::Attributes(user) => {
+                let attributes = self.known(user).and_then(|user| Some(user.targeting()?.attributes.clone()));
+                TargetingReply::Attributes(attributes.unwrap_or_default())
+            }
+            TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
+            TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Tests of a campaign: a delivery of its payload to one user, which leaves no trace.
+//!
+//! A test has the campaign's ID and its own window, but belongs to no campaign or group. `Delivery::is_test` keeps it out
+//! of outcomes, responses, status queries and deduplication.
+
+use crate::ledger::model::command::Key;
+use crate::ledger::model::engagement::Engagement;
+use crate::ledger::model::ids::{DeviceId, EngagementId};
+use crate::ledger::model::limits::{BufferLimits, Overflow};
+use crate::ledger::model::reply::{State, TestReply};
+use crate::ledger::model::time::Millis;
+use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::storage::content::Content;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::delivery::{Delivery, Ending, buffered_bytes};
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::spread::Spread;
+use crate::ledger::user::state::User;
+
+/// How long a test waits for a device, and how long its record is kept.
+pub(super) const TEST_LIFETIME: Millis = Millis(3_600_000);
+const RECORDS_MAX: usize = 8;
+
+impl User {
+    /// Creates a test of a campaign, in place of any open one.
+    pub(crate) fn start_test(&mut self, context: &mut Context<'_>, id: &EngagementId) -> TestReply {
+        let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
+        let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.wanted.engagement;
+        let window = Some(TEST_LIFETIME);
+        let content =
+            Content::of(&Engagement { steps, settle_on, targets, priority, window, ..Engagement::new(id.clone(), payload.clone()) });
+        let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(id);
+        if let Some(index) = self.replay.position(is_this_test) {
+            self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
+        }
+        // A test never evicts a real delivery.
+        let room = BufferLimits { overflow: Overflow::Reject, ..context.settings.buffer() };
+        if let Err(bound) = self.make_room_for(context, buffered_bytes(&content), room) {
+            return TestReply::Full(bound);
+        }
+        self.last_sequence += 1;
+        let closes_at = context.at.plus(TEST_LIFETIME);
+        let spread = Spread {
+            sequence: self.last_sequence,
+            content,
+            window: context.next_window(),
+            published_at: context.at,
+            closes_at,
+            expires_at: closes_at,
+            has_deliveries: false,
+            ended: None,
+        };
+        self.replay.insert(Delivery { is_test: true, ..spread.into_delivery() });
+        self.fill(context);
+        TestReply::Started(self.replay.iter().find(|delivery| is_this_test(delivery)).map_or(State::Queued, |delivery| delivery.state))
+    }
+
+    pub(crate) fn remember_test(&mut self, record: Settled) {
+        let tests = &mut self.ensure_targeting().tests;
+        tests.push(record);
+        tests.drain(..tests.len().saturating_sub(RECORDS_MAX));
+    }
+
+    /// Returns the record of a settled test.
+    pub(crate) fn find_test(&self, key: &Key, device: &DeviceId) -> Option<Settled> {
+        self.targeting()?.tests.iter().find(|record| record.is_key(key, device)).cloned()
+    }
+}

@@ -1,0 +1,85 @@
+//! Triggers and the events that they count.
+//!
+//! The node that receives an event tests its properties, and only the results are committed. Properties therefore never
+//! reach the log.
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use super::attributes::Attributes;
+use super::condition::{Condition, Facts};
+use crate::ledger::model::ids::{EventId, EventName};
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::storage::extensible::impl_extensible;
+
+/// The events after which a campaign is offered to a user.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Trigger {
+    pub event: EventName,
+    /// A test of the event's properties.
+    pub condition: Option<Condition>,
+    /// The number of matching events needed, at least 1.
+    pub count: u32,
+    /// The time from the last needed event until the offer.
+    pub delay: Millis,
+    /// The time after the delay within which the campaign must be shown.
+    pub expires: Millis,
+}
+impl_extensible!(Trigger);
+
+impl Trigger {
+    /// Returns a hash that is equal for triggers that count the same events.
+    #[must_use]
+    pub fn fingerprint(&self) -> u64 {
+        xxh3_64_with_seed(self.event.as_bytes(), self.condition.as_ref().map_or(0, Condition::fingerprint))
+    }
+}
+
+/// Something that a user did.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Event {
+    pub name: EventName,
+    /// Makes it safe to send the event again.
+    pub id: Option<EventId>,
+    pub properties: Attributes,
+}
+
+impl Event {
+    /// Returns the hash under which the event is deduplicated, if it has an ID.
+    #[must_use]
+    pub fn key(&self) -> Option<u64> {
+        self.id.as_ref().map(|id| xxh3_64_with_seed(id.as_bytes(), xxh3_64(self.name.as_bytes())))
+    }
+
+    /// Tests the event against the triggers that name it.
+    #[must_use]
+    pub fn evaluate<'a>(&self, triggers: impl IntoIterator<Item = &'a Trigger>, now: LedgerTime) -> Vec<Verdict> {
+        let facts = Facts { tags: None, attributes: Some(&self.properties), now };
+        let verdict = |trigger: &Trigger| Verdict {
+            trigger: trigger.fingerprint(),
+            is_match: trigger.condition.as_ref().is_none_or(|condition| condition.matches(facts)),
+        };
+        triggers.into_iter().filter(|trigger| trigger.event == self.name).map(verdict).collect()
+    }
+}
+
+/// Whether an event matches the trigger with this fingerprint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verdict {
+    pub trigger: u64,
+    pub is_match: bool,
+}
+
+/// An event as it is committed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
+pub struct Track {
+    pub event: EventName,
+    /// See [`Event::key`]. An event without an ID gets a random key, so that internal retries count once.
+    pub key: u64,
+    pub verdicts: Vec<Verdict>,
+    /// The issue time of the client's token in Unix seconds, or 0 for an event from a publisher.
+    pub issued_at: u64,
+}
+impl_extensible!(Track);

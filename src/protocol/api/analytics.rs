@@ -1,0 +1,489 @@
+//! Parses the batches that the server SDKs of Segment and RudderStack send.
+//!
+//! Unlike the other request bodies, a batch is parsed leniently: unknown fields and message types are ignored, and an
+//! invalid message does not affect the others. Most events in an analytics stream trigger nothing, so fields are
+//! borrowed as raw JSON and parsed only when needed.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer as _};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+use sha2::{Digest as _, Sha256};
+
+use super::fields::new_id;
+use super::targeting::PROPERTIES_MAX_BYTES;
+use crate::ledger::model::ids::{EventId, EventName, UserId};
+use crate::ledger::targeting::attributes::{AttributePatch, Attributes};
+use crate::ledger::targeting::trigger::Event;
+
+/// Limit on the errors that are reported individually.
+const ERRORS_MAX: usize = 100;
+
+/// An error that affects the whole batch.
+#[derive(Debug, thiserror::Error)]
+pub enum BatchError {
+    #[error("the body is not valid JSON: {0}")]
+    Syntax(serde_json::Error),
+    #[error("the body must be a JSON object with a `batch` array")]
+    Shape,
+}
+
+/// A parsed batch.
+#[derive(Default)]
+pub struct Batch {
+    /// Number of messages.
+    pub total: u64,
+    /// Number of messages of an unsupported type.
+    pub ignored: u64,
+    /// Number of events that no campaign names.
+    pub unnamed: u64,
+    pub rejections: Rejections,
+    /// The items to commit. Each sequence must run in order, and is independent of the others.
+    pub sequences: Vec<Vec<Item>>,
+}
+
+/// A message that needs a commit.
+pub struct Item {
+    /// The message's position in the batch.
+    pub index: u64,
+    pub user: UserId,
+    pub operation: Operation,
+}
+
+/// The effect of a message.
+pub enum Operation {
+    Track(Event),
+    Identify(AttributePatch),
+    /// Merges this ID into the item's user.
+    Alias(UserId),
+}
+
+impl Operation {
+    /// Returns the message field that the operation was read from.
+    #[must_use]
+    pub fn field(&self) -> &'static str {
+        match self {
+            Operation::Track(_) => "event",
+            Operation::Identify(_) => "traits",
+            Operation::Alias(_) => "previousId",
+        }
+    }
+}
+
+/// A rejected message.
+#[derive(Clone, Debug)]
+pub struct ItemError {
+    pub index: u64,
+    /// The offending field. Unlike `detail`, it never contains user data.
+    pub field: &'static str,
+    pub detail: String,
+}
+
+/// Counts rejected messages, and keeps the errors with the lowest indexes.
+#[derive(Debug, Default)]
+pub struct Rejections {
+    count: u64,
+    first: Vec<ItemError>,
+}
+
+impl Rejections {
+    /// Records an error. Errors can be added in any order.
+    pub fn add(&mut self, error: ItemError) {
+        self.count += 1;
+        let position = self.first.partition_point(|earlier| earlier.index < error.index);
+        self.first.insert(position, error);
+        self.first.truncate(ERRORS_MAX);
+    }
+
+    /// Returns the number of rejected messages.
+    #[must_use]
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// Returns the first errors, ordered by index.
+    #[must_use]
+    pub fn first(&self) -> &[ItemError] {
+        &self.first
+    }
+}
+
+impl Batch {
+    /// Parses a request body. `is_named` returns whether any campaign has a trigger for an event name.
+    ///
+    /// # Errors
+    /// [`BatchError`] if the body is not a JSON object with a `batch` array.
+    pub fn parse(body: &[u8], is_named: &dyn Fn(&str) -> bool) -> Result<Batch, BatchError> {
+        match Batch::parse_json(body, is_named) {
+            Err(BatchError::Syntax(_)) => Batch::parse_json(&replace_non_finite(body), is_named),
+            result => result,
+        }
+    }
+
+    fn parse_json(body: &[u8], is_named: &dyn Fn(&str) -> bool) -> Result<Batch, BatchError> {
+        #[derive(Deserialize)]
+        struct Envelope<'a> {
+            #[serde(borrow)]
+            batch: &'a RawValue,
+        }
+        // Data errors quote the offending value, so they are replaced with a fixed message.
+        let classify = |error: serde_json::Error| if error.is_data() { BatchError::Shape } else { BatchError::Syntax(error) };
+        // Serde would also read the struct from an array.
+        if body.trim_ascii_start().starts_with(b"[") {
+            return Err(BatchError::Shape);
+        }
+        let envelope: Envelope<'_> = serde_json::from_slice(body).map_err(classify)?;
+        let mut messages = serde_json::Deserializer::from_str(envelope.batch.get());
+        (&mut messages).deserialize_seq(MessagesVisitor { is_named }).map_err(classify)
+    }
+}
+
+/// Replaces `NaN`, `Infinity` and `-Infinity` outside strings with `null`. Python writes these tokens although they are
+/// not JSON, and one such property must not fail the whole batch.
+fn replace_non_finite(body: &[u8]) -> Vec<u8> {
+    const TOKENS: [&[u8]; 3] = [b"NaN", b"Infinity", b"-Infinity"];
+    let mut replaced = Vec::with_capacity(body.len());
+    let (mut rest, mut in_string) = (body, false);
+    while let Some(&byte) = rest.first() {
+        if !in_string && let Some(after) = TOKENS.iter().find_map(|token| rest.strip_prefix(*token)) {
+            replaced.extend_from_slice(b"null");
+            rest = after;
+            continue;
+        }
+        in_string ^= byte == b'"';
+        let length = if in_string && byte == b'\\' { rest.len().min(2) } else { 1 };
+        replaced.extend_from_slice(&rest[..length]);
+        rest = &rest[length..];
+    }
+    replaced
+}
+
+/// Reads the messages one at a time, so that those without an effect use no memory.
+struct MessagesVisitor<'a> {
+    is_named: &'a dyn Fn(&str) -> bool,
+}
+
+impl<'de> Visitor<'de> for MessagesVisitor<'_> {
+    type Value = Batch;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an array of messages")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut messages: A) -> Result<Batch, A::Error> {
+        let (mut batch, mut items) = (Batch::default(), Vec::new());
+        while let Some(raw) = messages.next_element::<&'de RawValue>()? {
+            let index = batch.total;
+            batch.total += 1;
+            match read_object::<Message<'_>>("batch", raw).and_then(|message| message.effect(self.is_named)) {
+                Ok(Effect::Commit(user, operation)) => items.push(Item { index, user, operation }),
+                Ok(Effect::Unnamed) => batch.unnamed += 1,
+                Ok(Effect::Ignored) => batch.ignored += 1,
+                Ok(Effect::NoChange) => {}
+                Err(Invalid { field, detail }) => batch.rejections.add(ItemError { index, field, detail }),
+            }
+        }
+        batch.sequences = group_by_user(items);
+        Ok(batch)
+    }
+}
+
+/// The fields of a message that have a meaning here. `null` is the same as a missing field.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Message<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Option<&'a RawValue>,
+    #[serde(borrow)]
+    user_id: Option<&'a RawValue>,
+    #[serde(borrow)]
+    anonymous_id: Option<&'a RawValue>,
+    #[serde(borrow)]
+    previous_id: Option<&'a RawValue>,
+    #[serde(borrow)]
+    message_id: Option<&'a RawValue>,
+    #[serde(borrow)]
+    event: Option<&'a RawValue>,
+    #[serde(borrow)]
+    properties: Option<&'a RawValue>,
+    #[serde(borrow)]
+    traits: Option<&'a RawValue>,
+    #[serde(borrow)]
+    context: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+struct Context<'a> {
+    #[serde(borrow)]
+    traits: Option<&'a RawValue>,
+}
+
+enum Effect {
+    Commit(UserId, Operation),
+    /// An event that no campaign names.
+    Unnamed,
+    /// An unsupported message type.
+    Ignored,
+    /// An `identify` without traits, or an `alias` of an ID to itself.
+    NoChange,
+}
+
+/// The reason why a message is rejected.
+struct Invalid {
+    field: &'static str,
+    detail: String,
+}
+
+impl Invalid {
+    fn new(field: &'static str, problem: impl fmt::Display) -> Invalid {
+        Invalid { field, detail: format!("`{field}` {problem}") }
+    }
+}
+
+impl Message<'_> {
+    fn effect(&self, is_named: &dyn Fn(&str) -> bool) -> Result<Effect, Invalid> {
+        match required_text("type", self.kind)?.as_str() {
+            "track" => self.track(is_named),
+            "identify" => self.identify(),
+            "alias" => self.alias(),
+            _ => Ok(Effect::Ignored),
+        }
+    }
+
+    fn track(&self, is_named: &dyn Fn(&str) -> bool) -> Result<Effect, Invalid> {
+        let user = self.user()?;
+        let name = required_text("event", self.event)?;
+        let name = EventName::parse(&name).map_err(|error| Invalid::new("event", format_args!("is not a valid name: {error}")))?;
+        if !is_named(name.as_str()) {
+            return Ok(Effect::Unnamed);
+        }
+        let id = id_text("messageId", self.message_id)?.map(|text| event_id(&text));
+        let properties = Attributes::from_properties(&read_map("properties", self.properties)?);
+        Ok(Effect::Commit(user, Operation::Track(Event { name, id, properties })))
+    }
+
+    fn identify(&self) -> Result<Effect, Invalid> {
+        let user = self.user()?;
+        let context = self.context.map(|raw| read_object::<Context<'_>>("context", raw)).transpose()?;
+        let mut traits = read_map("context.traits", context.and_then(|context| context.traits))?;
+        merge_traits(&mut traits, read_map("traits", self.traits)?);
+        let patch =
+            AttributePatch::from_traits(&traits).map_err(|error| Invalid::new("traits", format_args!("cannot be stored: {error}")))?;
+        Ok(if patch.is_empty() { Effect::NoChange } else { Effect::Commit(user, Operation::Identify(patch)) })
+    }
+
+    fn alias(&self) -> Result<Effect, Invalid> {
+        let required = |field: &'static str, raw: Option<&RawValue>| user_id(field, raw)?.ok_or_else(|| Invalid::new(field, "is required"));
+        let (user, previous) = (required("userId", self.user_id)?, required("previousId", self.previous_id)?);
+        Ok(if user == previous { Effect::NoChange } else { Effect::Commit(user, Operation::Alias(previous)) })
+    }
+
+    fn user(&self) -> Result<UserId, Invalid> {
+        match user_id("userId", self.user_id)? {
+            Some(user) => Ok(user),
+            None => user_id("anonymousId", self.anonymous_id)?.ok_or_else(|| Invalid::new("userId", "or `anonymousId` is required")),
+        }
+    }
+}
+
+/// Merges `later` into `traits`. Nested objects are merged too, because each of their fields is a separate attribute.
+fn merge_traits(traits: &mut Map<String, Value>, later: Map<String, Value>) {
+    for (name, value) in later {
+        match (traits.entry(name).or_insert(Value::Null), value) {
+            (Value::Object(earlier), Value::Object(nested)) => merge_traits(earlier, nested),
+            (slot, value) => *slot = value,
+        }
+    }
+}
+
+fn read_object<'a, T: Deserialize<'a>>(field: &'static str, raw: &'a RawValue) -> Result<T, Invalid> {
+    if !raw.get().starts_with('{') {
+        return Err(Invalid::new(field, if field == "batch" { "must contain only objects" } else { "must be an object" }));
+    }
+    serde_json::from_str(raw.get()).map_err(|error| Invalid::new(field, format_args!("has an invalid object: {error}")))
+}
+
+fn read_map(field: &'static str, raw: Option<&RawValue>) -> Result<Map<String, Value>, Invalid> {
+    match raw {
+        None => Ok(Map::new()),
+        Some(raw) if raw.get().len() > PROPERTIES_MAX_BYTES => {
+            Err(Invalid::new(field, format_args!("is larger than {PROPERTIES_MAX_BYTES} bytes")))
+        }
+        Some(raw) => read_object(field, raw),
+    }
+}
+
+fn required_text(field: &'static str, raw: Option<&RawValue>) -> Result<String, Invalid> {
+    let raw = raw.ok_or_else(|| Invalid::new(field, "is required"))?;
+    serde_json::from_str(raw.get()).map_err(|_| Invalid::new(field, "must be a string"))
+}
+
+/// Reads an ID that is a string or an integer. An empty string is the same as a missing field.
+fn id_text(field: &'static str, raw: Option<&RawValue>) -> Result<Option<String>, Invalid> {
+    let Some(json) = raw.map(RawValue::get) else { return Ok(None) };
+    // Use the digits as sent, so that an integer of any size keeps its value.
+    if json.strip_prefix('-').unwrap_or(json).bytes().all(|byte| byte.is_ascii_digit()) {
+        return Ok(Some(json.to_owned()));
+    }
+    let text: String = serde_json::from_str(json).map_err(|_| Invalid::new(field, "must be a string or an integer"))?;
+    Ok(Some(text).filter(|text| !text.is_empty()))
+}
+
+fn user_id(field: &'static str, raw: Option<&RawValue>) -> Result<Option<UserId>, Invalid> {
+    id_text(field, raw)?.map(|text| new_id(&text, UserId::parse).map_err(|problem| Invalid::new(field, problem))).transpose()
+}
+
+/// Converts a message ID to an event ID. An ID that is too long or contains control characters is replaced by its hash.
+fn event_id(message_id: &str) -> EventId {
+    EventId::parse(message_id)
+        .or_else(|_| EventId::parse(&format!("{:x}", Sha256::digest(message_id))))
+        .expect("64 hexadecimal digits are a valid ID")
+}
+
+/// Groups items by user and keeps their order. IDs that an alias connects are one user.
+fn group_by_user(items: Vec<Item>) -> Vec<Vec<Item>> {
+    // A union-find forest over item positions. Each item is joined to the first item that has one of its IDs.
+    let mut parents: Vec<usize> = (0..items.len()).collect();
+    let mut first_items: BTreeMap<UserId, usize> = BTreeMap::new();
+    for (position, item) in items.iter().enumerate() {
+        let previous = if let Operation::Alias(previous) = &item.operation { Some(previous) } else { None };
+        for user in std::iter::once(&item.user).chain(previous) {
+            let first = *first_items.entry(user.clone()).or_insert(position);
+            let (own, other) = (find_root(&mut parents, position), find_root(&mut parents, first));
+            parents[own.max(other)] = own.min(other);
+        }
+    }
+    let mut sequences: BTreeMap<usize, Vec<Item>> = BTreeMap::new();
+    for (position, item) in items.into_iter().enumerate() {
+        sequences.entry(find_root(&mut parents, position)).or_default().push(item);
+    }
+    sequences.into_values().collect()
+}
+
+fn find_root(parents: &mut [usize], mut node: usize) -> usize {
+    while parents[node] != node {
+        parents[node] = parents[parents[node]];
+        node = parents[node];
+    }
+    node
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn parse_text(body: &str) -> Result<Batch, BatchError> {
+        Batch::parse(body.as_bytes(), &|event| event == "checkout")
+    }
+
+    fn parse(messages: &[Value]) -> Batch {
+        parse_text(&json!({"batch": messages, "sentAt": "2027-01-15T00:00:00Z"}).to_string()).unwrap()
+    }
+
+    fn checkout(user: &str) -> Value {
+        json!({"type": "track", "event": "checkout", "userId": user})
+    }
+
+    fn indexes(batch: &Batch) -> Vec<Vec<u64>> {
+        batch.sequences.iter().map(|items| items.iter().map(|item| item.index).collect()).collect()
+    }
+
+    #[test]
+    fn only_messages_with_an_effect_are_kept() {
+        let batch = parse(&[
+            json!({"type": "track", "event": "scroll", "userId": "ann", "properties": "never parsed"}),
+            json!({"type": "page", "name": "Home"}),
+            json!({"type": "identify", "userId": "ann", "traits": null, "context": {"library": {}}}),
+            json!({"type": "alias", "userId": "ann", "previousId": "ann"}),
+            checkout("ann"),
+        ]);
+        assert_eq!((batch.total, batch.unnamed, batch.ignored, batch.rejections.count()), (5, 1, 1, 0));
+        assert_eq!(indexes(&batch), [[4]]);
+    }
+
+    #[test]
+    fn user_is_user_id_or_anonymous_id() {
+        let ids = [(json!("ann"), "ann"), (json!(42), "42"), (json!(""), "visitor"), (Value::Null, "visitor")];
+        for (user_id, expected) in ids {
+            let batch = parse(&[json!({"type": "track", "event": "checkout", "userId": user_id, "anonymousId": "visitor"})]);
+            assert_eq!(batch.sequences[0][0].user.as_str(), expected);
+        }
+    }
+
+    #[test]
+    fn invalid_message_names_its_field() {
+        let large = json!({"text": "x".repeat(PROPERTIES_MAX_BYTES)});
+        let cases = [
+            (json!(["track"]), "batch"),
+            (json!({"userId": "ann"}), "type"),
+            (json!({"type": "track", "event": "checkout"}), "userId"),
+            (json!({"type": "track", "event": "checkout", "userId": 1.5}), "userId"),
+            (json!({"type": "track", "event": "checkout", "anonymousId": "x".repeat(129)}), "anonymousId"),
+            (json!({"type": "track", "event": 7, "userId": "ann"}), "event"),
+            (json!({"type": "track", "event": "checkout", "userId": "ann", "properties": []}), "properties"),
+            (json!({"type": "track", "event": "checkout", "userId": "ann", "properties": large}), "properties"),
+            (json!({"type": "identify", "userId": "ann", "context": {"traits": 7}}), "context.traits"),
+            (json!({"type": "alias", "userId": "ann"}), "previousId"),
+        ];
+        for (message, field) in cases {
+            let batch = parse(&[message, checkout("bob")]);
+            let errors: Vec<_> = batch.rejections.first().iter().map(|error| (error.index, error.field)).collect();
+            assert_eq!(errors, [(0, field)]);
+            assert_eq!(indexes(&batch), [[1]]);
+        }
+    }
+
+    #[test]
+    fn errors_are_ordered_and_limited() {
+        let mut rejections = Rejections::default();
+        for index in (0..150).rev() {
+            rejections.add(ItemError { index, field: "type", detail: String::new() });
+        }
+        assert_eq!(rejections.count(), 150);
+        assert!(rejections.first().iter().map(|error| error.index).eq(0..100));
+    }
+
+    #[test]
+    fn long_message_ids_stay_distinct() {
+        let long = |end: &str| event_id(&format!("{}{end}", "x".repeat(128)));
+        assert_eq!(long("a").as_str(), long("a").as_str());
+        assert_ne!(long("a").as_str(), long("b").as_str());
+        assert_eq!(event_id("node-next-1").as_str(), "node-next-1");
+    }
+
+    #[test]
+    fn traits_override_context_traits() {
+        let map = |value: Value| value.as_object().unwrap().clone();
+        let mut traits = map(json!({"plan": "free", "seats": 3, "address": {"city": "Oslo", "zip": "0150"}}));
+        merge_traits(&mut traits, map(json!({"plan": "pro", "address": {"city": "Bergen"}})));
+        assert_eq!(traits, map(json!({"plan": "pro", "seats": 3, "address": {"city": "Bergen", "zip": "0150"}})));
+    }
+
+    #[test]
+    fn aliased_ids_share_a_sequence() {
+        let alias = json!({"type": "alias", "userId": "ann", "previousId": "visitor"});
+        let batch = parse(&[checkout("ann"), checkout("bob"), checkout("visitor"), alias, checkout("bob"), checkout("visitor")]);
+        assert_eq!(indexes(&batch), [vec![0, 2, 3, 5], vec![1, 4]]);
+    }
+
+    #[test]
+    fn non_finite_numbers_become_null() {
+        assert_eq!(replace_non_finite(br#"["NaN \" NaN\\",NaN,-Infinity,Infinity]"#), br#"["NaN \" NaN\\",null,null,null]"#);
+        let batch = parse_text(r#"{"batch":[{"type":"track","event":"checkout","userId":"ann","properties":{"total":NaN}}]}"#).unwrap();
+        assert_eq!(indexes(&batch), [[0]]);
+    }
+
+    #[test]
+    fn malformed_body_fails_the_batch() {
+        for body in ["{}", "[[]]", "7", r#"{"batch":{}}"#, r#"{"batch":null}"#] {
+            assert!(matches!(parse_text(body), Err(BatchError::Shape)), "{body}");
+        }
+        for body in ["", r#"{"batch":["#, r#"{"batch":[]} x"#] {
+            assert!(matches!(parse_text(body), Err(BatchError::Syntax(_))), "{body}");
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! Parses the targeting fields of a campaign, attribute changes and events.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+
+use super::fields::{BodyError, Fields, text_of};
+use crate::ledger::campaign::options::{CampaignOptions, ROLLOUT_ALL};
+use crate::ledger::model::ids::{EventId, EventName};
+use crate::ledger::model::time::Millis;
+use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError, NAME_MAX_BYTES, is_name};
+use crate::ledger::targeting::condition::{CONDITION_MAX_BYTES, Condition};
+use crate::ledger::targeting::trigger::{Event, Trigger};
+use crate::protocol::duration::DAY;
+use crate::protocol::kinds::Fault;
+
+/// Maximum size of the properties of an event from a publisher.
+pub const PROPERTIES_MAX_BYTES: usize = 32 * 1024;
+const NAME_MAX_CHARS: usize = 200;
+const RECORDED_MAX: usize = 16;
+const COUNT: RangeInclusive<i64> = 1..=1_000;
+const DELAY: RangeInclusive<Millis> = Millis(0)..=Millis(30 * DAY);
+const EXPIRES: RangeInclusive<Millis> = Millis(1_000)..=Millis(30 * DAY);
+const EXPIRES_DEFAULT: Millis = Millis(3_600_000);
+
+/// Parses `name`, `draft`, `percent`, `trigger` and `record`.
+pub(super) fn options(fields: &Fields<'_>) -> Result<CampaignOptions, BodyError> {
+    let name = fields.text("name")?;
+    if name.as_ref().is_some_and(|name| name.trim().is_empty() || name.chars().count() > NAME_MAX_CHARS || name.contains(char::is_control))
+    {
+        return Err(BodyError::bad("name", format!("must have 1 to {NAME_MAX_CHARS} characters and no control characters")));
+    }
+    let recorded = |(index, name): (usize, &RawValue)| {
+        let must = || BodyError::bad(format!("record[{index}]"), format!("must be an attribute name of 1 to {NAME_MAX_BYTES} bytes"));
+        text_of(name).filter(|name| is_name(name)).map(String::from).ok_or_else(must)
+    };
+    Ok(CampaignOptions {
+        name: name.map(String::from),
+        is_draft: fields.flag("draft")?,
+        rollout: fields.value("percent").map(rollout).transpose()?,
+        trigger: fields.value("trigger").map(trigger).transpose().map_err(|error| error.under("trigger"))?,
+        record: fields.list("record", RECORDED_MAX)?.into_iter().flatten().enumerate().map(recorded).collect::<Result<_, _>>()?,
+    })
+}
+
+fn rollout(percent: &RawValue) -> Result<u16, BodyError> {
+    let hundredths = serde_json::from_str::<f64>(percent.get()).ok().map(|percent| percent * 100.0);
+    let is_valid = |hundredths: &f64| (0.0..=f64::from(ROLLOUT_ALL)).contains(hundredths) && (hundredths - hundredths.round()).abs() < 1e-6;
+    let share = hundredths.filter(is_valid).map(|hundredths| hundredths.round() as u16);
+    share.ok_or_else(|| BodyError::bad("percent", "must be a number from 0 to 100 with at most two decimals"))
+}
+
+fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
+    let fields = Fields::read(trigger.get().as_bytes(), &["event", "match", "count", "delay", "expires"])?;
+    Ok(Trigger {
+        event: fields.id("event", EventName::parse)?,
+        condition: fields.value("match").map(condition).transpose()?,
+        count: fields.integer("count", COUNT)?.map_or(1, |count| count as u32),
+        delay: fields.duration("delay", DELAY)?.unwrap_or_default(),
+        expires: fields.duration("expires", EXPIRES)?.unwrap_or(EXPIRES_DEFAULT),
+    })
+}
+
+/// Parses the value of a `match` field.
+pub(super) fn condition(condition: &RawValue) -> Result<Condition, BodyError> {
+    if condition.get().len() > CONDITION_MAX_BYTES {
+        return Err(BodyError::TooLarge { field: "match".to_owned(), must: format!("must not exceed {CONDITION_MAX_BYTES} bytes") });
+    }
+    Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("match{}", error.path), error.must))
+}
+
+/// Returns a warning for each tag of an audience that has a value such as `>5`.
+pub(super) fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterator<Item = Fault> {
+    let is_comparison = |value: &&String| ["<", ">", "=", "!=", "≤", "≥", "≠"].iter().any(|sign| value.trim_start().starts_with(sign));
+    tags.iter().filter_map(move |(key, values)| {
+        let must = format!(
+            r#"matches only the exact text {}, because tags do not compare; hint: use a condition, such as "audience":{{"match":{{{}:{{"$gt":5}}}}}}"#,
+            Value::from(values.iter().find(is_comparison)?.as_str()),
+            Value::from(key.as_str()),
+        );
+        Some(Fault { field: format!("audience.tags.{key}"), must })
+    })
+}
+
+/// Parses a change of a user's attributes.
+///
+/// # Errors
+/// [`BodyError`], which names the attribute if one is at fault.
+pub fn attribute_patch(body: &[u8]) -> Result<AttributePatch, BodyError> {
+    let json: Value = serde_json::from_slice(body).map_err(|error| BodyError::Malformed(format!("the body is not JSON: {error}")))?;
+    let object = json.as_object().ok_or_else(|| BodyError::Malformed("the body must be a JSON object".to_owned()))?;
+    AttributePatch::from_json(object).map_err(BodyError::from)
+}
+
+impl From<AttributesError> for BodyError {
+    fn from(error: AttributesError) -> BodyError {
+        let must = error.requirement();
+        match error {
+            AttributesError::Name => BodyError::bad("attributes", must),
+            AttributesError::Value(name) => BodyError::bad(name, must),
+            AttributesError::TooLarge => BodyError::TooLarge { field: "attributes".to_owned(), must },
+        }
+    }
+}
+
+/// Parses an event from a publisher.
+///
+/// # Errors
+/// [`BodyError`], which names the field.
+pub fn event(body: &[u8]) -> Result<Event, BodyError> {
+    let fields = Fields::read(body, &["event", "properties", "id"])?;
+    let properties = match fields.value("properties").map(RawValue::get) {
+        None => Map::new(),
+        Some(text) if text.len() > PROPERTIES_MAX_BYTES => {
+            return Err(BodyError::TooLarge {
+                field: "properties".to_owned(),
+                must: format!("must not exceed {PROPERTIES_MAX_BYTES} bytes"),
+            });
+        }
+        Some(text) => {
+            serde_json::from_str(text).map_err(|error| BodyError::bad("properties", format!("must be a JSON object: {error}")))?
+        }
+    };
+    Ok(Event {
+        name: fields.id("event", EventName::parse)?,
+        id: fields.value("id").map(|_| fields.id("id", EventId::parse)).transpose()?,
+        properties: Attributes::from_properties(&properties),
+    })
+}

@@ -1,0 +1,135 @@
+//! `POST /v1/batch`: authentication, compression, invalid items and durability. The SDKs run in `tests/browser`.
+
+use std::io::Write as _;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::nodes::{common, dedicated};
+use crate::support::api::{Answer, Api};
+use crate::support::device::Device;
+use crate::support::fresh;
+use crate::support::node::{Node, PUBLISH_KEY, READ_KEY};
+use crate::support::wait;
+
+const BODY_MAX_BYTES: usize = 4608 * 1024;
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(bytes).expect("writing to memory succeeds");
+    encoder.finish().expect("writing to memory succeeds")
+}
+
+/// Sends a body as an SDK does, with the key as the Basic user name.
+async fn post(node: &Node, encoding: &str, body: Vec<u8>) -> Answer {
+    let api = Api::with_key(node, None);
+    let request = api.request(Method::POST, "/v1/batch").basic_auth(PUBLISH_KEY, Some(""));
+    api.send(request.header("content-encoding", encoding).body(body)).await
+}
+
+async fn send(node: &Node, messages: &[Value]) -> Answer {
+    post(node, "gzip", gzip(json!({"batch": messages}).to_string().as_bytes())).await
+}
+
+async fn attributes(node: &Node, user: &str) -> Value {
+    Api::reader(node).get(&format!("/v1/users/{user}/attributes")).await.ok(200)["attributes"].clone()
+}
+
+fn identify(user: &str, traits: &Value) -> Value {
+    json!({"type": "identify", "userId": user, "traits": traits})
+}
+
+#[tokio::test]
+async fn basic_credentials_work_only_for_batches() {
+    let api = Api::with_key(common(), None);
+    let empty = json!({"batch": []});
+    let batch = |key: &str| api.request(Method::POST, "/v1/batch").basic_auth(key, Some("")).json(&empty);
+    let expected = json!({"success": true, "accepted": 0, "ignored": 0, "rejected": 0, "errors": []});
+    assert_eq!(api.send(batch(PUBLISH_KEY)).await.ok(200), expected);
+    assert_eq!(Api::publisher(common()).post("/v1/batch", &empty).await.ok(200), expected);
+    api.send(batch(READ_KEY)).await.problem(403, "forbidden");
+    api.send(batch("wrong")).await.problem(401, "unauthorized");
+    api.send(api.request(Method::GET, "/v1/key").basic_auth(PUBLISH_KEY, Some(""))).await.problem(401, "unauthorized");
+}
+
+#[tokio::test]
+async fn unreadable_body_changes_nothing() {
+    let user = fresh("user");
+    let body = json!({"batch": [identify(&user, &json!({"plan": "pro"}))]}).to_string().into_bytes();
+    // Each gzip member is a few kilobytes. Together they expand to 256 MiB of whitespace after the JSON.
+    let bomb = [gzip(&body), gzip(&vec![b' '; 1 << 20]).repeat(256)].concat();
+    assert!(bomb.len() < BODY_MAX_BYTES);
+    let problem = post(common(), "gzip", bomb).await.problem(413, "too_large");
+    assert!(problem["detail"].as_str().expect("a detail").contains("after decompression"), "{problem}");
+    post(common(), "gzip", body.clone()).await.problem(400, "bad_request");
+    post(common(), "br", body.clone()).await.problem(415, "unsupported_media_type");
+    post(common(), "identity", body[..body.len() - 1].to_vec()).await.problem(400, "bad_request");
+    assert_eq!(attributes(common(), &user).await, json!({}));
+
+    let mut largest = body;
+    largest.resize(BODY_MAX_BYTES, b' ');
+    post(common(), "gzip", gzip(&largest)).await.ok(200);
+    assert_eq!(attributes(common(), &user).await, json!({"plan": "pro"}));
+}
+
+#[tokio::test]
+async fn invalid_items_do_not_affect_the_others() {
+    let node = dedicated(&[]);
+    let messages = [
+        json!({"type": "identify", "anonymousId": "visitor-7", "context": {"traits": {"plan": "free", "source": "ad"}}}),
+        json!({"type": "track", "event": "checkout"}),
+        json!({"type": "alias", "userId": "private-ann", "previousId": "visitor-7"}),
+        json!({"type": "alias", "userId": "private-bob", "previousId": "visitor-7"}),
+        json!({"type": "alias", "userId": "visitor-7", "previousId": "private-ann"}),
+        identify("private-ann", &json!({"plan": "pro", "address": {"city": "Oslo"}})),
+        identify("private-ann", &json!({"plan": "team", "notes": "x".repeat(5000)})),
+        json!({"type": "group", "userId": "private-ann", "groupId": "acme"}),
+    ];
+    let result = send(&node, &messages).await.ok(200);
+    assert_eq!(json!([result["accepted"], result["ignored"], result["rejected"]]), json!([4, 1, 3]), "{result}");
+    let indexes: Vec<&Value> = result["errors"].as_array().expect("a list").iter().map(|error| &error["index"]).collect();
+    assert_eq!(json!(indexes), json!([1, 3, 6]));
+    assert_eq!(attributes(&node, "private-ann").await, json!({"plan": "pro", "source": "ad", "address.city": "Oslo"}));
+
+    let metrics = Api::admin(&node).get("/metrics").await.text;
+    assert!(metrics.lines().any(|line| line == r#"engage_events_total{result="invalid"} 3"#), "{metrics}");
+    let is_logged = || std::future::ready(node.log().lines().find(|line| line.contains("batch has rejected items")).map(str::to_owned));
+    let line = wait::until("the rejections are logged", is_logged).await;
+    assert!(!line.contains("private-") && !line.contains("visitor-7"), "{line}");
+}
+
+#[tokio::test]
+async fn batch_resent_after_a_crash_counts_once() {
+    let mut node = dedicated(&[]);
+    let api = Api::admin(&node);
+    let campaign =
+        json!({"engagement": {"payload": 1}, "audience": {"match": {"plan": "pro"}}, "trigger": {"event": "checkout", "count": 2}});
+    api.send(api.request(Method::PUT, "/v1/campaigns/csat").json(&campaign)).await.ok(201);
+    // The IDs exceed the limit of 128 bytes and differ only after it.
+    let checkout = |id: &str| json!({"type": "track", "userId": 42, "event": "checkout", "messageId": format!("{}{id}", "x".repeat(128))});
+    send(&node, &[identify("42", &json!({"plan": "pro"})), checkout("first")]).await.ok(200);
+
+    node.kill();
+    node.start_again();
+    let counted = async || Api::admin(&node).get("/v1/users/42/export").await.ok(200)["triggers"].clone();
+    assert_eq!(counted().await, json!([{"campaign": "csat", "count": 1}]));
+    send(&node, &[checkout("first")]).await.ok(200);
+    assert_eq!(counted().await, json!([{"campaign": "csat", "count": 1}]));
+    let mut device = Device::connect_idle(&node, "42", "d1").await;
+    send(&node, &[checkout("second")]).await.ok(200);
+    assert_eq!(device.expect("offer").await["id"], "csat");
+}
+
+#[tokio::test]
+async fn rate_limit_rejects_whole_batches_and_skips_unnamed_events() {
+    let node = dedicated(&[("limits.publishes_per_second", "1")]);
+    let many: Vec<Value> = (0..200).map(|number| identify(&format!("user-{number}"), &json!({"plan": "pro"}))).collect();
+    assert_eq!(send(&node, &many).await.ok(200)["accepted"], 200);
+    let limited = send(&node, &[identify("ann", &json!({"plan": "pro"}))]).await;
+    limited.problem(429, "rate_limited");
+    assert_ne!(limited.header("retry-after"), "");
+    assert_eq!(attributes(&node, "ann").await, json!({}));
+    assert_eq!(send(&node, &[json!({"type": "track", "userId": "ann", "event": "scroll"})]).await.ok(200)["accepted"], 1);
+}

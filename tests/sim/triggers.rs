@@ -1,0 +1,118 @@
+//! Runs a triggered campaign, and sends each user's events through the faults.
+//!
+//! Every event is retried until it succeeds. Some are sent again deliberately, and some do not match the trigger.
+
+use engage::history::record::What;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use serde_json::{Value, json};
+use tokio::task::JoinHandle;
+
+use crate::calls::Caller;
+use crate::campaigner::path_of;
+use crate::coverage;
+use crate::crowd::{Crowd, pass_ms};
+use crate::outside::Request;
+use crate::plan::triggers::TriggerPlan;
+
+const ID: &str = "campaign-triggered";
+const EVENT: &str = "checkout";
+/// An event matches if its total is higher.
+const THRESHOLD: u64 = 50;
+const BETWEEN_EVENTS_MS: std::ops::Range<u64> = 0..5_000;
+
+/// Starts the campaign. The task ends when all planned events are confirmed.
+pub fn start(crowd: &Crowd, plan: TriggerPlan, seed: u64) -> JoinHandle<()> {
+    let (crowd, mut random) = (crowd.clone(), StdRng::seed_from_u64(seed));
+    tokio::task::spawn_local(async move {
+        if !create(&crowd, &plan, &mut random).await {
+            return;
+        }
+        let mut tasks = Vec::new();
+        for (user, events) in crowd.users().into_iter().zip(plan.events) {
+            coverage::count(if events < plan.count { "trigger_one_short" } else { "trigger_reached" });
+            let caller = Caller::new(crowd.clone(), StdRng::seed_from_u64(random.random()));
+            let sender = Sender { crowd: crowd.clone(), caller, random: StdRng::seed_from_u64(random.random()), user };
+            tasks.push(tokio::task::spawn_local(sender.run(events)));
+        }
+        for task in tasks {
+            task.await.expect("an event sender does not panic");
+        }
+    })
+}
+
+/// Creates the campaign. Returns false if the request failed.
+async fn create(crowd: &Crowd, plan: &TriggerPlan, random: &mut StdRng) -> bool {
+    let payload = json!({"campaign": ID});
+    crowd.note(What::Campaign { id: ID.to_owned(), payload: payload.clone() });
+    // Clock jumps cannot add up to this expiry.
+    let trigger = json!({
+        "event": EVENT, "match": {"total": {"$gt": THRESHOLD}}, "count": plan.count, "delay": format!("{}s", plan.delay_s), "expires": "30d",
+    });
+    let body = json!({"audience": "everyone", "trigger": trigger, "engagement": {"payload": payload, "steps": random.random_range(1..=3)}});
+    let mut caller = Caller::new(crowd.clone(), StdRng::seed_from_u64(random.random()));
+    let is_created = caller.insist(&Request { method: "PUT", path: path_of(ID), body: Some(body) }).await;
+    if is_created {
+        crowd.note(What::Trigger { campaign: ID.to_owned(), count: plan.count });
+    }
+    is_created
+}
+
+struct Event {
+    name: &'static str,
+    id: String,
+    total: u64,
+}
+
+impl Event {
+    /// All users have the same event IDs, because an ID is unique only per user.
+    fn matching(number: usize) -> Event {
+        Event { name: EVENT, id: format!("order-{number}"), total: THRESHOLD + 1 }
+    }
+
+    fn body(&self) -> Value {
+        json!({"event": self.name, "id": self.id, "properties": {"total": self.total}})
+    }
+}
+
+/// Sends the events of one user.
+struct Sender {
+    crowd: Crowd,
+    caller: Caller,
+    random: StdRng,
+    user: String,
+}
+
+impl Sender {
+    async fn run(mut self, events: usize) {
+        for number in 1..=events {
+            if self.random.random_bool(0.4) {
+                let (name, total) = if self.random.random_bool(0.7) { (EVENT, THRESHOLD) } else { ("refund", THRESHOLD + 1) };
+                self.send(Event { name, id: format!("other-{number}"), total }).await;
+                coverage::count("event_unmatched");
+            }
+            self.send(Event::matching(number)).await;
+            if number == events || self.random.random_bool(0.4) {
+                let earlier = self.random.random_range(1..=number);
+                self.send(Event::matching(earlier)).await;
+                coverage::count("event_resent");
+            }
+        }
+    }
+
+    async fn send(&mut self, event: Event) {
+        if self.crowd.is_lively() {
+            pass_ms(self.random.random_range(BETWEEN_EVENTS_MS)).await;
+        }
+        let (campaign, user, matches) = (ID.to_owned(), self.user.clone(), event.name == EVENT && event.total > THRESHOLD);
+        self.crowd.note(What::Track { campaign: campaign.clone(), user: user.clone(), id: event.id.clone(), matches });
+        let request = Request { method: "POST", path: format!("/v1/users/{user}/events"), body: Some(event.body()) };
+        if !self.caller.once(&request).await.is_ok_and(|response| response.status == 200) {
+            coverage::count("event_retried");
+            if !self.caller.insist(&request).await {
+                return;
+            }
+        }
+        self.crowd.note(What::Tracked { campaign, user, id: event.id });
+    }
+}
