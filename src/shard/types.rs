@@ -78,8 +78,12 @@ impl Data {
     /// Approximate memory used in addition to [`Data::bytes`]. Each command is as large as the largest variant and owns
     /// its strings.
     pub fn held_bytes(&self) -> u64 {
+        let held = |command: &Command| {
+            let attributes = if let Command::SetAttributes { patch, .. } = command { patch.overhead_bytes() } else { 0 };
+            (size_of::<Command>() + TEXTS_BYTES + attributes) as u64
+        };
         match self {
-            Data::Commands(batch) => (batch.commands.len() * (size_of::<Command>() + TEXTS_BYTES)) as u64,
+            Data::Commands(batch) => batch.commands.iter().map(held).sum(),
             Data::Opaque(_) => 0,
         }
     }

@@ -31,6 +31,8 @@ const OFFER: [&str; 1] = ["phone: offer nps #1 step 1/3"];
 const NOTHING: [&str; 0] = [];
 const DAY: u64 = 24 * HOUR;
 
+type Step = fn(&mut Person);
+
 fn trigger(count: u32, delay_ms: u64) -> Trigger {
     Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR) }
 }
@@ -297,7 +299,7 @@ fn explanation_follows_a_delivery() {
     assert_eq!(explain(&person), (Cause::Scheduled, "the campaign starts in 3 hours".to_owned()));
     person.publish(Engagement { id: EngagementId::parse("other").unwrap(), priority: 1, ..engagement });
     person.pass(3 * HOUR);
-    let steps: [(fn(&mut Person), Cause); 10] = [
+    let steps: [(Step, Cause); 10] = [
         (|_| (), Cause::Offline),
         (|person| drop(person.apply(Command::ResponseStore { is_full: true })), Cause::Storage),
         (|person| drop((person.apply(Command::ResponseStore { is_full: false }), person.attach("phone"))), Cause::Group),

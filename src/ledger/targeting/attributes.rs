@@ -184,6 +184,14 @@ impl AttributePatch {
     pub fn bytes(&self) -> usize {
         self.0.iter().map(|(name, value)| name.len() + 8 + value.as_ref().map_or(0, Value::heap_bytes)).sum()
     }
+
+    /// Returns the approximate memory use in addition to [`AttributePatch::bytes`].
+    #[must_use]
+    pub fn overhead_bytes(&self) -> usize {
+        // The allocator rounds up each name and text.
+        const PADDING_BYTES: usize = 32;
+        size_of_val(&*self.0) + self.0.len() * PADDING_BYTES
+    }
 }
 
 impl Attributes {

@@ -267,6 +267,20 @@ mod tests {
     }
 
     #[test]
+    fn memory_use_includes_decoded_attributes() {
+        use crate::ledger::model::ids::UserId;
+        use crate::ledger::targeting::attributes::{AttributePatch, Value};
+
+        let attributes = (0..64).map(|number| (format!("a{number}"), true.into())).collect();
+        let command =
+            Command::SetAttributes { user: UserId::parse("ann").unwrap(), patch: AttributePatch::from_json(&attributes).unwrap() };
+        let batch = Batch { at: LedgerTime(0), commands: vec![command].into() };
+        let mut tail = Tail::default();
+        tail.append(Entry::new(id(0), EntryPayload::Normal(Data::Commands(batch))), 10).unwrap();
+        assert!(tail.held_bytes > 64 * size_of::<Value>() as u64, "{}", tail.held_bytes);
+    }
+
+    #[test]
     fn gap_is_rejected() {
         let mut tail = tail(3);
         assert_eq!(tail.append(Entry::new_blank(id(4)), 10), Err(GapError { expected: 3, found: 4 }));
