@@ -26,29 +26,28 @@ pub(crate) struct Subject<'a> {
     pub presence: Presence,
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
-    /// `tags`, converted when the first condition needs them.
-    tag_values: OnceCell<Attributes>,
+    /// Prepared when the first condition needs them.
+    facts: OnceCell<Facts>,
 }
 
 impl<'a> Subject<'a> {
     pub fn of(id: &'a UserId, user: &'a User, at: LedgerTime) -> Subject<'a> {
         let presence = if user.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
-        Subject { id, at, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, tag_values: OnceCell::new() }
+        Subject { id, at, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, facts: OnceCell::new() }
     }
 
     /// Describes the user as they will be once a device has connected with these tags.
     pub fn connecting(id: &'a UserId, user: Option<&'a User>, tags: &'a Tags, at: LedgerTime) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
-        Subject { id, at, presence: Presence::Connected, tags: Some(tags), profile, tag_values: OnceCell::new() }
+        Subject { id, at, presence: Presence::Connected, tags: Some(tags), profile, facts: OnceCell::new() }
     }
 
-    pub(super) fn facts(&self) -> Facts<'_> {
-        Facts {
-            tags: self.tags.map(|tags| self.tag_values.get_or_init(|| Attributes::from_tags(tags))),
-            attributes: self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes),
-            now: self.at,
-        }
+    pub(super) fn facts(&self) -> &Facts {
+        self.facts.get_or_init(|| {
+            let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
+            Facts::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at)
+        })
     }
 
     /// Returns whether the audience can be checked. Token tags are unknown while the user is offline.

@@ -223,6 +223,10 @@ impl Attributes {
         self.0.binary_search_by(|(known, _)| (**known).cmp(name)).ok().map(|index| &self.0[index].1)
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.0.iter().map(|(name, value)| (&**name, value))
+    }
+
     /// Converts the attributes to a JSON object.
     #[must_use]
     pub fn to_json(&self) -> Map<String, Json> {

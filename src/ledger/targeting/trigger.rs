@@ -55,7 +55,7 @@ impl Event {
     /// Tests the event against the triggers that name it.
     #[must_use]
     pub fn evaluate<'a>(&self, triggers: impl IntoIterator<Item = &'a Trigger>, now: LedgerTime) -> Vec<Verdict> {
-        let facts = Facts { tags: None, attributes: Some(&self.properties), now };
+        let facts = &Facts::new(None, Some(&self.properties), now);
         let verdict = |trigger: &Trigger| Verdict {
             trigger: trigger.fingerprint(),
             is_match: trigger.condition.as_ref().is_none_or(|condition| condition.matches(facts)),

@@ -1,6 +1,6 @@
 //! Explains in words why a condition does not match.
 
-use super::{Condition, Facts, Node, Relation, Test, age_ms};
+use super::{Condition, Fact, Facts, Node, Relation, Test};
 use crate::ledger::model::duration;
 use crate::ledger::targeting::attributes::{Scalar, Value};
 
@@ -18,7 +18,7 @@ enum Required {
 impl Condition {
     /// Returns a sentence that explains why the facts do not match, or `None` if they do.
     #[must_use]
-    pub fn mismatch(&self, facts: Facts<'_>) -> Option<String> {
+    pub fn mismatch(&self, facts: &Facts) -> Option<String> {
         if self.matches(facts) {
             return None;
         }
@@ -30,7 +30,7 @@ impl Condition {
 
 impl Node {
     /// Appends the reasons why this node does not have the required result.
-    fn find_causes(&self, facts: Facts<'_>, required: Required, causes: &mut Vec<String>) {
+    fn find_causes(&self, facts: &Facts, required: Required, causes: &mut Vec<String>) {
         match (self, required) {
             _ if causes.len() >= ALTERNATIVES_MAX => {}
             (Node::Not(node), Required::Match) => node.find_causes(facts, Required::Mismatch, causes),
@@ -43,17 +43,17 @@ impl Node {
             }
             (Node::All(nodes) | Node::Any(nodes), _) => nodes.iter().for_each(|node| node.find_causes(facts, required, causes)),
             (Node::Attribute(name, test), _) => {
-                let actual = facts.get(name).map_or_else(|| "not set".to_owned(), |(value, _)| test.describe_value(value, facts));
-                causes.push(format!("{name} is {actual}; the campaign requires {}", test.requirement(required)));
+                let actual = facts.get(name).map_or_else(|| "not set".to_owned(), |fact| test.describe_value(fact, facts));
+                causes.push(format!("{} is {actual}; the campaign requires {}", name.text, test.requirement(required)));
             }
         }
     }
 }
 
 impl Test {
-    fn describe_value(&self, value: &Value, facts: Facts<'_>) -> String {
+    fn describe_value(&self, fact: &Fact, facts: &Facts) -> String {
         let needs_date = matches!(self, Test::OlderThan(_) | Test::NewerThan(_));
-        let is_date = matches!(value, Value::One(scalar) if age_ms(scalar, facts.now).is_some());
+        let (value, is_date) = (&fact.value, facts.age_ms(fact).is_some());
         if needs_date && !is_date { format!("{}, which is not an RFC 3339 date", quote(value)) } else { quote(value) }
     }
 

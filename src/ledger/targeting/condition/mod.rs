@@ -4,6 +4,7 @@
 //! Every replica must get the same result, so a change to these rules needs a new rule version.
 
 mod describe;
+mod facts;
 mod formats;
 mod parse;
 #[cfg(test)]
@@ -15,10 +16,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+pub use self::facts::Facts;
+use self::facts::{Fact, Name, Typing};
 pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
-use super::attributes::{Attributes, Scalar, Value};
+use super::attributes::{Scalar, Value};
 use super::number::Number;
-use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::model::time::Millis;
 
 /// A parsed condition. It is stored as its JSON text, and compared by fingerprint.
 #[derive(Clone, Debug)]
@@ -30,11 +33,12 @@ pub struct Condition {
 
 #[derive(Debug)]
 enum Node {
+    /// Invariant: the cheapest nodes come first.
     All(Vec<Node>),
     /// Invariant: not empty.
     Any(Vec<Node>),
     Not(Box<Node>),
-    Attribute(Box<str>, Test),
+    Attribute(Name, Test),
 }
 
 /// A test of one attribute. A missing attribute fails every test.
@@ -66,22 +70,6 @@ enum Relation {
     Greater,
 }
 
-/// The values that a condition is evaluated against.
-#[derive(Clone, Copy)]
-pub struct Facts<'a> {
-    /// Token tags. They override `attributes`.
-    pub tags: Option<&'a Attributes>,
-    pub attributes: Option<&'a Attributes>,
-    pub now: LedgerTime,
-}
-
-/// Whether a value has kept its JSON type. Token tags are converted to text, so `5` and `"5"` cannot be told apart.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Typing {
-    Typed,
-    Untyped,
-}
-
 impl Condition {
     /// Returns the JSON text.
     #[must_use]
@@ -97,31 +85,40 @@ impl Condition {
 
     /// Evaluates the condition.
     #[must_use]
-    pub fn matches(&self, facts: Facts<'_>) -> bool {
+    pub fn matches(&self, facts: &Facts) -> bool {
         self.root.matches(facts)
     }
 }
 
-impl Facts<'_> {
-    fn get(&self, name: &str) -> Option<(&Value, Typing)> {
-        let tag = self.tags.and_then(|tags| tags.get(name)).map(|value| (value, Typing::Untyped));
-        tag.or_else(|| Some((self.attributes?.get(name)?, Typing::Typed)))
-    }
-}
-
 impl Node {
-    fn matches(&self, facts: Facts<'_>) -> bool {
+    fn matches(&self, facts: &Facts) -> bool {
         match self {
             Node::All(nodes) => nodes.iter().all(|node| node.matches(facts)),
             Node::Any(nodes) => nodes.iter().any(|node| node.matches(facts)),
             Node::Not(node) => !node.matches(facts),
-            Node::Attribute(name, test) => facts.get(name).is_some_and(|(value, typing)| test.passes(value, typing, facts.now)),
+            Node::Attribute(name, test) => facts.get(name).is_some_and(|fact| test.passes(fact, facts)),
         }
+    }
+
+    /// Returns whether evaluating this node reads memory outside of it, which is most of an evaluation's cost.
+    fn is_indirect(&self) -> bool {
+        !matches!(
+            self,
+            Node::Attribute(
+                _,
+                Test::Exists
+                    | Test::OlderThan(_)
+                    | Test::NewerThan(_)
+                    | Test::Compare(_, Scalar::Number(_))
+                    | Test::Resembles(Value::One(Scalar::Bool(_) | Scalar::Number(_)))
+            )
+        )
     }
 }
 
 impl Test {
-    fn passes(&self, value: &Value, typing: Typing, now: LedgerTime) -> bool {
+    fn passes(&self, fact: &Fact, facts: &Facts) -> bool {
+        let (value, typing) = (&fact.value, fact.typing);
         match (self, value) {
             (Test::Exists, _) => true,
             (Test::Resembles(Value::One(operand)), _) => matches!(value.items(), [only] if resembles(only, operand)),
@@ -132,11 +129,9 @@ impl Test {
             (Test::Compare(relation, operand), Value::One(value)) => {
                 compare(value, typing, operand).is_some_and(|order| relation.holds(order))
             }
-            (Test::Version { relation, key, .. }, Value::One(value)) => {
-                !matches!(value, Scalar::Bool(_)) && relation.holds(formats::version_key(&as_text(value)).cmp(key))
-            }
-            (Test::OlderThan(span), Value::One(value)) => age_ms(value, now).is_some_and(|age| age > i128::from(span.0)),
-            (Test::NewerThan(span), Value::One(value)) => age_ms(value, now).is_some_and(|age| age < i128::from(span.0)),
+            (Test::Version { relation, key, .. }, _) => fact.version_key().is_some_and(|own| relation.holds(own.cmp(key.as_str()))),
+            (Test::OlderThan(span), _) => facts.age_ms(fact).is_some_and(|age| age > i128::from(span.0)),
+            (Test::NewerThan(span), _) => facts.age_ms(fact).is_some_and(|age| age < i128::from(span.0)),
         }
     }
 }
@@ -166,7 +161,9 @@ fn is_among(value: &Scalar, typing: Typing, sorted: &[Scalar]) -> bool {
         (Scalar::Text(text), Typing::Untyped) => text.parse().ok().map(Scalar::Bool).or_else(|| Number::parse(text).map(Scalar::Number)),
         _ => None,
     };
-    sorted.binary_search(value).is_ok() || converted().is_some_and(|value| sorted.binary_search(&value).is_ok())
+    // A scan is faster for a short list, because it skips texts of another length without reading them.
+    let contains = |value: &Scalar| if sorted.len() <= 8 { sorted.contains(value) } else { sorted.binary_search(value).is_ok() };
+    contains(value) || converted().is_some_and(|value| contains(&value))
 }
 
 /// Compares two strings as text, and anything else as numbers. An untyped value that looks like a number is one.
@@ -193,12 +190,6 @@ fn as_text(value: &Scalar) -> Cow<'_, str> {
         Scalar::Number(number) => Cow::Owned(number.to_string()),
         Scalar::Bool(value) => Cow::Borrowed(if *value { "true" } else { "false" }),
     }
-}
-
-/// Returns the age of a date, which is negative for a date in the future. `None` if the value is not a date.
-fn age_ms(value: &Scalar, now: LedgerTime) -> Option<i128> {
-    let Scalar::Text(text) = value else { return None };
-    Some(i128::from(now.0) - i128::from(formats::date_ms(text)?))
 }
 
 impl PartialEq for Condition {

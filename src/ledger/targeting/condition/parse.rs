@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Condition, Node, Relation, Test, formats};
+use super::{Condition, Name, Node, Relation, Test, formats};
 use crate::ledger::model::duration;
 use crate::ledger::targeting::attributes::{NAME_MAX_BYTES, Scalar, Value, is_name};
 
@@ -100,8 +100,8 @@ impl Parser {
         }
         self.operator_count += 1;
         match Value::from_json(json) {
-            Some(value) => Ok(Node::Attribute(name.into(), Test::Resembles(value))),
-            None if json.is_null() => Ok(not(Node::Attribute(name.into(), Test::Exists))),
+            Some(value) => Ok(Node::Attribute(Name::new(name), Test::Resembles(value))),
+            None if json.is_null() => Ok(not(Node::Attribute(Name::new(name), Test::Exists))),
             None => Err(invalid("must be a list of strings, numbers or booleans")),
         }
     }
@@ -124,7 +124,7 @@ fn check_level(level: usize) -> Parsed<()> {
 }
 
 fn operator(name: &str, key: &str, operand: &Json) -> Parsed<Node> {
-    let node = |test| Node::Attribute(name.into(), test);
+    let node = |test| Node::Attribute(Name::new(name), test);
     let scalar = |must: &str| Scalar::from_json(operand).ok_or_else(|| invalid(must));
     let compare = |relation| match Scalar::from_json(operand) {
         Some(Scalar::Text(text)) if formats::is_impossible_date(&text) => Err(invalid(r#"must be a valid date, such as "2027-01-31""#)),
@@ -180,5 +180,6 @@ fn not(node: Node) -> Node {
 }
 
 fn all(mut nodes: Vec<Node>) -> Node {
+    nodes.sort_by_key(Node::is_indirect);
     if nodes.len() == 1 { nodes.remove(0) } else { Node::All(nodes) }
 }

@@ -5,6 +5,8 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::ledger::campaign::tags::Tags;
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::targeting::attributes::Attributes;
 use crate::seeded::seeded;
 
 /// 2027-01-15T00:00:00Z.
@@ -13,7 +15,7 @@ const NOW: LedgerTime = LedgerTime(1_799_971_200_000);
 fn mismatch(condition: &Json, attributes: &Json, tags: &[(&str, &str)]) -> Option<String> {
     let attributes = Attributes::from_properties(attributes.as_object().unwrap());
     let tags = Attributes::from_tags(&Tags::new(tags.iter().copied()).unwrap());
-    Condition::parse(&condition.to_string()).unwrap().mismatch(Facts { tags: Some(&tags), attributes: Some(&attributes), now: NOW })
+    Condition::parse(&condition.to_string()).unwrap().mismatch(&Facts::new(Some(&tags), Some(&attributes), NOW))
 }
 
 /// The cases are not part of this project. They are checked if they are beside it, or at `ENGAGE_CONDITION_CASES`.
@@ -37,7 +39,8 @@ fn operators_test_stored_attributes() {
         {"beta": true}, {"roles": {"$in": ["dev"]}}, {"roles": ["ops", "dev"]}, {"roles": {"$nin": ["hr"]}}, {"home.city": "Oslo"},
         {"app": {"$vgt": "v2.9.9", "$vlt": "3.0.0-rc.1", "$vne": "2.10.0-rc.1"}}, {"build": {"$vgt": "1.0.99999"}},
         {"joined": {"$olderThan": "44d", "$newerThan": "46d"}}, {"seen": {"$newerThan": "1s"}}, {"gone": null}, {"gone": {"$ne": 1}},
-        {"gone": {"$not": {"$gt": 1}}}, {"$or": [{"seats": 1}, {"beta": {"$eq": true}}]}, {"$not": {"seats": 1}}, {"$or": []}
+        {"gone": {"$not": {"$gt": 1}}}, {"$or": [{"seats": 1}, {"beta": {"$eq": true}}]}, {"$not": {"seats": 1}}, {"$or": []},
+        {"seats": {"$in": [20, 19, 18, 17, 16, 15, 14, 13, 12, "a"]}}
     ]);
     let failing = json!([
         {"seats": {"$eq": "12"}}, {"code": {"$in": [7]}}, {"seats": {"$gt": 12}}, {"roles": "dev"}, {"beta": false}, {"beta": {"$gt": 0}},
