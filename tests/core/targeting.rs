@@ -274,7 +274,7 @@ fn test_leaves_no_trace() {
     assert_eq!(person.ledger.deliveries(&person.user, 0, 9), []);
     let other = Engagement { id: EngagementId::parse("other").unwrap(), ..engagement };
     assert_eq!(person.publish_told(other).1, ["phone: offer other #1 step 1/3"], "the test started no spacing");
-    assert_eq!(put(&mut person, nps()), OFFER, "the open test does not block the campaign");
+    assert_eq!(put(&mut person, nps()), ["phone: offer nps #1 step 1/3 of 2"], "the open test does not block the campaign");
 }
 
 #[test]
