@@ -186,15 +186,7 @@ fn ledger() {
 fn settled_people() {
     let mut house = House::new();
     let engagement = Engagement { window: Some(LIFETIME), is_forever: true, ..Engagement::new(nps(), Payload(Bytes::from_static(b"{}"))) };
-    let wanted = Wanted {
-        engagement,
-        audience: Audience::Everyone,
-        starts_at: None,
-        ends_at: None,
-        stop_after: Vec::new(),
-        again: false,
-        options: Default::default(),
-    };
+    let wanted = Wanted::new(engagement, Audience::Everyone);
     house.apply(Command::ChangeCampaign { id: nps(), change: Change::Put(Box::new(wanted)) });
     let before = BYTES.get() - FREED.get();
     for number in 0..PEOPLE {

@@ -21,7 +21,7 @@ use crate::ledger::model::ids::{ShardId, UserId};
 use crate::ledger::model::reply::TrackReply;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
-use crate::ledger::targeting::trigger::{Event, Track, Trigger, Verdict};
+use crate::ledger::targeting::trigger::{Evaluation, Event, Track, Trigger};
 use crate::ledger::{Command, Reply};
 use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
@@ -70,10 +70,10 @@ impl Triggers {
         self.by_event.contains_key(event)
     }
 
-    /// Returns a verdict for each trigger that names the event, or `None` if none of them matches.
-    fn evaluate(&self, event: &Event) -> Option<Vec<Verdict>> {
-        let verdicts = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()));
-        verdicts.iter().any(|verdict| verdict.is_match).then_some(verdicts)
+    /// Returns a evaluation for each trigger that names the event, or `None` if none of them matches.
+    fn evaluate(&self, event: &Event) -> Option<Vec<Evaluation>> {
+        let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()));
+        evaluations.iter().any(|evaluation| evaluation.is_match).then_some(evaluations)
     }
 }
 
@@ -143,11 +143,11 @@ impl Events {
     pub async fn track(&self, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
         let cache = self.cache.load_full();
         let is_recent = cache.checked_at.is_some_and(|at| clock::monotonic() < at + CACHE_LIFETIME);
-        let verdicts = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {
-            Some(verdicts) => Some(verdicts),
+        let evaluations = match is_recent.then(|| cache.triggers.evaluate(event)).flatten() {
+            Some(evaluations) => Some(evaluations),
             None => self.triggers().await?.evaluate(event),
         };
-        self.commit(verdicts, user, event, issued_at).await
+        self.commit(evaluations, user, event, issued_at).await
     }
 
     /// Like [`Events::track`], for one of many events from a publisher that share the result of [`Events::triggers`].
@@ -158,11 +158,11 @@ impl Events {
         self.commit(triggers.evaluate(event), user, event, 0).await
     }
 
-    async fn commit(&self, mut matching: Option<Vec<Verdict>>, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
+    async fn commit(&self, mut matching: Option<Vec<Evaluation>>, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
         let key = event.key().unwrap_or_else(|| rng().random());
         let (deadline, mut is_retry) = (clock::monotonic() + self.timeout, false);
-        while let Some(verdicts) = matching {
-            let track = Track { event: event.name.clone(), key, verdicts, issued_at };
+        while let Some(evaluations) = matching {
+            let track = Track { event: event.name.clone(), key, evaluations, issued_at };
             match self.users.call(Command::Track { user: user.clone(), track }).await?.reply {
                 Reply::Track(TrackReply::Done) => {
                     counter!(names::EVENTS_TOTAL, "result" => "committed").increment(1);

@@ -64,9 +64,9 @@ pub struct User {
     last_at: LedgerTime,
     has_timer: bool,
     was_touched: bool,
-    /// The actor has only stored attributes, so it stops without waiting for the idle timeout. An import of millions of
-    /// users would otherwise use up `limits.users`.
-    is_import: bool,
+    /// While this is true, the actor stops without waiting for the idle timeout. An import of millions of users would
+    /// otherwise use up `limits.users`.
+    has_only_set_attributes: bool,
 }
 
 impl Actor for User {
@@ -83,7 +83,7 @@ impl Handler<ToUser> for User {
     fn handle(&mut self, message: ToUser, context: &mut Self::Context) {
         self.mailbox.entered();
         self.was_touched = true;
-        self.is_import &= match &message {
+        self.has_only_set_attributes &= match &message {
             ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. }),
             message => matches!(message, ToUser::Decided(_)),
         };
@@ -106,7 +106,7 @@ impl Handler<ToUser> for User {
         }
         self.retry_reattaches(context);
         self.propose_waiting();
-        if self.is_import && self.try_unregister() { context.stop() } else { self.leave_when_idle(context) }
+        if self.has_only_set_attributes && self.try_unregister() { context.stop() } else { self.leave_when_idle(context) }
     }
 }
 
@@ -129,7 +129,7 @@ impl User {
             last_at: LedgerTime(0),
             has_timer: false,
             was_touched: false,
-            is_import: true,
+            has_only_set_attributes: true,
         }
     }
 

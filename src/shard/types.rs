@@ -164,7 +164,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(&campaign.wanted),
         Command::SetAttributes { patch, .. } => 16 + patch.bytes(),
-        Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.verdicts),
+        Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),
     };

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { complaints, openBrowser, shot } from "./lib/browser.mjs";
 import { startNode } from "./lib/node.mjs";
+import { fillRule } from "./lib/rule-builder.mjs";
 import { ADMIN_KEY, token } from "./lib/tokens.mjs";
 import { barriers } from "./lib/ui-axe.mjs";
 import { startPages } from "./lib/ui-site.mjs";
@@ -63,12 +64,6 @@ async function openApp(signed) {
   const tag = `<script type="module" src="/engage-ui.js" data-url="${node.url}" data-token="${signed}"></script>`;
   await app.goto(site.add({ tag }));
   return app;
-}
-
-async function fillRule(row, [name, operator, value]) {
-  await row.getByLabel(/^(Attribute|Property)$/).fill(name);
-  await field("Operator", row).selectOption({ label: operator });
-  await field("Value", row).fill(value);
 }
 
 async function checkLayout(name, locator) {

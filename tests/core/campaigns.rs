@@ -25,15 +25,7 @@ pub fn id() -> EngagementId {
 /// For everyone, once for ever.
 pub fn nps() -> Wanted {
     let engagement = Engagement { window: Some(Millis(366 * 24 * HOUR)), is_forever: true, ..tour("nps", 3) };
-    Wanted {
-        engagement,
-        audience: Audience::Everyone,
-        starts_at: None,
-        ends_at: None,
-        stop_after: Vec::new(),
-        again: false,
-        options: Default::default(),
-    }
+    Wanted::new(engagement, Audience::Everyone)
 }
 
 /// The same with another payload.

@@ -16,7 +16,7 @@ use engage::ledger::model::version::Version;
 use engage::ledger::targeting::attributes::AttributePatch;
 use engage::ledger::targeting::condition::Condition;
 use engage::ledger::targeting::query::{TargetingQuery, TargetingReply};
-use engage::ledger::targeting::trigger::{Track, Trigger, Verdict};
+use engage::ledger::targeting::trigger::{Evaluation, Track, Trigger};
 use engage::ledger::{Applied, Command, Reply};
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -55,7 +55,7 @@ fn matching(condition: &Value) -> CampaignSpec {
 
 fn event(key: u64) -> Track {
     let Trigger { event, .. } = trigger(1, 0);
-    Track { event, key, verdicts: vec![Verdict { trigger: trigger(1, 0).fingerprint(), is_match: true }], issued_at: 0 }
+    Track { event, key, evaluations: vec![Evaluation { trigger: trigger(1, 0).fingerprint(), is_match: true }], issued_at: 0 }
 }
 
 fn send(person: &mut Person, track: Track) -> Applied {
@@ -223,7 +223,7 @@ fn event_must_be_tested_against_the_current_trigger() {
     put(&mut person, with(CampaignOptions { trigger: Some(stricter.clone()), ..CampaignOptions::default() }));
     assert_eq!(send(&mut person, event(2)).reply, Reply::Track(TrackReply::Stale));
     for (key, is_match) in [(2, true), (3, false)] {
-        send(&mut person, Track { verdicts: vec![Verdict { trigger: stricter.fingerprint(), is_match }], ..event(key) });
+        send(&mut person, Track { evaluations: vec![Evaluation { trigger: stricter.fingerprint(), is_match }], ..event(key) });
     }
     assert_eq!(explain(&person).1, "the user has sent 1 of 2 matching checkout events", "the edit restarted the count");
 }

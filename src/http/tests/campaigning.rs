@@ -22,15 +22,7 @@ async fn campaign_created_during_reconciliation_survives() {
     let node = node();
     let id = EngagementId::parse("nps").unwrap();
     let engagement = Engagement::new(id.clone(), Payload(Bytes::from_static(b"{}")));
-    let spec = CampaignSpec {
-        engagement,
-        audience: Audience::Everyone,
-        starts_at: None,
-        ends_at: None,
-        stop_after: Vec::new(),
-        again: false,
-        options: Default::default(),
-    };
+    let spec = CampaignSpec::new(engagement, Audience::Everyone);
     let put = Command::ChangeCampaign { id, change: Change::Put(Box::new(spec)) };
     node.read.change(|facts| facts.after_next_read = Some(put));
     let parts = campaigns::CampaignsParts {

@@ -168,7 +168,7 @@ impl Inquiry<'_> {
         let audience = match &campaign.wanted.audience {
             _ if subject.is_in_audience(campaign) => None,
             Audience::Match(condition) => {
-                condition.mismatch(subject.facts()).map(|detail| match is_offline && detail.contains(" is not set;") {
+                condition.mismatch(subject.inputs()).map(|detail| match is_offline && detail.contains(" is not set;") {
                     true => format!("{detail}. Token tags are checked only while the user is connected"),
                     false => detail,
                 })

@@ -46,6 +46,13 @@ pub struct CampaignSpec {
 }
 
 impl CampaignSpec {
+    /// Returns a campaign that starts immediately, never ends and has no options.
+    #[must_use]
+    pub fn new(engagement: Engagement, audience: Audience) -> CampaignSpec {
+        let options = CampaignOptions::default();
+        CampaignSpec { engagement, audience, starts_at: None, ends_at: None, stop_after: Vec::new(), again: false, options }
+    }
+
     /// Returns whether two specs are equivalent, comparing engagements by fingerprint.
     fn is_like(&self, other: &CampaignSpec) -> bool {
         let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again, options } = self;

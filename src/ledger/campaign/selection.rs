@@ -13,7 +13,7 @@ use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::storage::content::Content;
 use crate::ledger::targeting::attributes::Attributes;
-use crate::ledger::targeting::condition::Facts;
+use crate::ledger::targeting::condition::Inputs;
 use crate::ledger::targeting::progress::{Progress, Stage};
 use crate::ledger::targeting::trigger::{Track, Trigger};
 use crate::ledger::user::profile::Profile;
@@ -27,26 +27,26 @@ pub(crate) struct Subject<'a> {
     pub(super) tags: Option<&'a Tags>,
     profile: Option<&'a Profile>,
     /// Prepared when the first condition needs them.
-    facts: OnceCell<Facts>,
+    inputs: OnceCell<Inputs>,
 }
 
 impl<'a> Subject<'a> {
     pub fn of(id: &'a UserId, user: &'a User, at: LedgerTime) -> Subject<'a> {
         let presence = if user.devices.attached_count() > 0 { Presence::Connected } else { Presence::Offline };
         let profile = user.profile.as_deref();
-        Subject { id, at, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, facts: OnceCell::new() }
+        Subject { id, at, presence, tags: profile.and_then(|profile| profile.tags.as_ref()), profile, inputs: OnceCell::new() }
     }
 
     /// Describes the user as they will be once a device has connected with these tags.
     pub fn connecting(id: &'a UserId, user: Option<&'a User>, tags: &'a Tags, at: LedgerTime) -> Subject<'a> {
         let profile = user.and_then(|user| user.profile.as_deref());
-        Subject { id, at, presence: Presence::Connected, tags: Some(tags), profile, facts: OnceCell::new() }
+        Subject { id, at, presence: Presence::Connected, tags: Some(tags), profile, inputs: OnceCell::new() }
     }
 
-    pub(super) fn facts(&self) -> &Facts {
-        self.facts.get_or_init(|| {
+    pub(super) fn inputs(&self) -> &Inputs {
+        self.inputs.get_or_init(|| {
             let attributes = self.profile.and_then(|profile| profile.targeting.as_ref()).map(|targeting| &targeting.attributes);
-            Facts::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at)
+            Inputs::new(self.tags.map(Attributes::from_tags).as_ref(), attributes, self.at)
         })
     }
 
@@ -60,7 +60,7 @@ impl<'a> Subject<'a> {
             Audience::Everyone => true,
             Audience::Listed => self.profile.is_some_and(|profile| profile.is_listed(campaign.number)),
             Audience::Tags(required) => required.iter().all(|(key, values)| self.tags.is_some_and(|tags| tags.has_any(key, values))),
-            Audience::Match(condition) => condition.matches(self.facts()),
+            Audience::Match(condition) => condition.matches(self.inputs()),
         }
     }
 
@@ -101,7 +101,7 @@ impl Campaigns {
             let Some(fingerprint) = names_event.filter(|_| campaign.state(at) == CampaignState::Running).map(Trigger::fingerprint) else {
                 continue;
             };
-            if track.verdicts.iter().find(|verdict| verdict.trigger == fingerprint)?.is_match {
+            if track.evaluations.iter().find(|evaluation| evaluation.trigger == fingerprint)?.is_match {
                 matching.push(Arc::clone(campaign));
             }
         }

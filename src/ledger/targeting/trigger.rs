@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::attributes::Attributes;
-use super::condition::{Condition, Facts};
+use super::condition::{Condition, Inputs};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::storage::extensible::impl_extensible;
@@ -54,19 +54,19 @@ impl Event {
 
     /// Tests the event against the triggers that name it.
     #[must_use]
-    pub fn evaluate<'a>(&self, triggers: impl IntoIterator<Item = &'a Trigger>, now: LedgerTime) -> Vec<Verdict> {
-        let facts = &Facts::new(None, Some(&self.properties), now);
-        let verdict = |trigger: &Trigger| Verdict {
+    pub fn evaluate<'a>(&self, triggers: impl IntoIterator<Item = &'a Trigger>, now: LedgerTime) -> Vec<Evaluation> {
+        let inputs = &Inputs::new(None, Some(&self.properties), now);
+        let evaluation = |trigger: &Trigger| Evaluation {
             trigger: trigger.fingerprint(),
-            is_match: trigger.condition.as_ref().is_none_or(|condition| condition.matches(facts)),
+            is_match: trigger.condition.as_ref().is_none_or(|condition| condition.matches(inputs)),
         };
-        triggers.into_iter().filter(|trigger| trigger.event == self.name).map(verdict).collect()
+        triggers.into_iter().filter(|trigger| trigger.event == self.name).map(evaluation).collect()
     }
 }
 
 /// Whether an event matches the trigger with this fingerprint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
+pub struct Evaluation {
     pub trigger: u64,
     pub is_match: bool,
 }
@@ -78,7 +78,7 @@ pub struct Track {
     pub event: EventName,
     /// See [`Event::key`]. An event without an ID gets a random key, so that internal retries count once.
     pub key: u64,
-    pub verdicts: Vec<Verdict>,
+    pub evaluations: Vec<Evaluation>,
     /// The issue time of the client's token in Unix seconds, or 0 for an event from a publisher.
     pub issued_at: u64,
 }

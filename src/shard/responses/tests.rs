@@ -52,15 +52,7 @@ impl Replica {
             window: Some(Millis(60_000)),
             ..Engagement::new(survey(), Payload("{}".into()))
         };
-        let spec = CampaignSpec {
-            engagement,
-            audience: Audience::Everyone,
-            starts_at: None,
-            ends_at: None,
-            stop_after: Vec::new(),
-            again: false,
-            options: Default::default(),
-        };
+        let spec = CampaignSpec::new(engagement, Audience::Everyone);
         replica.apply(Command::ChangeCampaign { id: survey(), change: Change::Put(Box::new(spec)) });
         replica
     }

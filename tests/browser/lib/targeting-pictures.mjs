@@ -4,6 +4,7 @@
 import { fileURLToPath } from "node:url";
 import { openBrowser } from "./browser.mjs";
 import { startNode } from "./node.mjs";
+import { fillRule } from "./rule-builder.mjs";
 import { ADMIN_KEY, PUBLISH_KEY, token } from "./tokens.mjs";
 import { startPages } from "./ui-site.mjs";
 
@@ -25,12 +26,6 @@ const page = await context.newPage();
 const group = (name, parent = page) => parent.getByRole("group", { name, exact: true });
 const field = (label, parent = page) => parent.getByLabel(label, { exact: true }).filter({ visible: true });
 const press = (name, parent = page) => parent.getByRole("button", { name, exact: true }).click();
-
-async function fillRule(row, [name, operator, value]) {
-  await row.getByLabel(/^(Attribute|Property)$/).fill(name);
-  await field("Operator", row).selectOption({ label: operator });
-  await field("Value", row).fill(value);
-}
 
 async function openApp(user) {
   const app = await (await browser.newContext()).newPage();

@@ -1,6 +1,6 @@
 //! Explains in words why a condition does not match.
 
-use super::{Condition, Fact, Facts, Node, Relation, Test};
+use super::{Condition, Input, Inputs, Node, Relation, Test};
 use crate::ledger::model::duration;
 use crate::ledger::targeting::attributes::{Scalar, Value};
 
@@ -16,34 +16,34 @@ enum Required {
 }
 
 impl Condition {
-    /// Returns a sentence that explains why the facts do not match, or `None` if they do.
+    /// Returns a sentence that explains why the inputs do not match, or `None` if they do.
     #[must_use]
-    pub fn mismatch(&self, facts: &Facts) -> Option<String> {
-        if self.matches(facts) {
+    pub fn mismatch(&self, inputs: &Inputs) -> Option<String> {
+        if self.matches(inputs) {
             return None;
         }
         let mut causes = Vec::new();
-        self.root.find_causes(facts, Required::Match, &mut causes);
+        self.root.find_causes(inputs, Required::Match, &mut causes);
         Some(if causes.is_empty() { "the campaign's condition matches no user".to_owned() } else { causes.join(". Alternatively, ") })
     }
 }
 
 impl Node {
     /// Appends the reasons why this node does not have the required result.
-    fn find_causes(&self, facts: &Facts, required: Required, causes: &mut Vec<String>) {
+    fn find_causes(&self, inputs: &Inputs, required: Required, causes: &mut Vec<String>) {
         match (self, required) {
             _ if causes.len() >= ALTERNATIVES_MAX => {}
-            (Node::Not(node), Required::Match) => node.find_causes(facts, Required::Mismatch, causes),
-            (Node::Not(node), Required::Mismatch) => node.find_causes(facts, Required::Match, causes),
+            (Node::Not(node), Required::Match) => node.find_causes(inputs, Required::Mismatch, causes),
+            (Node::Not(node), Required::Mismatch) => node.find_causes(inputs, Required::Match, causes),
             // One child is enough to fail this node.
             (Node::All(nodes), Required::Match) | (Node::Any(nodes), Required::Mismatch) => {
-                if let Some(node) = nodes.iter().find(|node| node.matches(facts) != (required == Required::Match)) {
-                    node.find_causes(facts, required, causes);
+                if let Some(node) = nodes.iter().find(|node| node.matches(inputs) != (required == Required::Match)) {
+                    node.find_causes(inputs, required, causes);
                 }
             }
-            (Node::All(nodes) | Node::Any(nodes), _) => nodes.iter().for_each(|node| node.find_causes(facts, required, causes)),
+            (Node::All(nodes) | Node::Any(nodes), _) => nodes.iter().for_each(|node| node.find_causes(inputs, required, causes)),
             (Node::Attribute(name, test), _) => {
-                let actual = facts.get(name).map_or_else(|| "not set".to_owned(), |fact| test.describe_value(fact, facts));
+                let actual = inputs.get(name).map_or_else(|| "not set".to_owned(), |input| test.describe_value(input, inputs));
                 causes.push(format!("{} is {actual}; the campaign requires {}", name.text, test.requirement(required)));
             }
         }
@@ -51,9 +51,9 @@ impl Node {
 }
 
 impl Test {
-    fn describe_value(&self, fact: &Fact, facts: &Facts) -> String {
+    fn describe_value(&self, input: &Input, inputs: &Inputs) -> String {
         let needs_date = matches!(self, Test::OlderThan(_) | Test::NewerThan(_));
-        let (value, is_date) = (&fact.value, facts.age_ms(fact).is_some());
+        let (value, is_date) = (&input.value, inputs.age_ms(input).is_some());
         if needs_date && !is_date { format!("{}, which is not an RFC 3339 date", quote(value)) } else { quote(value) }
     }
 

@@ -4,7 +4,7 @@
 //! Every replica must get the same result, so a change to these rules needs a new rule version.
 
 mod describe;
-mod facts;
+mod inputs;
 mod formats;
 mod parse;
 #[cfg(test)]
@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub use self::facts::Facts;
-use self::facts::{Fact, Name, Typing};
+pub use self::inputs::Inputs;
+use self::inputs::{Input, Name, Typing};
 pub use self::parse::{CONDITION_MAX_BYTES, ConditionError};
 use super::attributes::{Scalar, Value};
 use super::number::Number;
@@ -85,18 +85,18 @@ impl Condition {
 
     /// Evaluates the condition.
     #[must_use]
-    pub fn matches(&self, facts: &Facts) -> bool {
-        self.root.matches(facts)
+    pub fn matches(&self, inputs: &Inputs) -> bool {
+        self.root.matches(inputs)
     }
 }
 
 impl Node {
-    fn matches(&self, facts: &Facts) -> bool {
+    fn matches(&self, inputs: &Inputs) -> bool {
         match self {
-            Node::All(nodes) => nodes.iter().all(|node| node.matches(facts)),
-            Node::Any(nodes) => nodes.iter().any(|node| node.matches(facts)),
-            Node::Not(node) => !node.matches(facts),
-            Node::Attribute(name, test) => facts.get(name).is_some_and(|fact| test.passes(fact, facts)),
+            Node::All(nodes) => nodes.iter().all(|node| node.matches(inputs)),
+            Node::Any(nodes) => nodes.iter().any(|node| node.matches(inputs)),
+            Node::Not(node) => !node.matches(inputs),
+            Node::Attribute(name, test) => inputs.get(name).is_some_and(|input| test.passes(input, inputs)),
         }
     }
 
@@ -117,8 +117,8 @@ impl Node {
 }
 
 impl Test {
-    fn passes(&self, fact: &Fact, facts: &Facts) -> bool {
-        let (value, typing) = (&fact.value, fact.typing);
+    fn passes(&self, input: &Input, inputs: &Inputs) -> bool {
+        let (value, typing) = (&input.value, input.typing);
         match (self, value) {
             (Test::Exists, _) => true,
             (Test::Resembles(Value::One(operand)), _) => matches!(value.items(), [only] if resembles(only, operand)),
@@ -129,9 +129,9 @@ impl Test {
             (Test::Compare(relation, operand), Value::One(value)) => {
                 compare(value, typing, operand).is_some_and(|order| relation.holds(order))
             }
-            (Test::Version { relation, key, .. }, _) => fact.version_key().is_some_and(|own| relation.holds(own.cmp(key.as_str()))),
-            (Test::OlderThan(span), _) => facts.age_ms(fact).is_some_and(|age| age > i128::from(span.0)),
-            (Test::NewerThan(span), _) => facts.age_ms(fact).is_some_and(|age| age < i128::from(span.0)),
+            (Test::Version { relation, key, .. }, _) => input.version_key().is_some_and(|own| relation.holds(own.cmp(key.as_str()))),
+            (Test::OlderThan(span), _) => inputs.age_ms(input).is_some_and(|age| age > i128::from(span.0)),
+            (Test::NewerThan(span), _) => inputs.age_ms(input).is_some_and(|age| age < i128::from(span.0)),
         }
     }
 }

@@ -15,7 +15,7 @@ const NOW: LedgerTime = LedgerTime(1_799_971_200_000);
 fn mismatch(condition: &Json, attributes: &Json, tags: &[(&str, &str)]) -> Option<String> {
     let attributes = Attributes::from_properties(attributes.as_object().unwrap());
     let tags = Attributes::from_tags(&Tags::new(tags.iter().copied()).unwrap());
-    Condition::parse(&condition.to_string()).unwrap().mismatch(&Facts::new(Some(&tags), Some(&attributes), NOW))
+    Condition::parse(&condition.to_string()).unwrap().mismatch(&Inputs::new(Some(&tags), Some(&attributes), NOW))
 }
 
 /// The cases are not part of this project. They are checked if they are beside it, or at `ENGAGE_CONDITION_CASES`.

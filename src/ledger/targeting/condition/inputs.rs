@@ -32,14 +32,14 @@ pub(super) enum Typing {
 }
 
 /// A user's tags and attributes, or an event's properties.
-pub struct Facts {
+pub struct Inputs {
     /// Invariant: sorted by hash, without duplicates.
-    by_hash: Vec<Fact>,
+    by_hash: Vec<Input>,
     now: LedgerTime,
 }
 
 /// One named value.
-pub(super) struct Fact {
+pub(super) struct Input {
     hash: u64,
     pub value: Value,
     pub typing: Typing,
@@ -47,13 +47,13 @@ pub(super) struct Fact {
     version_key: OnceCell<Option<String>>,
 }
 
-impl Facts {
+impl Inputs {
     /// Combines token tags with attributes. A tag overrides the attribute of the same name.
     #[must_use]
-    pub fn new(tags: Option<&Attributes>, attributes: Option<&Attributes>, now: LedgerTime) -> Facts {
+    pub fn new(tags: Option<&Attributes>, attributes: Option<&Attributes>, now: LedgerTime) -> Inputs {
         let mut by_hash = Vec::new();
         for (source, typing) in [(tags, Typing::Untyped), (attributes, Typing::Typed)] {
-            by_hash.extend(source.into_iter().flat_map(Attributes::iter).map(|(name, value)| Fact {
+            by_hash.extend(source.into_iter().flat_map(Attributes::iter).map(|(name, value)| Input {
                 hash: xxh3_64(name.as_bytes()),
                 value: value.clone(),
                 typing,
@@ -62,23 +62,23 @@ impl Facts {
             }));
         }
         // The sort is stable, so the tag comes first and is kept.
-        by_hash.sort_by_key(|fact| fact.hash);
-        by_hash.dedup_by_key(|fact| fact.hash);
-        Facts { by_hash, now }
+        by_hash.sort_by_key(|input| input.hash);
+        by_hash.dedup_by_key(|input| input.hash);
+        Inputs { by_hash, now }
     }
 
-    pub(super) fn get(&self, name: &Name) -> Option<&Fact> {
-        self.by_hash.binary_search_by_key(&name.hash, |fact| fact.hash).ok().map(|index| &self.by_hash[index])
+    pub(super) fn get(&self, name: &Name) -> Option<&Input> {
+        self.by_hash.binary_search_by_key(&name.hash, |input| input.hash).ok().map(|index| &self.by_hash[index])
     }
 
     /// Returns the age of a date, which is negative for a date in the future. `None` if the value is not a date.
-    pub(super) fn age_ms(&self, fact: &Fact) -> Option<i128> {
-        let parse = || if let Value::One(Scalar::Text(text)) = &fact.value { formats::date_ms(text) } else { None };
-        fact.date_ms.get_or_init(parse).map(|date_ms| i128::from(self.now.0) - i128::from(date_ms))
+    pub(super) fn age_ms(&self, input: &Input) -> Option<i128> {
+        let parse = || if let Value::One(Scalar::Text(text)) = &input.value { formats::date_ms(text) } else { None };
+        input.date_ms.get_or_init(parse).map(|date_ms| i128::from(self.now.0) - i128::from(date_ms))
     }
 }
 
-impl Fact {
+impl Input {
     /// Returns the value's sort key as a version. `None` for a boolean or a list.
     pub fn version_key(&self) -> Option<&str> {
         let parse = || match &self.value {
