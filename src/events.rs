@@ -70,7 +70,7 @@ impl Triggers {
         self.by_event.contains_key(event)
     }
 
-    /// Returns a evaluation for each trigger that names the event, or `None` if none of them matches.
+    /// Returns an evaluation for each trigger that names the event, or `None` if none of them matches.
     fn evaluate(&self, event: &Event) -> Option<Vec<Evaluation>> {
         let evaluations = event.evaluate(self.by_event.get(event.name.as_str())?, LedgerTime(clock::cluster_ms()));
         evaluations.iter().any(|evaluation| evaluation.is_match).then_some(evaluations)
