@@ -14,7 +14,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{ContentBuilder, Ref, RefOr, ResponseBuilder};
+use utoipa::openapi::{ContentBuilder, Ref, RefOr, Required, ResponseBuilder};
 use utoipa::{Modify, OpenApi};
 
 use super::asyncapi;
@@ -115,6 +115,8 @@ const KEY_TAGS: [&str; 7] = ["publish", "campaigns", "users", "outcomes", "webho
 
 /// The operation that also accepts the API key as HTTP Basic credentials.
 const WRITE_KEY_OPERATION: &str = "sendBatch";
+/// The only operation whose request body may be omitted.
+const OPTIONAL_BODY_OPERATION: &str = "signOut";
 
 /// Common error statuses that an operation never returns, because it has no input, needs no quorum, allows every role,
 /// or reports errors per item.
@@ -182,7 +184,9 @@ impl Modify for Keys {
             if needs_key {
                 add_problem(operation, "429", "`rate_limited`: too many requests. Retry after `Retry-After`.");
             }
-            if operation.request_body.is_some() {
+            if let Some(RefOr::T(body)) = &mut operation.request_body {
+                // utoipa does not mark a body as required if it refers to a handwritten schema.
+                body.required = (operation.operation_id.as_deref() != Some(OPTIONAL_BODY_OPERATION)).then_some(Required::True);
                 add_problem(operation, "413", "`too_large`: the body or payload exceeds its size limit.");
             }
             // Client routes accept any content type, because beacons send `text/plain`.
@@ -332,6 +336,14 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn only_sign_out_has_an_optional_body() {
+        let document = document();
+        let mut operations = described(&document);
+        operations.retain(|(path, method)| document["paths"][path][method].get("requestBody").is_some_and(|body| body["required"] != true));
+        assert_eq!(operations, [("/v1/users/{user}/sign-out".to_owned(), "post".to_owned())]);
     }
 
     #[test]
