@@ -121,7 +121,7 @@ impl Default for Tuning {
             heartbeat_ms: 100,
             election_min_ms: 300,
             election_max_ms: 500,
-            tail_bytes_max: 4 * 1024 * 1024,
+            tail_bytes_max: 1024 * 1024,
             snapshot_log_bytes: 64 * 1024 * 1024,
             snapshot_interval_ms: 600_000,
             keep_log_entries: 10_000,

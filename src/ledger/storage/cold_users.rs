@@ -125,7 +125,9 @@ impl ColdUsers {
             first: cold_users[0].id.clone(),
             hashes: cold_users.iter().map(|cold_user| short_hash(&cold_user.id)).collect(),
             gone: 0,
-            packed: lz4_flex::compress_prepend_size(&bytes).into(),
+            // The output buffer is sized for incompressible input, and mimalloc does not free the unused part of a block
+            // that shrinks by less than half. A copy has the exact size.
+            packed: Bytes::copy_from_slice(&lz4_flex::compress_prepend_size(&bytes)),
         }
     }
 

@@ -20,7 +20,7 @@ use crate::ledger::user::state::User;
 /// With a million users in a shard, copying one bucket takes tens of microseconds.
 const BUCKETS: usize = 1024;
 /// Packing continues while more than one in this many users is hot but packable.
-const PACKABLE_RATIO: usize = 32;
+const PACKABLE_RATIO: usize = 64;
 /// One call to `pack` stops after about this many users, which takes a fraction of a millisecond.
 const PACKED_MIN: usize = 512;
 
