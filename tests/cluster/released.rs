@@ -8,6 +8,7 @@ mod binary;
 mod upgrade;
 mod cursors;
 mod responses;
+mod targeting;
 
 use std::path::{Path, PathBuf};
 

@@ -9,7 +9,9 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::fakes::{SHARD_COUNT, node};
-use super::{Campaigns, Millis, admin, campaigns, send};
+use super::{Campaigns, Millis, admin, campaigns, send, start};
+use crate::http::middleware::audit::AUDIT_SHARD;
+use crate::http::middleware::warnings;
 use crate::ledger::Command;
 use crate::ledger::campaign::registry::CampaignFilter;
 use crate::ledger::campaign::{Audience, CampaignSpec, Change};
@@ -83,4 +85,19 @@ async fn invalid_patch_names_the_field() {
 async fn user_export_needs_a_finished_upgrade() {
     let problem = send(&node(), admin(Method::GET, "/v1/users/ann/export")).await.problem(503, "unavailable");
     assert!(problem["detail"].as_str().unwrap().contains("finish the upgrade"), "{problem}");
+}
+
+#[actix_web::test]
+async fn failed_audit_commit_returns_a_warning() {
+    let node = node();
+    let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
+    assert_eq!(send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.status, 201);
+    let export = async || {
+        let response = warnings::named(start(&node, admin(Method::GET, "/v1/campaigns/nps/answers")).await);
+        assert_eq!(response.status(), 200);
+        response.headers().get("engage-warning").cloned()
+    };
+    assert_eq!(export().await, None);
+    node.users.leaderless.lock().unwrap().insert(AUDIT_SHARD);
+    assert_eq!(export().await.unwrap(), "the request succeeded but may be missing from the audit log");
 }

@@ -94,9 +94,7 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
         again: fields.flag("again")?,
         options,
     };
-    if let Audience::Tags(tags) = &spec.audience {
-        warnings.extend(targeting::comparison_warnings(tags));
-    }
+    warnings.extend(targeting::audience_warnings(&spec.audience));
     Ok((spec, warnings))
 }
 

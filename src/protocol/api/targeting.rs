@@ -7,6 +7,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::fields::{BodyError, Fields, text_of};
+use crate::ledger::campaign::Audience;
 use crate::ledger::campaign::options::{CampaignOptions, ROLLOUT_ALL};
 use crate::ledger::model::ids::{EventId, EventName};
 use crate::ledger::model::time::Millis;
@@ -71,8 +72,20 @@ pub(super) fn condition(condition: &RawValue) -> Result<Condition, BodyError> {
     Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("match{}", error.path), error.must))
 }
 
+/// Returns warnings for a valid audience that probably does not select the intended users.
+pub(super) fn audience_warnings(audience: &Audience) -> Vec<Fault> {
+    match audience {
+        Audience::Tags(tags) => comparison_warnings(tags).collect(),
+        Audience::Match(condition) if condition.is_empty() => {
+            let must = r#"has no rules, so it matches every user; hint: add a rule, or use "audience":"everyone""#;
+            vec![Fault { field: "audience.match".to_owned(), must: must.to_owned() }]
+        }
+        Audience::Everyone | Audience::Listed | Audience::Match(_) => Vec::new(),
+    }
+}
+
 /// Returns a warning for each tag of an audience that has a value such as `>5`.
-pub(super) fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterator<Item = Fault> {
+fn comparison_warnings(tags: &BTreeMap<String, BTreeSet<String>>) -> impl Iterator<Item = Fault> {
     let is_comparison = |value: &&String| ["<", ">", "=", "!=", "≤", "≥", "≠"].iter().any(|sign| value.trim_start().starts_with(sign));
     tags.iter().filter_map(move |(key, values)| {
         let must = format!(

@@ -236,6 +236,17 @@ async fn tag_that_looks_like_a_comparison_returns_a_warning() {
 }
 
 #[tokio::test]
+async fn empty_condition_returns_a_warning() {
+    let campaign = Campaign::new(common());
+    let draft = |condition: Value| json!({"audience": {"match": condition}, "draft": true});
+    assert!(campaign.put(draft(json!({"plan": "pro"}))).await.ok(201).get("warnings").is_none());
+    for condition in [json!({}), json!({"$or": []})] {
+        let warnings = campaign.put(draft(condition)).await.ok(200)["warnings"].to_string();
+        assert!(warnings.contains("matches every user"), "{warnings}");
+    }
+}
+
+#[tokio::test]
 async fn raising_the_percentage_keeps_selected_users() {
     const USERS: usize = 48;
     let node = dedicated(&[]);

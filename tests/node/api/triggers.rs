@@ -212,7 +212,7 @@ async fn unnamed_events_cause_no_commit() {
     for _ in 0..EVENTS {
         send_event(api, "ann", json!({"event": "page_view"})).await.ok(200);
     }
-    // Background tasks may propose a few commands.
+    // Reconciliation may copy the new campaign once more to each of the 16 shards.
     assert!(api.metric("engage_proposals_total").await - before < f64::from(EVENTS / 2));
     api.get("/v1/users/ann").await.problem(404, "not_found");
     send(&campaign, "ann", "a").await;

@@ -83,6 +83,12 @@ impl Condition {
         self.fingerprint
     }
 
+    /// Returns whether the condition has no rules, and so matches everything.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        matches!(&*self.root, Node::All(nodes) if nodes.is_empty())
+    }
+
     /// Evaluates the condition.
     #[must_use]
     pub fn matches(&self, inputs: &Inputs) -> bool {

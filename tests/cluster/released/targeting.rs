@@ -1,0 +1,65 @@
+//! Targeting waits until the last member of a cluster is upgraded.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::binary::{self, Installation};
+use crate::support::api::{Answer, Api};
+use crate::support::cluster::{Cluster, Plan};
+use crate::support::wait;
+
+const NODES: usize = 3;
+
+/// Sends a request until the response is no longer a transient 503, which a leader change can cause.
+async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
+    wait::until(path, || async {
+        let response = api.send(api.request(method.clone(), path).json(body)).await;
+        (response.status != 503 || needs_upgrade(&response)).then_some(response)
+    })
+    .await
+}
+
+fn needs_upgrade(response: &Answer) -> bool {
+    response.status == 503 && response.json()["detail"].as_str().is_some_and(|detail| detail.contains("finish the upgrade"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn targeting_is_rejected_until_the_upgrade_is_finished() {
+    let Some(released) = binary::released("f9d87e2") else { return };
+    let installations: Vec<Installation> = (0..NODES).map(|_| Installation::of(&released)).collect();
+    let mut cluster = Cluster::start(Plan::of(NODES).seated(installations.iter().map(Installation::seat).collect())).await;
+    let upgrade = async |cluster: &mut Cluster, place: usize| {
+        cluster.stop(place).await;
+        installations[place].replace(&binary::current());
+        cluster.restart(place).await;
+        cluster.whole().await;
+    };
+    for place in 1..NODES {
+        upgrade(&mut cluster, place).await;
+    }
+    let api = cluster.member(1).admin();
+    let campaign = json!({"engagement": {"payload": 1}, "audience": {"match": {"plan": "pro"}}, "trigger": {"event": "checkout"}});
+    let requests = [(Method::PATCH, "/v1/users/ann/attributes", json!({"plan": "pro"})), (Method::PUT, "/v1/campaigns/csat", campaign)];
+
+    for (method, path, body) in &requests {
+        let response = send(&api, method.clone(), path, body).await;
+        assert!(needs_upgrade(&response), "{path}: {response:?}");
+    }
+    // The released node can still apply the log, and the rejected campaign was not stored.
+    let plain = json!({"engagement": {"payload": 1}, "audience": "listed"});
+    assert!(send(&api, Method::PUT, "/v1/campaigns/plain", &plain).await.status < 300);
+    cluster.whole().await;
+    send(&cluster.member(0).admin(), Method::GET, "/v1/campaigns/csat", &Value::Null).await.problem(404, "not_found");
+
+    upgrade(&mut cluster, 0).await;
+    for (method, path, body) in &requests {
+        let response = wait::until("the new rules are in use", || async {
+            Some(send(&api, method.clone(), path, body).await).filter(|response| !needs_upgrade(response))
+        });
+        assert!(response.await.status < 300, "{path}");
+    }
+    let event = json!({"event": "checkout", "id": "a"});
+    send(&cluster.member(0).admin(), Method::POST, "/v1/users/ann/events", &event).await.ok(200);
+    let export = send(&api, Method::GET, "/v1/users/ann/export", &Value::Null).await.ok(200);
+    assert_eq!((&export["triggers"][0]["campaign"], &export["triggers"][0]["count"]), (&json!("csat"), &json!(1)), "{export}");
+}
