@@ -190,7 +190,10 @@ impl Ledger {
                 Reply::Done
             }
             Command::SetAttributes { user, patch } => {
-                Reply::Attributes(self.with_any_user(&user, effects, |user, context| user.set_attributes(context, &patch)))
+                let reply = self.with_any_user(&user, effects, |user, context| user.set_attributes(context, &patch));
+                // An import creates users faster than `Advance` packs them.
+                self.expiry.follow(Some(self.users.pack_bucket_of(&user)));
+                Reply::Attributes(reply)
             }
             Command::Track { user, track } => self.with_any_user(&user, effects, |user, context| {
                 // A merge in progress may bring the key of this event.

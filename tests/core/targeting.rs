@@ -404,3 +404,16 @@ proptest! {
         prop_assert_eq!(attributes(&person), json!({}));
     }
 }
+
+#[test]
+fn import_leaves_no_users_to_pack() {
+    let mut person = Person::new();
+    person.bulk(|person| {
+        for number in 0..2_000 {
+            person.user = user(&format!("imported-{number}"));
+            patch(person, &json!({"seats": number}));
+        }
+    });
+    assert!(person.ledger.next_due() > Some(LedgerTime(person.now)), "{:?}", person.ledger.next_due());
+    assert_eq!(attributes(&person), json!({"seats": 1_999}));
+}

@@ -20,7 +20,7 @@ use crate::ledger::user::state::User;
 /// With a million users in a shard, copying one bucket takes tens of microseconds.
 const BUCKETS: usize = 1024;
 /// Packing continues while more than one in this many users is hot but packable.
-const PACKABLE_RATIO: usize = 64;
+const PACKABLE_RATIO: usize = 32;
 /// One call to `pack` stops after about this many users, which takes a fraction of a millisecond.
 const PACKED_MIN: usize = 512;
 
@@ -185,6 +185,16 @@ impl Store {
             if packed_count >= PACKED_MIN || !self.needs_packing() {
                 break;
             }
+        }
+        dues
+    }
+
+    /// Packs the idle users of the bucket that `user` belongs to, if there are enough of them.
+    pub fn pack_bucket_of(&mut self, user: &UserId) -> Dues {
+        let (mut dues, bucket) = (Dues::default(), &mut self.buckets[bucket_of(user)]);
+        if bucket.needs_packing() {
+            self.packable -= bucket.packable;
+            Arc::make_mut(bucket).pack(&mut dues);
         }
         dues
     }
