@@ -4,7 +4,7 @@
 //! - The connection holds at most `max_in_flight` deliveries. A delivery with an unconfirmed ack may already be
 //!   settled, so it is not counted.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use crate::history::Violation;
 use crate::history::connection::Connection;
@@ -19,7 +19,8 @@ pub fn violations(facts: &Facts<'_>) -> Vec<Violation> {
 fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violation> {
     let mut holds: HashSet<&Key> = connection.open.iter().collect();
     let mut dismissed: HashSet<&Key> = HashSet::new();
-    let mut acked: HashSet<&Key> = HashSet::new();
+    // The highest unconfirmed step of each delivery. A client may send an ack before the previous one is confirmed.
+    let mut acked: HashMap<&Key, u64> = HashMap::new();
     let mut found = Vec::new();
     for Entry { t, what, .. } in connection.seen.iter().map(|place| &facts.entries[*place]) {
         match what {
@@ -28,7 +29,7 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 if !holds.insert(key) {
                     say("twice", format!("{key} was offered to session {session}, which already holds it"));
                 }
-                let (count, max) = (holds.difference(&acked).count(), connection.max_in_flight);
+                let (count, max) = (holds.iter().filter(|key| !acked.contains_key(*key)).count(), connection.max_in_flight);
                 if count > max {
                     say("in flight", format!("session {session} holds {count} deliveries including {key}, above its limit of {max}"));
                 }
@@ -37,7 +38,8 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 holds.remove(key);
             }
             Event::Ack { key, step, .. } => {
-                acked.insert(key);
+                let highest = acked.entry(key).or_default();
+                *highest = step.unwrap_or(0).max(*highest);
                 if step.is_none() {
                     dismissed.insert(key);
                 }
@@ -47,9 +49,12 @@ fn of_connection(facts: &Facts<'_>, connection: &Connection<'_>) -> Vec<Violatio
                 }
             }
             // A confirmed dismiss that does not settle the delivery has snoozed it.
-            Event::Confirm { key, state, .. } => {
-                acked.remove(key);
-                if dismissed.remove(key) || is_settled(state) {
+            Event::Confirm { key, step, state, .. } => {
+                let is_released = dismissed.remove(key) || is_settled(state);
+                if is_released || acked.get(key).is_some_and(|highest| highest <= step) {
+                    acked.remove(key);
+                }
+                if is_released {
                     holds.remove(key);
                 }
             }

@@ -269,3 +269,14 @@ fn planted_violations_are_detected() {
     let rules: BTreeSet<&str> = planted.iter().map(|(_, rule, _)| *rule).collect();
     assert_eq!(rules.into_iter().collect::<Vec<_>>(), NAMES, "every rule has a planted violation");
 }
+
+#[test]
+fn delivery_is_not_counted_until_its_last_ack_is_confirmed() {
+    let is_over_limit = |sample: Sample| {
+        let published = sample.publish_other(2, "y").publish_other(3, "z");
+        published.offer_of(1, other()).offer_of(1, Key::new("u", "z", "w")).broken().contains(&"in flight")
+    };
+    let pipelined = || Sample::held().ack(1, 1).ack(1, 2).confirm(1, 1, "in_progress");
+    assert!(!is_over_limit(pipelined()));
+    assert!(is_over_limit(pipelined().confirm(1, 2, "in_progress")));
+}
