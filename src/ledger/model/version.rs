@@ -31,8 +31,10 @@ impl Version {
     pub const SIXTH: Version = Version(6);
     /// Rule version 7: the response store, ending a campaign, complete erasure and targeting.
     pub const SEVENTH: Version = Version(7);
+    /// Rule version 8: late answers and device conditions.
+    pub const EIGHTH: Version = Version(8);
     /// The newest rule version that this build supports.
-    pub const NEWEST: Version = Version::SEVENTH;
+    pub const NEWEST: Version = Version::EIGHTH;
 }
 
 // Rule version 1 only. Later versions replace these behaviours.
