@@ -56,12 +56,14 @@ export function createDelivery(message: OfferMessage, shower: Shower): Shown {
   const reach = (step: number): void => void (delivery.confirmed = Math.max(step, delivery.confirmed));
 
   const tell = async (step: number | undefined, data: unknown): Promise<Confirmed> => {
-    if (last) return last;
+    // The server keeps late data, unless the delivery was completed.
+    if (last && (data === undefined || last.state === "completed")) return last;
     // One that is refused must not take the place of one that is not, nor may one be kept for ever that fits into no frame.
     if (step !== undefined && !(step >= 0 && step <= steps)) throw failure("step_out_of_range");
     if (sizeOf(JSON.stringify([data])) > DATA_MAX_BYTES + 2) throw failure("too_large");
     if (step !== undefined) take(advanced(message, step, data));
-    const confirmed = await shower.say({ id, window, step, data });
+    const finished = step === undefined && data !== undefined ? message.step - 1 : undefined;
+    const confirmed = await shower.say({ id, window, step, finished, data, revision: message.revision });
     delivery.state = confirmed.state;
     return confirmed;
   };

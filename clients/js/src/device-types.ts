@@ -1,7 +1,7 @@
 /**
  * The interface between a device and the tab that runs it.
  */
-import type { FromTab, QueuedEvent, ToTab } from "./hub.ts";
+import type { FromTab, Presence, QueuedEvent, ToTab } from "./hub.ts";
 import type { Line } from "./line.ts";
 import type { Kept } from "./storage.ts";
 
@@ -21,8 +21,8 @@ export interface Device {
   receive(from: string, message: FromTab): void;
   /** Stores and sends an event that was tracked in this tab. */
   submit(event: QueuedEvent): void;
-  /** The page goes: says what has no confirm in the one way that outlives it. No answer will be heard, so all of it stays in the outbox. */
-  farewell(): void;
+  /** Sends the unconfirmed messages by beacon: those of `tab` if it is given, and otherwise the device's. */
+  flush(tab?: Presence): void;
   /** Others go on: what is kept is in the storage, what is shown is known to the tabs. */
   forget(): void;
   /** Ends it; resolves when what is kept is kept. */

@@ -2,35 +2,27 @@
  * This device, as the server knows it: one line, one outbox, whatever is on the screens of its tabs. Where tabs act as one device, one of them runs it; each tab talks to it
  * by `FromTab` and hears `ToTab`.
  */
+import { sendByBeacon } from "./beacon.ts";
+import { inTime } from "./deadline.ts";
 import { createDeferrals } from "./deferrals.ts";
 import type { Device, DeviceEvents } from "./device-types.ts";
 import type { Found } from "./environment.ts";
-import { createEventQueue, type EventQueue, EVENTS_KEY, trackMessageOf } from "./event-queue.ts";
-import { ALL } from "./hub.ts";
+import { createEventQueue, type EventQueue, EVENTS_KEY } from "./event-queue.ts";
+import { buildHello } from "./hello.ts";
+import { ALL, type QueuedEvent } from "./hub.ts";
 import { createLine, type Line } from "./line.ts";
-import { type Answer, createOutbox, fitting, KEPT, messageOf, type Word, wordOf } from "./outbox.ts";
+import { type Answer, createOutbox, fitting, isDismissal, KEPT, messageOf, type Word } from "./outbox.ts";
+import { createResponseDeadline } from "./overdue.ts";
+import { BURST, PACE_MS, PER_MS, RESERVED, RETRY_MS } from "./pacing.ts";
 import { createScreen } from "./screen.ts";
-import { createWriter, openStore, readList } from "./storage.ts";
+import { CLOSE_MS, openStore, readList } from "./storage.ts";
 import { claimsOf } from "./token.ts";
 import type { Options, State } from "./types.ts";
-import { addressOf } from "./websocket.ts";
-import { type ClientMessage, CLIENT, type Key, KEYS_MAX, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
+import { type ClientMessage, type Key, keyOf, type OfferMessage, type ServerMessage, sizeOf } from "./wire.ts";
 import { windowOf } from "./words.ts";
 
-export type { Device };
-
-/** How fast messages may leave: under what a node takes from one connection (50 a second, 256 at once), so that it never refuses one for that. */
-const BURST = 200;
-const PER_MS = 0.04;
-/** The part of the burst that events may not use, so that acks never wait for them. */
-const RESERVED = 100;
-/** How long to wait for room. */
-const PACE_MS = 250;
-/** How long to wait after a refusal that is not for good, and up to as much again. */
-const RETRY_MS = 2_000;
-
 export function createDevice(options: Options, environment: Found, { ownId, lead, tell, resign }: DeviceEvents): Device {
-  const { now, random, setTimeout, clearTimeout, sendBeacon } = environment;
+  const { now, random, setTimeout, clearTimeout } = environment;
   let outbox = createOutbox();
   let screen = createScreen(outbox);
   let state: State | undefined;
@@ -49,9 +41,18 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
 
   const failed = (code: string, thrown: unknown, retry = true): void => tell(ALL, { type: "error", code, message: `${thrown}`, retry });
   const store = openStore(environment, options.storage, (thrown) => failed("storage", thrown));
-  const writer = createWriter(store);
-  const newQueue = (): EventQueue => createEventQueue(environment, writer, (result) => tell(ALL, result), () => void pump());
+  const newQueue = (): EventQueue => createEventQueue(environment, store, (result) => tell(ALL, result), () => void pump());
   let events = newQueue();
+  const unconfirmed = (): number => outbox.size() + events.size();
+  const deadline = createResponseDeadline(environment, () => room && state?.name !== "closed" && unconfirmed(), () => {
+    flush();
+    // The ping detects a dead connection. On a live one, the resend gets a response.
+    if (line.phase() === "open") line.resume();
+    for (const entry of outbox.unsent(0)) entry.sent = 0;
+    events.resend();
+    save(); // The last write may have failed.
+    void pump();
+  });
 
   const status = (tab = ALL): void => {
     if (state) tell(tab, { type: "status", status: { state, user, device, pending: outbox.size(), isResting: !line.isSure(), canDefer: true } });
@@ -66,7 +67,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
 
   const save = (): void => {
     status();
-    if (room) writer.write(room, outbox.words);
+    if (room) store.setItem(room, outbox.words);
   };
 
   const pumpIn = (ms = RETRY_MS * (1 + random())): void => {
@@ -100,7 +101,8 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   };
 
   /** Sends what waits. A stream rests only when all has its answer, also that nobody looks: others shall have what was shown here. */
-  const pump = async (): Promise<void> => {
+  const pump = async (hasNew?: boolean): Promise<void> => {
+    deadline.update(hasNew);
     if (line.phase() === "open") await line.send(due());
     rest();
   };
@@ -109,15 +111,15 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     outbox.add(word, (answer) => tell(from, { type: "answer", n, answer }));
     save();
     // The page goes, perhaps, or is hidden and may be killed: this is the last that is heard of it.
-    if (line.phase() === "paused") post();
-    void pump();
+    if (line.phase() === "paused" || screen.tabs.get(from)?.visible === false) flush(outbox.words().filter((one) => keyOf(one) === keyOf(word)), []);
+    void pump(true);
   };
 
   const answered = (answer: Answer, ref: number | undefined): void => {
     const entry = outbox.find(ref);
     if (answer.type === "confirm") {
-      const message = { ...answer, data: entry?.step === answer.step ? entry.data : undefined };
-      screen.confirmed(message, !!entry && entry.step === undefined);
+      const message = { ...answer, data: entry?.step === answer.step && answer.stored !== false ? entry.data : undefined };
+      screen.confirmed(message, !!entry && isDismissal(entry));
       tell(ALL, message);
       // An ack ends a deferral at the server.
       deferrals.repeat(answer);
@@ -128,6 +130,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       failed(answer.code, answer.message, false);
     }
     outbox.answer(answer, ref);
+    deadline.restart();
     save();
     place();
   };
@@ -141,10 +144,13 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     bearer = token;
     const gather = room ? undefined : await lead("engage:" + [[options.url].flat()[0], sub, fixed].join("\n"));
     if (room) return undefined;
+    const loading = outbox;
     device = fixed ?? (await ownId(store));
     // Tabs that are devices of their own keep it in one place: what a killed one has not said, the next one says.
     const owner = [sub, fixed ?? device.split(".")[0]].join("\n");
     const [kept, keptEvents] = await Promise.all([readList(store, KEPT + owner), readList(store, EVENTS_KEY + owner)]);
+    // The tab gave up the lead during a slow read, so it must neither write nor connect.
+    if (outbox !== loading) return new Promise(() => {});
     events.restore(EVENTS_KEY + owner, keptEvents);
     // The same step said in this page is newer.
     for (const word of kept as Word[]) if (!word.step || outbox.ack(word)?.step !== word.step) outbox.add(word);
@@ -154,23 +160,19 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   };
 
   const hello = (token: string): ClientMessage => {
-    const open = screen.open();
     outbox.again();
     deferrals.reset();
     toldVisible = screen.isVisible();
-    const acks = outbox.unsent(line.count()).filter(({ step }) => step !== undefined);
-    const first = fitting(acks, 500 + token.length + sizeOf(JSON.stringify(open)), messageOf);
-    helloRefs = first.map((entry) => {
-      entry.sent = line.count();
-      return entry.ref;
-    });
-    // What does not belong on this page shall not keep others waiting at the server.
-    const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);
-    return { type: "hello", token, device, visible: toldVisible, max_in_flight, acks: first.map(wordOf), open, defer: true, client: CLIENT };
+    const [message, refs] = buildHello(options, { token, device, visible: toldVisible, open: screen.open() }, outbox.unsent(line.count()));
+    helloRefs = refs;
+    return message;
   };
 
   const heard = (message: ServerMessage): void => {
-    if ((message.type === "tracked" || message.type === "error") && events.respond(message)) return void pump();
+    if ((message.type === "tracked" || message.type === "error") && events.respond(message)) {
+      deadline.restart();
+      return void pump();
+    }
     switch (message.type) {
       case "offer": {
         const tab = screen.hold(message);
@@ -202,10 +204,8 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     }
   };
 
-  /** Says what has no confirm without a connection. */
-  const post = (tracks = events.forBeacon()): void => {
-    const messages = fitting([...outbox.words().map(messageOf), ...tracks], 300 + bearer.length, (message) => message);
-    if (messages.length && bearer) sendBeacon?.(addressOf(line.url(), "http", "messages"), JSON.stringify({ ...identity(), messages }));
+  const flush = (words = outbox.words(), tracked: readonly QueuedEvent[] = events.unanswered()): void => {
+    if (bearer && device) sendByBeacon(environment, line.url(), identity(), words, tracked);
   };
 
   const identity = (): object => ({ token: bearer, device });
@@ -213,7 +213,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
   /** A browser has six connections to a host of HTTP/1.1, for all its tabs. A stream takes one for itself: not while nobody looks, and nothing is to be said. */
   const rest = (): void => {
     const rests = line.phase() === "paused";
-    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || outbox.size() + events.size() > 0)) return;
+    if (state?.name !== "open" || state.transport !== "stream" || rests !== (screen.isVisible() || unconfirmed() > 0)) return;
     if (rests) return line.restart();
     line.rest();
     status();
@@ -223,7 +223,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     state(next) {
       state = next;
       // It counts for the person, whatever their id is now.
-      if (next.name === "closed" && next.code === "merged") post();
+      if (next.name === "closed" && next.code === "merged") flush();
       // Unauthorized, token_expired, other_user or forbidden: each goes by the token.
       if (next.name === "closed" && /^[utof]/.test(next.code)) resign();
       status();
@@ -231,7 +231,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     },
     identify,
     hello,
-    welcome: ({ acks }) => acks.forEach((answer, index) => answered(answer, helloRefs[index])),
+    welcome: ({ acks, dismissals = [] }) => [...acks, ...dismissals].forEach((answer, index) => answered(answer, helloRefs[index])),
     message: heard,
     traffic(direction, message) {
       tell(ALL, { type: "message", event: { direction, at: now(), message: { ...message, ...("token" in message && { token: "…" }) } } });
@@ -273,12 +273,12 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
     },
     submit(event) {
       events.enqueue([event]);
-      if (line.phase() === "paused") post([trackMessageOf(event)]);
-      void pump();
+      if (line.phase() === "paused") flush([], [event]);
+      void pump(true);
     },
-    farewell() {
-      post();
-      line.pause();
+    flush(tab) {
+      device ||= tab?.device ?? "";
+      flush(tab?.words.map(([, word]) => word), tab?.events);
     },
     forget() {
       outbox = createOutbox();
@@ -291,7 +291,7 @@ export function createDevice(options: Options, environment: Found, { ownId, lead
       clearTimeout(pumpTimer as never);
       deferrals.reset();
       line.finish("closed", "");
-      await writer.flushed();
+      await inTime(environment, CLOSE_MS, store.flushed()).catch(() => {});
     },
   };
 }

@@ -77,6 +77,7 @@ export const connect: Connect = (options) => {
   const looked = (): void => {
     // Until the device says how it is: after a long sleep nobody knows what another one has shown.
     isResting = true;
+    tabs?.flush(); // A hidden page can be frozen or killed without another event.
     used();
     engage.look();
   };

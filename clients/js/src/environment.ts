@@ -19,11 +19,10 @@ export function findEnvironment(given?: Partial<Environment>): Found {
     const sendBeacon = (url: string, body: string): boolean | undefined => navigator.sendBeacon?.(url, body);
     Object.assign(found, { document, BroadcastChannel, locks: navigator.locks, window: globals, sendBeacon });
     // A page may be forbidden to touch its storage: then even the look throws.
-    for (const name of ["indexedDB", "localStorage", "sessionStorage"] as const) {
-      try {
-        found[name] = globals[name] as never;
-      } catch {}
-    }
+    // IndexedDB is then forbidden too, so it comes last.
+    try {
+      for (const name of ["sessionStorage", "localStorage", "indexedDB"] as const) found[name] = globals[name] as never;
+    } catch {}
   }
   return { ...found, ...given };
 }

@@ -5,7 +5,8 @@
 import type { Found } from "./environment.ts";
 import type { EventError, EventResult, QueuedEvent } from "./hub.ts";
 import { fitting } from "./outbox.ts";
-import type { Writer } from "./storage.ts";
+import { PACE_MS, RETRY_MS } from "./pacing.ts";
+import type { Kept } from "./storage.ts";
 import type { ClientMessage, ErrorMessage, TrackedMessage } from "./wire.ts";
 
 /** The prefix of the storage key, which continues with the user and the device. */
@@ -19,11 +20,7 @@ const AGE_MAX_MS = 23 * 3_600_000;
 const EXPIRED: EventError = ["expired", "track: an event was unconfirmed for 23 hours"];
 
 /** The most events in a frame or beacon. The server allows 64 unanswered events on a connection. */
-const BATCH_MAX = 32;
-/** The wait when the rate limit leaves no capacity for events. */
-const PACE_MS = 250;
-/** The minimum wait after a temporary error. The maximum is twice as long. */
-const RETRY_MS = 2_000;
+export const BATCH_MAX = 32;
 /** Acks count their `ref` from 1, so the two ranges never meet. */
 const FIRST_REF = 1e9;
 
@@ -42,8 +39,10 @@ export interface EventQueue {
   restore(key: string, stored: unknown): void;
   /** Returns up to `capacity` messages that fit in a frame after `usedBytes`, and marks them as in flight. */
   nextBatch(connection: number, capacity: number, usedBytes: number): ClientMessage[];
-  /** Returns the messages for a beacon. The events stay queued, because a beacon has no response. */
-  forBeacon(): ClientMessage[];
+  /** Returns the unexpired events, oldest first. */
+  unanswered(): QueuedEvent[];
+  /** Makes the events in flight eligible for the next batch. */
+  resend(): void;
   /** Applies a response. Returns false if the response is not for a queued event. */
   respond(response: TrackedMessage | ErrorMessage): boolean;
   /** Cancels the retry timer. */
@@ -55,7 +54,7 @@ export const trackMessageOf = ({ event, properties, id }: QueuedEvent): ClientMe
 /** `onResult` is called once for each event that leaves the queue, and `onDue` when a wait has ended. */
 export function createEventQueue(
   { now, random, setTimeout, clearTimeout }: Found,
-  writer: Writer,
+  store: Kept,
   onResult: (result: EventResult) => void,
   onDue: () => void,
 ): EventQueue {
@@ -68,7 +67,7 @@ export function createEventQueue(
   const events = (): QueuedEvent[] => entries.map(({ queued }) => queued);
 
   const save = (): void => {
-    if (storageKey) writer.write(storageKey, events);
+    if (storageKey) store.setItem(storageKey, events);
   };
 
   const remove = (removed: readonly Entry[], error?: EventError): void => {
@@ -117,9 +116,12 @@ export function createEventQueue(
         return { ...trackMessageOf(entry.queued), ref: entry.ref };
       });
     },
-    forBeacon() {
+    unanswered() {
       expire();
-      return events().slice(0, BATCH_MAX).map(trackMessageOf);
+      return events();
+    },
+    resend() {
+      for (const entry of entries) entry.sent = 0;
     },
     respond(response) {
       const entry = entries.find(({ ref }) => ref === response.ref);

@@ -1,9 +1,18 @@
 /**
  * What tabs and the device say to each other. Plain data: it may go from one tab to another, also to one that runs another version of this.
  */
-import type { Answer, Word } from "./outbox.ts";
+import type { Answer } from "./outbox.ts";
 import type { State, Traffic, Window } from "./types.ts";
-import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, UpdateMessage, WithdrawMessage } from "./wire.ts";
+import type { ConfirmedMessage, DeferMessage, GrantMessage, NoticeMessage, OfferMessage, ProgressMessage, Revised, UpdateMessage, WithdrawMessage } from "./wire.ts";
+
+/** An ack or a dismissal, as tabs exchange it and as it is stored. `revision` is the revision that was on screen. */
+export interface Word extends Revised {
+  /** Absent in a dismissal. All versions of the client tell the two apart by this. */
+  readonly step?: number;
+  /** The number of steps that the user had finished, in a dismissal with data. */
+  readonly finished?: number;
+  readonly data?: unknown;
+}
 
 /** A tracked event, as tabs exchange it and as it is stored. */
 export interface QueuedEvent {

@@ -118,7 +118,8 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       if (!token && !isToken(answer)) throw "getToken: invalid token";
       machine.hold();
       if (await events.identify(answer)) machine.connect(true);
-      else machine.token(answer);
+      // A closed or paused client must not keep the token, which may be another user's.
+      else if (!/^(closed|paused)/.test(machine.phase())) machine.token(answer);
     } catch (thrown) {
       events.failed(thrown);
       machine.noToken(`${thrown}`, false);
@@ -144,7 +145,7 @@ export function createLine({ transport = "auto", url, token, getToken }: Options
       },
       prefer(kind) {
         transports.reverse();
-        void store.setItem(REMEMBER_KEY, `${kind === "stream" ? now() + REMEMBER_MS : 0}`);
+        store.setItem(REMEMBER_KEY, `${kind === "stream" ? now() + REMEMBER_MS : 0}`);
       },
       state: events.state,
     },

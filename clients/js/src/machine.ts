@@ -33,8 +33,8 @@ const PATIENCE_PROVEN = 8;
 /** The longest that a timer is set for; some platforms take no more than 24 days. */
 const TIMER_MAX_MS = 86_400_000;
 
-const isFinal = (code: string): boolean => /^(bad_message|forbidden|replaced|merged)$/.test(code);
-const isRefusal = (code: string): boolean => /^(unauthorized|token_expired)$/.test(code);
+export const isFinal = (code: string): boolean => /^(bad_message|forbidden|replaced|merged)$/.test(code);
+export const isRefusal = (code: string): boolean => /^(unauthorized|token_expired)$/.test(code);
 
 export function createMachine(host: Host, { urls, transports, canRenew }: Settings): Machine {
   let phase: Phase = "paused";
@@ -132,6 +132,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
   const finish = (code: string, reason: string): void => {
     if (phase === "closed") return;
     end("closed");
+    accepted = undefined;
     host.state({ name: "closed", code, reason });
   };
 
@@ -245,6 +246,8 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
     pause() {
       if (phase === "closed") return;
       end("paused");
+      // The user or the leading tab may change during the pause, so the next connection starts with a new token.
+      accepted = undefined;
       host.state({ name: "waiting", code: "hidden", reason: "hidden", retryAt: undefined, retryInMs: undefined });
     },
     rest: () => end("paused"),

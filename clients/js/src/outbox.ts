@@ -3,16 +3,13 @@
  *
  * Bound: {@link KEYS_MAX} entries, as many as a hello may carry. What comes beyond is refused at once: an app that can't be confirmed should stop showing things.
  */
-import { type ClientMessage, type ConfirmMessage, type ErrorMessage, FRAME_MAX_BYTES, isSettled, type Key, KEYS_MAX, keyOf, sizeOf } from "./wire.ts";
+import type { Word } from "./hub.ts";
+import { type ClientMessage, type ConfirmMessage, type ErrorMessage, FRAME_MAX_BYTES, type Key, KEYS_MAX, keyOf, sizeOf } from "./wire.ts";
 
 /** Where an outbox is kept, before the names of its user and device. */
 export const KEPT = "engage:outbox:";
 
-/** An ack; without `step` a dismissal. */
-export interface Word extends Key {
-  readonly step?: number;
-  readonly data?: unknown;
-}
+export type { Word };
 
 export type Answer = ConfirmMessage | ErrorMessage;
 
@@ -40,16 +37,21 @@ export interface Outbox {
   again(): void;
   /** What this number was given to, unless it was replaced since. */
   find(ref: number | undefined): Entry | undefined;
-  /** The server's answer to what bore this number. Of what is settled by it nothing is left to say. */
+  /** Applies the response to one entry. Other entries of a settled delivery stay, because the server keeps late data. */
   answer(answer: Answer, ref: number | undefined): void;
   /** What to keep. */
   words(): Word[];
 }
 
 /** No more of it than the word. */
-export const wordOf = ({ id, window, step, data }: Word): Word => ({ id, window, step, data });
+const wordOf = ({ id, window, step, finished, data, revision }: Word): Word => ({ id, window, step, finished, data, revision });
 
-export const messageOf = (word: Word): ClientMessage => ({ type: word.step === undefined ? "dismiss" : "ack", ...wordOf(word) });
+/** Returns an ack or a dismissal as a hello lists it. */
+export const fieldsOf = ({ id, window, finished, step = finished, data, revision }: Word): object => ({ id, window, step, data, revision });
+
+export const isDismissal = (word: Word): boolean => word.step === undefined;
+
+export const messageOf = (word: Word): ClientMessage => ({ type: isDismissal(word) ? "dismiss" : "ack", ...fieldsOf(word) });
 
 /** As many as a frame holds. */
 export const fitting = <T>(items: readonly T[], usedBytes: number, toMessage: (item: T) => ClientMessage): T[] =>
@@ -58,7 +60,7 @@ export const fitting = <T>(items: readonly T[], usedBytes: number, toMessage: (i
 const LATER = -1;
 
 /** An entry's name. Invariant: at most one ack and one dismissal for each key. */
-const nameOf = (word: Word): string => (word.step === undefined ? "d" : "a") + keyOf(word);
+const nameOf = (word: Word): string => (isDismissal(word) ? "d" : "a") + keyOf(word);
 
 export function createOutbox(): Outbox {
   const entries = new Map<string, Entry>();
@@ -87,7 +89,7 @@ export function createOutbox(): Outbox {
     find: (ref) => [...entries.values()].find((entry) => entry.ref === ref),
     answer(answer, ref) {
       for (const [name, entry] of [...entries]) {
-        if (entry.ref !== ref && !(answer.type === "confirm" && isSettled(answer.state) && keyOf(answer) === keyOf(entry))) continue;
+        if (entry.ref !== ref) continue;
         if (answer.type === "error" && answer.retry) {
           entry.sent = LATER;
           continue;

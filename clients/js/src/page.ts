@@ -4,7 +4,7 @@
 import type { Found } from "./environment.ts";
 
 export interface Watcher {
-  /** It came into view or went out of it. */
+  /** The page became visible or hidden, or is about to be frozen. */
   looked(): void;
   /** Of several windows that can be seen, this one is in use; or the network came back. */
   focused(): void;
@@ -25,6 +25,7 @@ export function watch({ document, window, appState }: Found, { looked, focused, 
   };
   const listens = [
     [document, "visibilitychange", looked],
+    [document, "freeze", looked],
     [window, "focus", focused],
     [window, "online", focused],
     [window, "pagehide", left],

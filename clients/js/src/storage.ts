@@ -1,17 +1,33 @@
 /**
- * Where texts survive the page: IndexedDB, else localStorage, else memory. A store that fails, or doesn't answer, is given up for the next one, and never stops the client.
+ * Persistent storage: the app's store, or else IndexedDB or localStorage. A slow or failing operation is retried,
+ * because the device ID and the outbox exist in only one store.
  */
-import { inTime } from "./deadline.ts";
 import type { Found } from "./environment.ts";
 import type { RequestLike, Store } from "./types.ts";
 
-/** Some browsers never answer, in private windows or just after an update. */
-const DEADLINE_MS = 1_500;
+/** The wait after an operation's first attempt. It doubles up to the last wait, which makes about 16 s in all. */
+const FIRST_WAIT_MS = 250;
+const LAST_WAIT_MS = 8_000;
+/** Repeating an unfinished attempt makes a slow store slower, so that happens only once, before this wait. */
+const HUNG_WAIT_MS = 4_000;
+/** IndexedDB is permanently broken in some browsers. If an earlier page gave up on it, this is the last wait. */
+const SUSPECT_WAIT_MS = 1_000;
+/** Set in localStorage from giving up on IndexedDB until it works again. */
+const SUSPECT_KEY = "engage:no-indexeddb";
+/** How long closing a client waits for its writes. Slower writes continue in the background. */
+export const CLOSE_MS = 1_500;
 
-/** As {@link Store}, but never waits for ever, and never fails: at last there is memory. */
+/** A {@link Store} whose operations always resolve in bounded time. */
 export interface Kept {
+  /** If every attempt fails, the client uses the next store from then on, and leaves this store's data untouched. */
   getItem(key: string): Promise<string | null | undefined>;
-  setItem(key: string, value: string): Promise<unknown>;
+  /**
+   * Saves a text, or the JSON of what a function returns when the write starts. If every attempt fails, the value is
+   * saved with the next write.
+   */
+  setItem(key: string, value: string | (() => unknown)): void;
+  /** Resolves when the current writes have finished. */
+  flushed(): Promise<unknown> | undefined;
 }
 
 /** Lives as long as the page. */
@@ -23,54 +39,90 @@ export function memoryStore(): Store {
   };
 }
 
-export function openStore(environment: Found, given: Store | "memory" | undefined, failed: (thrown: unknown) => void): Kept {
-  const { indexedDB, localStorage } = environment;
-  const wished = given ? [given] : [indexedDB && databaseStore(indexedDB), localStorage];
+/** `failed` is called for each failed attempt, and when an operation has run out of attempts. */
+export function openStore(
+  { indexedDB, localStorage, setTimeout, clearTimeout }: Found,
+  given: Store | "memory" | undefined,
+  failed: (thrown: unknown) => void,
+): Kept {
+  const database = indexedDB && databaseStore(indexedDB);
+  const wished = given ? [given] : [database, localStorage];
   // What is not there is none, nor is the word "memory".
   const stores = [...wished, memoryStore()].filter((store) => (store as Store | undefined)?.getItem) as Store[];
+  const values = new Map<string, string | (() => unknown)>();
+  /** The text of each key's most recently finished write. */
+  const written = new Map<string, string>();
+  let isWriting = false;
+  let writing: Promise<unknown> | undefined;
 
-  const use = async <T>(act: (store: Store) => T | Promise<T>): Promise<T> => {
+  /** Reads or sets the flag. It only saves time, so errors are ignored. */
+  const suspect = (method: keyof Store, value = ""): unknown => {
+    try {
+      return stores[0] === database && localStorage?.[method](SUSPECT_KEY, value);
+    } catch {
+      return undefined;
+    }
+  };
+
+  /** Resolves with the result of the first attempt that succeeds. */
+  const retry = <T>(action: () => Promise<T>): Promise<T> => {
+    let timer: unknown;
+    let isRunning = false;
+    return new Promise<T>((resolve, reject) => {
+      const attempt = (waitMs: number): void => {
+        if (waitMs > (suspect("getItem") ? SUSPECT_WAIT_MS : LAST_WAIT_MS)) return reject(failed("unavailable"));
+        timer = setTimeout(() => attempt(waitMs * 2), waitMs);
+        if (isRunning && waitMs !== HUNG_WAIT_MS) return;
+        isRunning = true;
+        action().then(resolve, (thrown) => {
+          isRunning = false;
+          failed(thrown);
+        });
+      };
+      attempt(FIRST_WAIT_MS);
+    }).finally(() => clearTimeout(timer as never));
+  };
+
+  const getItem: Kept["getItem"] = async (key) => {
     const [store] = stores as [Store];
     try {
-      return await inTime(environment, DEADLINE_MS, act(store));
-    } catch (thrown) {
-      // Another use of it may have given it up already.
+      const text = await retry(async () => store.getItem(key));
+      if (suspect("getItem")) suspect("setItem");
+      return text;
+    } catch {
+      suspect("setItem", "1");
+      // A concurrent read may have switched stores already.
       if (stores[0] === store) stores.shift();
-      failed(thrown);
-      return use(act);
+      return getItem(key);
     }
   };
-  return {
-    getItem: (key) => use((store) => store.getItem(key)),
-    setItem: (key, value) => use((store) => store.setItem(key, value)),
-  };
-}
 
-/** Saves JSON values, one write at a time. Changes that occur during a write are combined into the next write. */
-export interface Writer {
-  /** `value` is called when the write starts. */
-  write(key: string, value: () => unknown): void;
-  /** Resolves when all writes have finished. */
-  flushed(): Promise<void> | undefined;
-}
-
-export function createWriter(store: Kept): Writer {
-  const unsaved = new Map<string, () => unknown>();
-  let saving: Promise<void> | undefined;
-  const drain = async (): Promise<void> => {
-    // The iterator also visits keys that are set during the loop.
-    for (const [key, value] of unsaved) {
-      unsaved.delete(key);
-      await store.setItem(key, JSON.stringify(value()));
+  /** Writes until the store has every current value. This also repairs the effect of a write that finished late. */
+  const writeAll = async (): Promise<void> => {
+    for (const [key, value] of values) {
+      const text = typeof value === "string" ? value : JSON.stringify(value());
+      if (text === written.get(key)) continue;
+      // The key moves to the end, so that a value that the store rejects does not block the others.
+      values.delete(key);
+      values.set(key, value);
+      await (stores[0] as Store).setItem(key, text);
+      written.set(key, text);
+      return writeAll();
     }
-    saving = undefined;
+    isWriting = false;
   };
+
   return {
-    write(key, value) {
-      unsaved.set(key, value);
-      saving ??= drain();
+    getItem,
+    setItem(key, value) {
+      values.set(key, value);
+      // Another tab may have written the key since.
+      written.delete(key);
+      if (isWriting) return;
+      isWriting = true;
+      writing = retry(writeAll).catch(() => (isWriting = false));
     },
-    flushed: () => saving,
+    flushed: () => writing,
   };
 }
 
@@ -98,7 +150,13 @@ function databaseStore(factory: NonNullable<Found["indexedDB"]>): Store {
       request.onupgradeneeded = () => (request.result as Database).createObjectStore("texts");
       opened = done(request);
     }
-    return done(run((await opened).transaction("texts", "readwrite").objectStore("texts")));
+    try {
+      return await done(run((await opened).transaction("texts", "readwrite").objectStore("texts")));
+    } catch (thrown) {
+      // Browsers can close the database, for example while the page is in the background.
+      opened = undefined;
+      throw thrown;
+    }
   };
   return {
     getItem: (key) => act((texts) => texts.get(key)),

@@ -6,6 +6,7 @@
  */
 import { inTime } from "./deadline.ts";
 import type { Found } from "./environment.ts";
+import { isFinal, isRefusal } from "./machine.ts";
 import type { Environment } from "./types.ts";
 import { addressOf, type Wire, type WireEvents } from "./websocket.ts";
 import { type ClientMessage, closeName, messagesOf } from "./wire.ts";
@@ -36,8 +37,8 @@ export function openStream(environment: Found, url: string, events: WireEvents, 
     const answer = await (fetch as Environment["fetch"])(addressOf(url, "http", path), { method: "POST", body: JSON.stringify(body), signal: abort.signal });
     if (answer.ok) return answer;
     // A node says why; the close codes of a WebSocket are those of HTTP, and 4000. Whatever else says no is in between, and may be gone tomorrow.
-    const { code, title, detail } = (await answer.json().catch(() => ({}))) as Readonly<Record<string, string>>;
-    end(code ? closeName(4000 + answer.status) : "lost", detail ?? title ?? `${answer.status}`);
+    const { code = "", title, detail } = (await answer.json().catch(() => ({}))) as Readonly<Record<string, string>>;
+    end(isFinal(code) || isRefusal(code) ? closeName(4000 + answer.status) : "lost", detail ?? title ?? `${answer.status}`);
     return undefined;
   };
 

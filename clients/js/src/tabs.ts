@@ -7,6 +7,7 @@ import { createDevice } from "./device.ts";
 import type { Found } from "./environment.ts";
 import { createGroup, type Group } from "./group.ts";
 import { ALL, type FromTab, type Presence, type QueuedEvent, type ToTab } from "./hub.ts";
+import { isToken } from "./token.ts";
 import type { Options, Store } from "./types.ts";
 
 export interface PageEvents {
@@ -18,6 +19,8 @@ export interface Tabs {
   post(message: FromTab): void;
   /** Passes a tracked event to the device. */
   submit(event: QueuedEvent): void;
+  /** Sends all unconfirmed messages by beacon, because the page might not run again. */
+  flush(): void;
   /** The page goes, perhaps to come back. */
   leave(): void;
   back(): void;
@@ -27,11 +30,15 @@ export interface Tabs {
 /** Where a tab that is a device of its own keeps its id for the next page. */
 const TAB = "engage:tab";
 
-export function createTabs(options: Options, environment: Found, { told, presence }: PageEvents): Tabs {
+export function createTabs(given: Options, environment: Found, { told, presence }: PageEvents): Tabs {
+  // The user of an unreadable token is unknown, so the client must not share data with any other client.
+  const options: Options = given.token && !isToken(given.token) ? { ...given, storage: "memory", tabs: false } : given;
   const { locks, BroadcastChannel, sessionStorage, random } = environment;
   let isShared = options.tabs !== false && locks && BroadcastChannel;
   const newId = (): string => random().toString(36).slice(2);
   const me = newId();
+  /** The generated device ID. It is read once, so that a later storage failure cannot change it. */
+  let id: string | undefined;
   /** Of a tab that is a device of its own. */
   let own: string | undefined;
   let group: Group | undefined;
@@ -42,10 +49,14 @@ export function createTabs(options: Options, environment: Found, { told, presenc
   const isLed = (): boolean => !!group && !group.isLeader();
 
   const keptId = async (where: Store, key: string): Promise<string> => {
-    const id = (await where.getItem(key)) || newId();
-    await where.setItem(key, id);
+    const stored = await where.getItem(key);
+    const id = stored || newId();
+    if (!stored) void where.setItem(key, id);
     return id;
   };
+
+  /** A follower sends its own messages, because the leader may be frozen. */
+  const flush = (): void => device.flush(isLed() ? presence(true) : undefined);
 
   const part = (): void => {
     left = isLed() ? group : undefined;
@@ -57,7 +68,7 @@ export function createTabs(options: Options, environment: Found, { told, presenc
 
   const device = createDevice(options, environment, {
     async ownId(store) {
-      const id = await keptId(store, "engage:device");
+      id ??= await keptId(store, "engage:device");
       if (isShared || !sessionStorage) return id;
       // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
       own ??= await keptId(sessionStorage, TAB).catch(newId);
@@ -115,13 +126,9 @@ export function createTabs(options: Options, environment: Found, { told, presenc
       (isLed() ? group : left)?.ask({ ...presence(), isBeat: true, events: [event] });
       if (!isLed()) device.submit(event);
     },
+    flush,
     leave() {
-      if (isLed()) {
-        // What was said here before another tab led has its answer by now, or is among the words that follow.
-        device.forget();
-        device.receive(me, presence(true));
-      }
-      device.farewell();
+      flush();
       part();
       if (own) keep(own);
     },
@@ -132,6 +139,7 @@ export function createTabs(options: Options, environment: Found, { told, presenc
       device.line.restart();
     },
     async close() {
+      flush();
       // First: the others go on.
       part();
       await device.close();

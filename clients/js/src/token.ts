@@ -11,15 +11,23 @@ export interface Claims {
   readonly device?: string;
 }
 
-/** Whether a text has the form of a JWT: not every platform can read one. */
-export const isToken = (text: string): boolean => /^[\w-]+(\.[\w-]+){2}$/.test(text);
+/** Whether a text is a JWT that names its user. */
+export const isToken = (text: string): boolean => /^[\w-]+(\.[\w-]+){2}$/.test(text) && !!claimsOf(text).sub;
+
+/** Returns the six bits of a base64url digit. The digits are A to Z, a to z, 0 to 9, `-` and `_`, in this order. */
+function bitsOf(digit: string): string {
+  const index = parseInt(digit, 36);
+  const value = digit === "-" ? 62 : digit === "_" ? 63 : index < 10 ? index + 52 : digit < "a" ? index - 10 : index + 16;
+  return (64 + value).toString(2).slice(1);
+}
 
 /** The claims of a JWT; none if it isn't one. */
 export function claimsOf(token: string): Claims {
   try {
-    const bytes = atob((token.split(".")[1] as string).replace(/-/g, "+").replace(/_/g, "/"));
-    // The old way to read UTF-8, since not every platform has a TextDecoder.
-    return JSON.parse(decodeURIComponent(escape(bytes))) as Claims;
+    // Some runtimes, such as Hermes, have neither atob nor TextDecoder.
+    const bits = (token.split(".")[1] as string).replace(/[\w-]/g, bitsOf);
+    const escaped = bits.replace(/.{1,8}/g, (byte) => (byte[7] ? `%${(256 + parseInt(byte, 2)).toString(16).slice(1)}` : ""));
+    return { ...JSON.parse(decodeURIComponent(escaped)) };
   } catch {
     return {};
   }

@@ -22,6 +22,11 @@ export interface Options {
   getToken?: ((why: TokenReason) => string | null | undefined | Promise<string | null | undefined>) | undefined;
   /** Device ID. Defaults to the ID in the token, if any, or else to a generated ID that is kept in `storage`. */
   device?: string | undefined;
+  /**
+   * Describes the device for an engagement's `show_on` condition, such as `{ platform: "ios", app_version: "2.1.0" }`.
+   * At most 8 keys and 256 bytes of JSON. The server's default `platform` is `"web"`.
+   */
+  context?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** Maximum number of unsettled offers that this device holds, from 1 to 256. The server's default is 16. */
   maxInFlight?: number | undefined;
   /**
@@ -273,6 +278,8 @@ export interface Confirmed {
   readonly yours: boolean;
   /** Whether the delivery is settled. */
   readonly settled: boolean;
+  /** Whether the server stored the data. Undefined if no data was sent, or if the server is older than 0.3.0. */
+  readonly stored?: boolean;
   /** Ledger time, in ms since the epoch. */
   readonly at: number;
 }
@@ -395,7 +402,7 @@ export interface Target {
 export interface Environment {
   WebSocket: new (url: string, protocols: string[]) => SocketLike;
   fetch: typeof fetch;
-  /** Sends a request while the page unloads. Returns false if the request was not queued. */
+  /** Sends a request that outlives the page. If it is missing or returns false, the client uses `fetch`. */
   sendBeacon: (url: string, body: string) => boolean;
   setTimeout: (run: () => void, ms: number) => unknown;
   clearTimeout: (timer: never) => void;
@@ -411,7 +418,7 @@ export interface Environment {
   BroadcastChannel: new (name: string) => ChannelLike;
   /** Source of `online`, `pagehide` and `pageshow` events. */
   window: Target;
-  /** Source of `visibilitychange` events. */
+  /** Source of `visibilitychange` and `freeze` events. */
   document: Target & { readonly visibilityState: string; hasFocus?(): boolean };
   /** React Native's `AppState`. */
   appState: { readonly currentState: string; addEventListener(name: "change", listener: (state: string) => void): { remove(): void } };

@@ -53,6 +53,10 @@ export interface ConfirmMessage extends Key {
   readonly steps: number;
   readonly state: DeliveryState;
   readonly yours: boolean;
+  /** Absent if the server is older than 0.3.0. */
+  readonly settled?: boolean;
+  /** Whether the message's data was stored. Absent without data, or if the server is older than 0.3.0. */
+  readonly stored?: boolean;
   readonly at: number;
   readonly ref?: number;
 }
@@ -91,6 +95,9 @@ export interface WelcomeMessage {
   readonly heartbeat_ms: number;
   readonly max_in_flight: number;
   readonly acks: readonly (ConfirmMessage | ErrorMessage)[];
+  /** Absent if the server ignored the hello's dismissals. */
+  readonly dismissals?: readonly (ConfirmMessage | ErrorMessage)[];
+  readonly features?: readonly string[];
 }
 
 export interface ProgressMessage extends Key {

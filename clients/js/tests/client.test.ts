@@ -719,7 +719,7 @@ describe("the outbox survives", () => {
     assert.equal(storage.all.get("engage:outbox:ann\nphone"), "[]");
   });
 
-  test("a reload with a dismissal, which no hello can carry: it is said before anything is shown", async () => {
+  test("a reload with a dismissal: it is sent before anything is shown", async () => {
     const storage = store();
     world.server.publish("ann", survey);
     const before = world.connect({ storage });

@@ -12,6 +12,7 @@ const key = { id: "nps", window: "w" };
 const confirm = (step: number, state: ConfirmMessage["state"] = "in_progress", id = "nps"): ConfirmMessage => ({ type: "confirm", id, window: "w", step, steps: 3, state, yours: true, at: 1 });
 const refusal = (retry: boolean): ErrorMessage => ({ type: "error", code: "unavailable", message: "", retry });
 const refOf = (outbox: ReturnType<typeof createOutbox>, n = 0): number => outbox.unsent(99)[n]?.ref ?? NaN;
+const saved = (outbox: ReturnType<typeof createOutbox>): unknown => JSON.parse(JSON.stringify(outbox.words()));
 
 test("an ack goes with the confirm of its own number, not of one that it replaced", () => {
   const outbox = createOutbox();
@@ -31,7 +32,7 @@ test("the same step with other data is another ack", () => {
   const first = refOf(outbox);
   outbox.add({ ...key, step: 1, data: "new" });
   outbox.answer(confirm(1), first);
-  assert.deepEqual(outbox.words(), [{ ...key, step: 1, data: "new" }]);
+  assert.deepEqual(saved(outbox), [{ ...key, step: 1, data: "new" }]);
 });
 
 test("a lower step changes nothing, and is answered with the higher one", () => {
@@ -39,19 +40,19 @@ test("a lower step changes nothing, and is answered with the higher one", () => 
   const heard: Answer[] = [];
   outbox.add({ ...key, step: 2, data: 2 });
   outbox.add({ ...key, step: 1, data: 1 }, (answer) => heard.push(answer));
-  assert.deepEqual(outbox.words(), [{ ...key, step: 2, data: 2 }]);
+  assert.deepEqual(saved(outbox), [{ ...key, step: 2, data: 2 }]);
   outbox.answer(confirm(2), refOf(outbox));
   assert.equal(heard.length, 1);
 });
 
-test("what is settled needs no more acks and no dismissal, whichever was answered", () => {
+test("a confirm removes only its own entry, even if the delivery is settled", () => {
   const outbox = createOutbox();
   let told = 0;
   outbox.add({ ...key, step: 2 }, () => told++);
   outbox.add(key, () => told++);
   outbox.add({ id: "other", window: "w", step: 0 }, () => told++);
   outbox.answer(confirm(2, "completed"), refOf(outbox));
-  assert.deepEqual([outbox.size(), told], [1, 2]);
+  assert.deepEqual([outbox.size(), told], [2, 1]);
 });
 
 test("an ack and a dismissal of one delivery are two, and the ack comes first", () => {
@@ -59,7 +60,7 @@ test("an ack and a dismissal of one delivery are two, and the ack comes first", 
   outbox.add({ ...key, step: 1, data: { q1: 9 } });
   outbox.add(key);
   outbox.add(key);
-  assert.deepEqual(outbox.words(), [{ ...key, step: 1, data: { q1: 9 } }, { ...key, step: undefined, data: undefined }]);
+  assert.deepEqual(saved(outbox), [{ ...key, step: 1, data: { q1: 9 } }, key]);
   outbox.answer(confirm(1), refOf(outbox));
   assert.equal(outbox.dismissal(key)?.id, "nps");
 });
@@ -96,6 +97,6 @@ test("sizes are those of UTF-8", () => {
 
 test("a token's claims are read, whatever its user is called, and nonsense has none", () => {
   const jwt = (claims: object): string => `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.sig`;
-  for (const sub of ["ann", "Änne 😀", "a/b+c?d", "x".repeat(128)]) assert.deepEqual(claimsOf(jwt({ sub, exp: 5 })), { sub, exp: 5 });
+  for (const sub of ["ann", "Änne 😀", "a/b+c?d", "~~~???>>>", "100%", "x".repeat(128)]) assert.deepEqual(claimsOf(jwt({ sub, exp: 5 })), { sub, exp: 5 });
   for (const nonsense of ["", "a.b.c", "opaque", "e30.!!!.x"]) assert.deepEqual(claimsOf(nonsense), {});
 });

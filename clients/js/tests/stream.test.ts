@@ -75,7 +75,8 @@ function answering(...answers: (() => Response | Promise<Response>)[]): { fetch:
 }
 
 test("a status that says why is taken at its word", async () => {
-  const problem = (status: number) => () => new Response(JSON.stringify({ code: "x" }), { status });
+  const codes: Record<number, string> = { 401: "unauthorized", 403: "forbidden", 503: "unavailable" };
+  const problem = (status: number) => () => new Response(JSON.stringify({ code: codes[status] }), { status });
   const forbidden = answering(problem(403));
   const client = world.connect({ transport: "stream", environment: { fetch: forbidden.fetch } });
   await world.until(() => client.engage.state.name === "closed");
@@ -97,7 +98,7 @@ test("why a token is refused is told in the node's own words, with its hint", as
 });
 
 test("a no of something in between is none of the node", async () => {
-  const proxy = answering(() => new Response("<h1>403 Forbidden</h1>", { status: 403 }));
+  const proxy = answering(...["<h1>403 Forbidden</h1>", '{"code":"blocked"}'].map((body) => () => new Response(body, { status: 403 })));
   const client = world.connect({ transport: "stream", environment: { fetch: proxy.fetch } });
   await world.until(() => proxy.asked.length >= 3);
   assert.ok(!client.told.includes("closed"));

@@ -4,6 +4,7 @@
  */
 import type { DeliveryState } from "../types.ts";
 import { type ConfirmMessage, type DeferMessage, type ErrorMessage, isSettled, type Key, keyOf, type Revised, type ServerMessage } from "../wire.ts";
+import { type AnswerFields, storeAnswer } from "./answers.ts";
 import { lifeOf } from "./life.ts";
 import { grantOf, offerOf, progressOf, updateOf, withdrawOf } from "./messages.ts";
 import type { Attached, Engagement, Stored } from "./records.ts";
@@ -25,8 +26,6 @@ export class FakeLedger {
   private readonly taken = new Map<string, Engagement>();
   /** How often each id was published anew: no window serves an id twice. */
   private readonly rounds = new Map<string, number>();
-  /** The device that did the last step of each delivery. */
-  private readonly steppedBy = new WeakMap<Stored, string>();
 
   constructor(
     readonly window: string,
@@ -88,22 +87,24 @@ export class FakeLedger {
     this.fill();
   }
 
-  /** Records an ack, or without a step a dismissal. */
-  ack(device: string, key: Key, step: number | undefined, data: unknown): ConfirmMessage | ErrorMessage {
+  /** Records an ack or a dismissal. */
+  ack(device: string, key: Key, fields: AnswerFields, isDismissal: boolean): ConfirmMessage | ErrorMessage {
+    const { step = 0, data } = fields;
     const one = this.find(key, device);
     const refuse = (code: string): ErrorMessage => ({ type: "error", code, message: code.replace("_", " "), retry: false, ...key });
     if (!one) return refuse("unknown_delivery");
-    if (step !== undefined && !(step >= 0 && step <= one.steps)) return refuse("step_out_of_range");
+    if (!(step >= 0 && step <= one.steps)) return refuse("step_out_of_range");
+    const stored = storeAnswer(one, device, fields, isDismissal);
     if (!isSettled(one.state)) {
       one.seen = true;
       one.deferrals.delete(device);
-      if (step === undefined) this.dismiss(one, device, data);
-      else this.advance(one, device, step, data);
+      if (isDismissal) this.dismiss(one, device);
+      else this.advance(one, device, step, stored);
     }
     const { id, window, steps, state } = one;
     const confirm: ConfirmMessage = { type: "confirm", id, window, step: one.step, steps, state, yours: one.settledBy === device, at: this.tick() };
     this.fill();
-    return confirm;
+    return { ...confirm, settled: isSettled(state), ...(data !== undefined && { stored }) };
   }
 
   /** Applies a holder's request to defer or resume a delivery. */
@@ -215,7 +216,7 @@ export class FakeLedger {
       one.holders.add(device.device);
       if (one.revision > (key.revision ?? 0)) device.send(updateOf(one));
       // Others may have gone on with it.
-      if (one.step > 0 && (one.engagement.targets === "all" || this.steppedBy.get(one) !== device.device)) device.send(progressOf(one));
+      if (one.step > 0 && (one.engagement.targets === "all" || one.steppedBy !== device.device)) device.send(progressOf(one));
       return;
     }
     const reason = !one || one.state === "expired" ? "expired" : one.state === "withdrawn" ? "withdrawn" : isSettled(one.state) ? "done_elsewhere" : "moved";
@@ -249,12 +250,11 @@ export class FakeLedger {
     to.send({ ...offerOf(one, this.tick()), ...(to.canDefer && { resume }) });
   }
 
-  private advance(one: Stored, device: string, step: number, data: unknown): void {
+  private advance(one: Stored, device: string, step: number, isStored: boolean): void {
     if (step < one.step) return;
-    const isNews = step > one.step || data !== undefined;
-    if (step > one.step) this.steppedBy.set(one, device);
+    const isNews = step > one.step || isStored;
+    if (step > one.step) one.steppedBy = device;
     one.step = step;
-    if (data !== undefined) one.data = data;
     one.state = step > 0 || one.state === "in_progress" ? "in_progress" : "shown";
     if (step === one.steps || one.settleOn === "shown") {
       one.step = one.steps;
@@ -263,8 +263,7 @@ export class FakeLedger {
     if (isNews) this.others(one, device, progressOf(one));
   }
 
-  private dismiss(one: Stored, device: string, data: unknown): void {
-    if (data !== undefined) one.data = data;
+  private dismiss(one: Stored, device: string): void {
     if (!one.engagement.snooze) return this.settle(one, "dismissed", device, "done_elsewhere");
     one.snoozed = true;
     this.others(one, device, withdrawOf(one, "moved"));

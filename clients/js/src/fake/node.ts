@@ -3,6 +3,7 @@
  */
 import { claimsOf } from "../token.ts";
 import type { ClientMessage, ConfirmMessage, DeferMessage, ErrorMessage, Key, Revised, ServerMessage } from "../wire.ts";
+import type { AnswerFields } from "./answers.ts";
 import { EventLog, type TrackFields } from "./events.ts";
 import { type Attached, FakeLedger } from "./ledger.ts";
 
@@ -109,7 +110,10 @@ export class FakeNode {
     const user = this.userOf(String(hello.token));
     if (typeof user === "object") return this.refuse(peer, user.code);
     const ledger = this.ledger(user);
-    const answers = ((hello.acks ?? []) as Said[]).map((ack) => this.record(ledger, device, ack) ?? lostOf(ack));
+    const recordAll = (list: unknown, isDismissal: boolean) =>
+      ((list ?? []) as Said[]).map((said) => this.record(ledger, device, said, isDismissal) ?? lostOf(said));
+    const acks = recordAll(hello.acks, false);
+    const dismissals = recordAll(hello.dismissals, true);
     const live: Live = {
       user,
       device,
@@ -138,7 +142,9 @@ export class FakeNode {
         server_time: this.now(),
         heartbeat_ms: this.options.heartbeatMs ?? 25_000,
         max_in_flight: live.maxInFlight,
-        acks: answers,
+        acks,
+        dismissals,
+        features: ["dismissals"],
       },
     ]);
     ledger.attach(live, (hello.open ?? []) as Revised[]);
@@ -147,7 +153,7 @@ export class FakeNode {
   private message(user: string, device: string, message: ClientMessage, live?: Live): ServerMessage[] {
     const ledger = this.ledger(user);
     if (message.type === "ack" || message.type === "dismiss") {
-      const answer = this.record(ledger, device, message as unknown as Said);
+      const answer = this.record(ledger, device, message as unknown as Said, message.type === "dismiss");
       return answer ? [answer] : [];
     }
     if (message.type === "track") return this.track(user, message);
@@ -177,10 +183,10 @@ export class FakeNode {
   }
 
   /** None: it is recorded, and the answer is lost. */
-  private record(ledger: FakeLedger, device: string, { id, window, step, data, ref }: Said): ConfirmMessage | ErrorMessage | undefined {
+  private record(ledger: FakeLedger, device: string, { id, window, ref, ...fields }: Said, isDismissal: boolean): ConfirmMessage | ErrorMessage | undefined {
     const refusal = this.toRefuse.shift();
     if (refusal) return { type: "error", ...refusal, message: refusal.code, ref };
-    const answer = ledger.ack(device, { id, window }, step, data);
+    const answer = ledger.ack(device, { id, window }, fields, isDismissal);
     if (this.toLose > 0) return this.toLose--, undefined;
     return { ...answer, ref };
   }
@@ -197,7 +203,7 @@ export class FakeNode {
   }
 }
 
-type Said = Key & { readonly step?: number; readonly data?: unknown; readonly ref?: number };
+type Said = Key & AnswerFields & { readonly ref?: number };
 
 /** In a welcome each ack has its answer; one that is lost comes as an error that says nothing. */
 const lostOf = ({ ref }: Said): ErrorMessage => ({ type: "error", code: "unavailable", message: "lost", retry: true, ref });

@@ -50,6 +50,12 @@ export interface Stored extends Key {
   state: DeliveryState;
   step: number;
   data: unknown;
+  /** The payload revision that `data` answers. */
+  answeredRevision?: number;
+  /** Whether `data` arrived after the delivery was dismissed, expired or withdrawn. */
+  answeredLate?: boolean;
+  /** The device that reached `step`. */
+  steppedBy?: string;
   offers: number;
   snoozed: boolean;
   /** Whether a device has acked or dismissed the delivery. */

@@ -122,7 +122,7 @@ export class FakeServer {
     this.node.ledger(user).wake();
   }
 
-  /** Records the next `count` acks or events but drops the responses, even for a resend on the same connection. */
+  /** Records the next `count` acks or events but drops the responses. The client resends them after 4 s. */
   loseNextConfirm(count = 1): void {
     this.node.toLose += count;
   }

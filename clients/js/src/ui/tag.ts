@@ -3,11 +3,11 @@
  * harms no page.
  */
 import { connect } from "../index.ts";
-import { isToken } from "../token.ts";
 import type { Engage } from "../types.ts";
 import { complain } from "./complain.ts";
 import { trackPageEvents } from "./page-events.ts";
 import { show } from "./show.ts";
+import { tokenFrom } from "./token-url.ts";
 
 /** The first pause before a new client takes the place of one whose user is another one now. Each is twice as long as the last, until one of them has stood for a while. */
 const PAUSE_MS = 1000;
@@ -33,22 +33,6 @@ function runningClients(): Map<string, Running> {
   const key = Symbol.for("engage.tags");
   shared[key] ??= new Map();
   return shared[key];
-}
-
-/** Asks the app's own server, which answers with text or with JSON that has a `token`. Empty: nobody is signed in. */
-async function tokenFrom(address: string): Promise<string> {
-  const answer = await fetch(address, { credentials: "same-origin", cache: "no-store" });
-  if (answer.status === 401 || answer.status === 403) return "";
-  const text = (await answer.text()).trim();
-  let token: unknown = text;
-  if (/^[{"n]/.test(text)) {
-    const body = JSON.parse(text) as { token?: unknown } | string | null;
-    token = body && typeof body === "object" ? body.token : body;
-  }
-  if (answer.ok && (token === null || token === "")) return "";
-  // Some servers answer every address with a page.
-  if (answer.ok && typeof token === "string" && isToken(token)) return token;
-  throw new Error(`${address} returned ${answer.status} without a token`);
 }
 
 function start({ tokenUrl, token, url, device, lang }: DOMStringMap, tag: HTMLElement | undefined, running: Running, pauseMs = PAUSE_MS): void {

@@ -1,0 +1,26 @@
+/**
+ * Sends messages outside the connection. The response is ignored, so the messages stay queued until they are confirmed.
+ */
+import { inTime } from "./deadline.ts";
+import type { Found } from "./environment.ts";
+import { BATCH_MAX, trackMessageOf } from "./event-queue.ts";
+import type { QueuedEvent, Word } from "./hub.ts";
+import { fitting, messageOf } from "./outbox.ts";
+import { addressOf } from "./websocket.ts";
+import { KEYS_MAX, sizeOf } from "./wire.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/** Sends as many acks, dismissals and events as fit in one request. */
+export function sendByBeacon(environment: Found, url: string, identity: object, words: readonly Word[], events: readonly QueuedEvent[]): void {
+  const { sendBeacon, fetch } = environment;
+  const all = [...words.map(messageOf), ...events.slice(0, BATCH_MAX).map(trackMessageOf)].slice(0, KEYS_MAX);
+  const messages = fitting(all, sizeOf(JSON.stringify(identity)), (message) => message);
+  const address = addressOf(url, "http", "messages");
+  const body = JSON.stringify({ ...identity, messages });
+  const abort = new AbortController();
+  // Node and React Native have no beacons, and a browser rejects a beacon above its quota.
+  const send = async (): Promise<unknown> =>
+    sendBeacon?.(address, body) || (await fetch?.(address, { method: "POST", body, signal: abort.signal }))?.text();
+  if (messages.length) inTime(environment, TIMEOUT_MS, send()).catch(() => abort.abort());
+}

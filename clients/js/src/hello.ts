@@ -1,0 +1,20 @@
+/**
+ * Builds the hello, which carries as much of the outbox as fits in a frame.
+ */
+import { type Entry, fieldsOf, fitting, isDismissal, messageOf } from "./outbox.ts";
+import type { Options } from "./types.ts";
+import { CLIENT, type ClientMessage, KEYS_MAX, sizeOf } from "./wire.ts";
+
+/**
+ * Returns the hello, and the `ref`s of its acks followed by those of its dismissals. Entries that the welcome does not
+ * answer must be sent as messages: an older server ignores the dismissals.
+ */
+export function buildHello(options: Options, fields: object, entries: readonly Entry[]): [ClientMessage, refs: number[]] {
+  // What does not belong on this page shall not keep others waiting at the server.
+  const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);
+  const hello = { type: "hello", ...fields, max_in_flight, context: options.context, defer: true, client: CLIENT };
+  const first = fitting(entries, sizeOf(JSON.stringify(hello)), messageOf);
+  const acks = first.filter((entry) => !isDismissal(entry));
+  const dismissals = first.filter(isDismissal);
+  return [{ ...hello, acks: acks.map(fieldsOf), dismissals: dismissals.map(fieldsOf) }, [...acks, ...dismissals].map(({ ref }) => ref)];
+}
