@@ -18,8 +18,7 @@ export function findEnvironment(given?: Partial<Environment>): Found {
   if (document) {
     const sendBeacon = (url: string, body: string): boolean | undefined => navigator.sendBeacon?.(url, body);
     Object.assign(found, { document, BroadcastChannel, locks: navigator.locks, window: globals, sendBeacon });
-    // A page may be forbidden to touch its storage: then even the look throws.
-    // IndexedDB is then forbidden too, so it comes last.
+    // If site data is blocked, reading `sessionStorage` throws. IndexedDB would only fail later, so it comes last.
     try {
       for (const name of ["sessionStorage", "localStorage", "indexedDB"] as const) found[name] = globals[name] as never;
     } catch {}

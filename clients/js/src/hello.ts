@@ -10,11 +10,12 @@ import { CLIENT, type ClientMessage, KEYS_MAX, sizeOf } from "./wire.ts";
  * answer must be sent as messages: an older server ignores the dismissals.
  */
 export function buildHello(options: Options, fields: object, entries: readonly Entry[]): [ClientMessage, refs: number[]] {
-  // What does not belong on this page shall not keep others waiting at the server.
+  // Offers that `when` holds back must not keep other offers waiting at the server.
   const max_in_flight = options.maxInFlight ?? (options.when && KEYS_MAX);
   const hello = { type: "hello", ...fields, max_in_flight, context: options.context, defer: true, client: CLIENT };
   const first = fitting(entries, sizeOf(JSON.stringify(hello)), messageOf);
   const acks = first.filter((entry) => !isDismissal(entry));
   const dismissals = first.filter(isDismissal);
-  return [{ ...hello, acks: acks.map(fieldsOf), dismissals: dismissals.map(fieldsOf) }, [...acks, ...dismissals].map(({ ref }) => ref)];
+  const refs = [...acks, ...dismissals].map(({ ref }) => ref);
+  return [{ ...hello, acks: acks.map(fieldsOf), dismissals: dismissals[0] && dismissals.map(fieldsOf) }, refs];
 }

@@ -68,6 +68,7 @@ export function createOutbox(): Outbox {
 
   const ack = (key: Key): Entry | undefined => entries.get("a" + keyOf(key));
   const dismissal = (key: Key): Entry | undefined => entries.get("d" + keyOf(key));
+  const find = (ref: number | undefined): Entry | undefined => [...entries.values()].find((entry) => entry.ref === ref);
 
   return {
     size: () => entries.size,
@@ -86,15 +87,13 @@ export function createOutbox(): Outbox {
     again() {
       for (const entry of entries.values()) if (entry.sent === LATER) entry.sent = 0;
     },
-    find: (ref) => [...entries.values()].find((entry) => entry.ref === ref),
+    find,
     answer(answer, ref) {
-      for (const [name, entry] of [...entries]) {
-        if (entry.ref !== ref) continue;
-        if (answer.type === "error" && answer.retry) {
-          entry.sent = LATER;
-          continue;
-        }
-        entries.delete(name);
+      const entry = find(ref);
+      if (!entry) return;
+      if (answer.type === "error" && answer.retry) entry.sent = LATER;
+      else {
+        entries.delete(nameOf(entry));
         for (const tell of entry.waiting) tell(answer);
       }
     },

@@ -38,7 +38,7 @@ export function createTabs(given: Options, environment: Found, { told, presence 
   const newId = (): string => random().toString(36).slice(2);
   const me = newId();
   /** The generated device ID. It is read once, so that a later storage failure cannot change it. */
-  let id: string | undefined;
+  let browserId: Promise<string> | undefined;
   /** Of a tab that is a device of its own. */
   let own: string | undefined;
   let group: Group | undefined;
@@ -68,7 +68,8 @@ export function createTabs(given: Options, environment: Found, { told, presence 
 
   const device = createDevice(options, environment, {
     async ownId(store) {
-      id ??= await keptId(store, "engage:device");
+      browserId ??= keptId(store, "engage:device");
+      const id = await browserId;
       if (isShared || !sessionStorage) return id;
       // It survives reloads. While the page is there it has the id alone: a copy of the tab gets a copy of what is kept.
       own ??= await keptId(sessionStorage, TAB).catch(newId);

@@ -306,8 +306,10 @@ describe("a late answer is stored", () => {
 
   test("if it is given after the delivery was confirmed as settled", async () => {
     const delivery = await world.connect().offered("nps");
+    world.server.cut();
     world.server.withdraw("ann", "nps");
-    await delivery.shown();
+    const shown = outcome(delivery.shown());
+    await world.until(() => shown.value?.settled);
     assert.equal((await delivery.complete(ANSWERS)).stored, true);
     assert.equal(stored()?.state, "withdrawn");
   });
@@ -364,7 +366,10 @@ describe("the hello", () => {
         super(url, protocols);
         let listener: ((event: { data: string }) => void) | null = null;
         const receive = ({ data }: { data: string }) => listener?.({ data: data.replace(/,"dismissals":\[\],"features":\[.*?\]/, "") });
-        Object.defineProperty(this, "onmessage", { get: () => listener && receive, set: (next) => void (listener = next) });
+        const set = (next: typeof listener): void => {
+          listener = next;
+        };
+        Object.defineProperty(this, "onmessage", { get: () => listener && receive, set });
       }
 
       override send(text: string): void {
