@@ -9,8 +9,8 @@
 //! # Rules
 //!
 //! [`facts`] indexes a history in one pass. Each rule then visits its own entries once and uses binary search or hash
-//! lookups, so a full check takes O(n log n). Only G11 compares all acks of a delivery with each other, once per
-//! export.
+//! lookups, so a full check takes O(n log n). Only G11 and G12 compare all acks of a delivery with each other, once
+//! per export.
 //!
 //! | Module | Rule names |
 //! |---|---|
@@ -26,7 +26,7 @@
 //! | [`undisturbed`] | `G8` |
 //! | [`acks_first`] | `G9` |
 //! | [`withdrawn`] | `G10` |
-//! | [`responses`] | `G11` |
+//! | [`responses`] | `G11`, `G12` |
 //! | [`phantom`] | `phantom` |
 //! | [`live`] | `twice`, `in flight` |
 //! | [`offer_count`] | `max offers` |
@@ -35,13 +35,13 @@
 //! | [`hooked`] | `webhook` |
 //! | [`replicas`] | `replicas agree` |
 //!
-//! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11.
+//! Merged user IDs count as one user. See [`merged`]. Erased users are checked only for G11 and G12.
 //!
 //! A publish or ack that got no response, or a 503, may or may not have taken effect. No rule assumes either result.
 //! Inconsistent entries are reported under the rule `history`, because a malformed history proves nothing.
 //!
 //! `tests/planted.rs` shows that each rule detects violations, and `tests/odd.rs` guards against false positives.
-//! `tests/responses.rs` and `tests/triggers.rs` have both kinds of cases for G11 and for triggers.
+//! `tests/responses.rs` and `tests/triggers.rs` have both kinds of cases for G11, G12 and triggers.
 
 pub mod rules;
 #[cfg(test)]

@@ -157,6 +157,7 @@ fn renumber(what: &mut Event, process: u16) -> Result<(), u64> {
         | Event::Outcome { .. }
         | Event::Last { .. }
         | Event::Campaign { .. }
+        | Event::DeleteCampaign { .. }
         | Event::Counted { .. }
         | Event::Merge { .. }
         | Event::Hooked { .. }

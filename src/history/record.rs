@@ -237,6 +237,9 @@ pub enum Event {
         step: Option<u64>,
         data: Value,
         reference: Option<i64>,
+        /// The `step` of a dismiss.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        data_step: u64,
     },
     Confirm {
         session: Session,
@@ -246,6 +249,8 @@ pub enum Event {
         yours: bool,
         at: u64,
         reference: Option<i64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        stored: Option<bool>,
     },
     Error {
         session: Session,
@@ -287,6 +292,9 @@ pub enum Event {
         id: String,
         payload: Value,
     },
+    DeleteCampaign {
+        id: String,
+    },
     Counted {
         id: String,
         totals: BTreeMap<String, u64>,
@@ -316,6 +324,8 @@ pub enum Event {
         state: String,
         step: u64,
         data: Value,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        late: bool,
     },
     Exported {
         id: String,
@@ -372,6 +382,7 @@ impl Event {
             Event::Outcome { .. } => "outcome",
             Event::Last { .. } => "last",
             Event::Campaign { .. } => "campaign",
+            Event::DeleteCampaign { .. } => "delete_campaign",
             Event::Counted { .. } => "counted",
             Event::Merge { .. } => "merge",
             Event::Hooked { .. } => "hooked",

@@ -76,7 +76,11 @@ pub fn about<'a>(entries: &'a [Entry], violation: &Violation) -> Vec<&'a Entry> 
         _ => false,
     };
     let is_of_campaign_or_user = |what: &Event| match what {
-        Event::Campaign { id, .. } | Event::Counted { id, .. } | Event::Export { id } | Event::Exported { id } => *id == key.id,
+        Event::Campaign { id, .. }
+        | Event::DeleteCampaign { id }
+        | Event::Counted { id, .. }
+        | Event::Export { id }
+        | Event::Exported { id } => *id == key.id,
         Event::Erase { user } | Event::Erased { user } => *user == key.user,
         Event::Trigger { campaign, .. } => *campaign == key.id,
         Event::Track { campaign, user, .. } | Event::Tracked { campaign, user, .. } => names(user, campaign),

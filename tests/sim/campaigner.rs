@@ -88,6 +88,7 @@ impl Campaigner {
         }
         // A PUT that comes after it would make another campaign of that id.
         if !self.may_come_late && self.random.random_bool(0.3) {
+            self.crowd.note(What::DeleteCampaign { id: id.to_owned() });
             self.ask(Request { method: "DELETE", path: path_of(id), body: None }, "campaign_taken_back").await;
         }
     }

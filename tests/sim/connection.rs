@@ -301,6 +301,7 @@ impl<'a> Connection<'a> {
             self.device.memory.screen.entry(key.clone()).and_modify(|shown| shown.due_us = NEVER);
             return;
         }
+        let finished = step - 1;
         let is_correction = step > 1 && is_campaign(&key.id) && self.device.likes(CORRECTS);
         coverage::add("answer_corrected", u64::from(is_correction));
         let step = if is_correction { Some(step - 1) } else { self.choose_step(step, steps, is_seen) };
@@ -308,8 +309,9 @@ impl<'a> Connection<'a> {
         // The data is unique, so that the checker can tell which ack a response came from.
         let has_data = step.is_some() || self.device.chooses(0.5);
         let data = if has_data { json!({"step": step, "by": self.device.name, "n": reference}) } else { Value::Null };
+        let data_step = if step.is_none() { finished } else { 0 };
         let sent_us = self.device.crowd.now_us();
-        let pending = Pending { key: key.clone(), step, data, reference, session: self.session, sent_us, again_us: None };
+        let pending = Pending { key: key.clone(), step, data, data_step, reference, session: self.session, sent_us, again_us: None };
         let stutters = self.device.crowd.population().manners.stutters;
         if self.device.likes(stutters) {
             coverage::count("ack_twice");
@@ -346,8 +348,7 @@ impl<'a> Connection<'a> {
     }
 
     fn note_and_send(&self, pending: &Pending, reference: i64) {
-        let Pending { key, step, data, .. } = pending.clone();
-        self.device.crowd.note(What::Ack { session: self.session, key, step, data, reference: Some(reference) });
+        self.device.crowd.note(pending.entry(self.session, Some(reference)));
         self.wire.say(pending.numbered(reference).to_string());
     }
 }

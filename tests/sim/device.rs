@@ -20,6 +20,9 @@ const BACK_OFF_FIRST_MS: u64 = 250;
 const BACK_OFF_MOST_MS: u64 = 4_000;
 /// After a close that a client must not answer by connecting again, its person does something, sooner or later.
 const TURN_TO_IT_MS: std::ops::Range<u64> = 1_000..8_000;
+/// The chance that a device with something on its screen goes offline, and for how long. Most leases expire meanwhile.
+const GOES_OFFLINE: f64 = 0.3;
+const OFFLINE_MS: std::ops::Range<u64> = 2_000..20_000;
 /// Nobody's first hello comes at once.
 const FIRST_MS: u64 = 3_000;
 
@@ -52,10 +55,29 @@ impl Device {
         while self.crowd.phase() != Phase::Over {
             let left = self.come().await;
             let away_ms = self.away_ms(&left);
+            if !self.memory.screen.is_empty() && self.likes(GOES_OFFLINE) {
+                self.answer_offline().await;
+            }
             if self.is_posting(&left) {
                 self.post(&left).await;
             }
             pass_ms(away_ms).await;
+        }
+    }
+
+    /// Answers or dismisses everything on screen without a connection, and stays offline while other devices continue.
+    async fn answer_offline(&mut self) {
+        for (key, shown) in self.memory.screen.clone() {
+            let reached = self.random.random_range(shown.step.min(shown.steps)..=shown.steps);
+            let (step, data_step) = if self.chooses(0.3) { (None, reached - 1) } else { (Some(reached), 0) };
+            let reference = self.memory.next_reference();
+            let data = json!({"step": step, "by": self.name, "n": reference});
+            self.memory.sent(Pending { key, step, data, data_step, reference, session: 0, sent_us: 0, again_us: None });
+            coverage::count("answered_offline");
+        }
+        let online_us = self.crowd.now_us() + self.random.random_range(OFFLINE_MS) * 1_000;
+        while self.crowd.is_lively() && self.crowd.now_us() < online_us {
+            pass_ms(500).await;
         }
     }
 
@@ -122,20 +144,19 @@ impl Device {
             open: open.clone(),
             transport: Transport::Websocket,
         });
-        let acks = self.acks_of_hello(session);
+        let (acks, dismissals): (Vec<Value>, Vec<Value>) =
+            self.outbox_for_hello(session).into_iter().partition(|message| message["type"] == "ack");
         let open: Vec<Value> = open.iter().map(|key| json!({"id": key.id, "window": key.window})).collect();
         let hello = json!({
             "type": "hello", "token": token(&self.user), "device": self.name, "visible": is_visible, "max_in_flight": max_in_flight,
-            "acks": acks, "open": open, "client": "engage-sim",
+            "acks": acks, "dismissals": dismissals, "open": open, "client": "engage-sim",
         });
         wire.say(hello.to_string());
         Connection::new(self, wire, session, is_visible).live().await
     }
 
-    /// The acks that it has no confirm for. Now and then they are sent only the next time.
-    fn acks_of_hello(&mut self, session: u64) -> Vec<Value> {
-        // A dismiss can't stand in a hello: it is forgotten, and what it was for stands on the screen.
-        self.memory.outbox.retain(|pending| pending.step.is_some());
+    /// Returns the unconfirmed acks, followed by the dismisses. Sometimes they are kept for the next hello instead.
+    fn outbox_for_hello(&mut self, session: u64) -> Vec<Value> {
         if self.memory.outbox.is_empty() {
             return Vec::new();
         }
@@ -145,14 +166,13 @@ impl Device {
         }
         coverage::count("outbox_in_hello");
         let now_us = self.crowd.now_us();
-        let mut acks = Vec::new();
+        self.memory.outbox.sort_by_key(|pending| pending.step.is_none());
         for pending in &mut self.memory.outbox {
             (pending.session, pending.sent_us, pending.again_us) = (session, now_us, None);
-            acks.extend(pending.in_hello());
-            let (key, step, data) = (pending.key.clone(), pending.step, pending.data.clone());
-            self.crowd.note(What::Ack { session, key, step, data, reference: None });
+            coverage::add("dismissal_in_hello", u64::from(pending.step.is_none()));
+            self.crowd.note(pending.entry(session, None));
         }
-        acks
+        self.memory.outbox.iter().map(Pending::message).collect()
     }
 
     /// How long it stays away after that.
@@ -181,10 +201,7 @@ impl Device {
     async fn post(&mut self, left: &Left) {
         let session = left.session;
         coverage::count("posted");
-        for pending in &self.memory.outbox {
-            let (key, step, data) = (pending.key.clone(), pending.step, pending.data.clone());
-            self.crowd.note(What::Ack { session, key, step, data, reference: None });
-        }
+        self.memory.outbox.iter().for_each(|pending| self.crowd.note(pending.entry(session, None)));
         let messages: Vec<Value> = self.memory.outbox.iter().map(Pending::message).collect();
         let body = json!({"token": token(&self.user), "device": self.name, "messages": messages});
         let node = self.crowd.somewhere(&mut self.random, None);

@@ -19,7 +19,13 @@ pub async fn attempt(crowd: &Crowd, caller: &mut Caller, id: &str) -> bool {
     }
     for line in lines_of(&answer.body) {
         let key = Key::new(text(&line, "user"), id, text(&line, "window"));
-        crowd.note(What::Response { key, state: text(&line, "state").to_owned(), step: number(&line, "step"), data: line["data"].clone() });
+        crowd.note(What::Response {
+            key,
+            state: text(&line, "state").to_owned(),
+            step: number(&line, "step"),
+            data: line["data"].clone(),
+            late: line["late"] == true,
+        });
     }
     crowd.note(What::Exported { id: id.to_owned() });
     true

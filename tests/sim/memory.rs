@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use engage::history::key::Key;
-use engage::history::record::{Session, is_settled};
+use engage::history::record::{Session, What, is_settled};
 use serde_json::{Value, json};
 
 /// It is left lying.
@@ -27,6 +27,8 @@ pub struct Pending {
     pub key: Key,
     pub step: Option<u64>,
     pub data: Value,
+    /// The step that the data of a dismiss belongs to.
+    pub data_step: u64,
     pub reference: i64,
     /// Where it was sent last, and when.
     pub session: Session,
@@ -36,10 +38,10 @@ pub struct Pending {
 }
 
 impl Pending {
-    /// As it stands in a hello; a dismiss can't.
-    pub fn in_hello(&self) -> Option<Value> {
-        let step = self.step?;
-        Some(json!({"id": self.key.id, "window": self.key.window, "step": step, "data": self.data}))
+    /// Returns the history entry for sending this message.
+    pub fn entry(&self, session: Session, reference: Option<i64>) -> What {
+        let Pending { key, step, data, data_step, .. } = self.clone();
+        What::Ack { session, key, step, data, reference, data_step }
     }
 
     /// As a message of its own, without a number.
@@ -47,7 +49,7 @@ impl Pending {
         let Key { id, window, .. } = &self.key;
         match self.step {
             Some(step) => json!({"type": "ack", "id": id, "window": window, "step": step, "data": self.data}),
-            None => json!({"type": "dismiss", "id": id, "window": window, "data": self.data}),
+            None => json!({"type": "dismiss", "id": id, "window": window, "step": self.data_step, "data": self.data}),
         }
     }
 
@@ -121,7 +123,9 @@ impl Memory {
     pub fn confirmed(&mut self, confirmed: &Confirmed<'_>, due_us: u64) {
         let Confirmed { key, step, state, reference } = *confirmed;
         let is_over = is_settled(state);
-        let is_answer = |pending: &Pending| reference == Some(pending.reference);
+        // The outbox has one entry per key, so a confirm without a reference is for that entry.
+        let is_dismissal = |pending: &Pending| reference.is_none() && pending.key == *key && pending.step.is_none();
+        let is_answer = |pending: &Pending| reference == Some(pending.reference) || is_dismissal(pending);
         let is_put_off = !is_over && self.outbox.iter().any(|pending| is_answer(pending) && pending.step.is_none());
         let is_done = |pending: &Pending| is_over || pending.step.is_some_and(|waits| waits <= step);
         self.outbox.retain(|pending| !is_answer(pending) && (pending.key != *key || !is_done(pending)));
@@ -171,7 +175,7 @@ mod tests {
         let mut memory = Memory::default();
         memory.show(key("a"), Shown { step: 1, steps: 3, due_us: 5, is_seen: false });
         let reference = memory.next_reference();
-        memory.sent(Pending { key: key("a"), step, data: Value::Null, reference, session: 1, sent_us: 7, again_us: None });
+        memory.sent(Pending { key: key("a"), step, data: Value::Null, data_step: 0, reference, session: 1, sent_us: 7, again_us: None });
         memory
     }
 
@@ -202,7 +206,6 @@ mod tests {
     #[test]
     fn a_dismiss_that_does_not_settle_takes_it_off_the_screen() {
         let mut memory = with(None);
-        assert!(memory.outbox[0].in_hello().is_none());
         confirmed(&mut memory, (0, "offered"), Some(1));
         assert!(memory.screen.is_empty() && memory.outbox.is_empty());
     }

@@ -56,7 +56,16 @@ pub fn confirmed(crowd: &Crowd, who: Who<'_>, session: Session, message: &Value)
     let (step, at, reference) = (number(message, "step"), number(message, "at"), message["ref"].as_i64());
     crowd.heard_at(who.0, at);
     let yours = message["yours"].as_bool().unwrap_or_else(|| panic!("no yours in {message}"));
-    crowd.note(What::Confirm { session, key: key.clone(), step, state: state.clone(), yours, at, reference });
+    crowd.note(What::Confirm {
+        session,
+        key: key.clone(),
+        step,
+        state: state.clone(),
+        yours,
+        at,
+        reference,
+        stored: message["stored"].as_bool(),
+    });
     Noted { key, step, state, reference }
 }
 
@@ -68,11 +77,11 @@ pub fn refused(crowd: &Crowd, (user, device): Who<'_>, session: Session, message
     Refused { retry, reference, key: key_on(user, device, message) }
 }
 
-/// Notes a welcome, and what it says of the acks of the hello.
+/// Notes a welcome, and its responses to the hello's acks and dismissals.
 pub fn welcomed(crowd: &Crowd, who: Who<'_>, session: Session, message: &Value) -> Vec<Result<Noted, Refused>> {
     crowd.note(What::Welcome { session, window: Some(window_of(message)) });
     let mut answers = Vec::new();
-    for answer in message["acks"].as_array().into_iter().flatten() {
+    for answer in ["acks", "dismissals"].into_iter().filter_map(|list| message[list].as_array()).flatten() {
         answers.push(match answer["type"].as_str() {
             Some("confirm") => Ok(confirmed(crowd, who, session, answer)),
             _ => Err(refused(crowd, who, session, answer)),

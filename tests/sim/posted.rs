@@ -47,7 +47,14 @@ impl PostedAck {
             open: Vec::new(),
             transport: Transport::Stream,
         });
-        crowd.note(What::Ack { session, key: self.key.clone(), step: self.step, data: self.data.clone(), reference: Some(1) });
+        crowd.note(What::Ack {
+            session,
+            key: self.key.clone(),
+            step: self.step,
+            data: self.data.clone(),
+            reference: Some(1),
+            data_step: 0,
+        });
         let response = caller.once_at(node, &self.request()).await;
         if let Ok(response) = &response {
             crowd.note(ack_result(session, &self.key, response));
@@ -67,5 +74,14 @@ fn ack_result(session: Session, key: &Key, response: &Answer) -> What {
         return What::Error { session, code: text("code"), retry, reference: Some(1) };
     }
     let (step, at) = (message["step"].as_u64().unwrap_or(0), message["at"].as_u64().unwrap_or(0));
-    What::Confirm { session, key: key.clone(), step, state: text("state"), yours: message["yours"] == true, at, reference: Some(1) }
+    What::Confirm {
+        session,
+        key: key.clone(),
+        step,
+        state: text("state"),
+        yours: message["yours"] == true,
+        at,
+        reference: Some(1),
+        stored: message["stored"].as_bool(),
+    }
 }

@@ -1,10 +1,12 @@
-//! G11: a confirmed response is kept until its user is erased.
+//! G11: a confirmed response is kept until its user is erased. G12: so is an answer that arrives after its delivery has
+//! settled.
 //!
 //! Each complete export of a campaign is compared with the acks, which `acks` indexes:
 //!
 //! - An export has at most one response per delivery, and a client sent its data.
 //! - It has no response to a delivery that existed before its user was erased.
 //! - It reflects every confirm that was received before the export started, unless the user may have been erased.
+//! - It reflects every late answer, unless the campaign may have been deleted before the answer arrived.
 //!
 //! A merge can redirect acks to another delivery of the same campaign. For a merged user, any of these deliveries may
 //! therefore hold the confirmed data, and states and steps are not compared.
@@ -30,6 +32,7 @@ struct Response<'a> {
     state: &'a str,
     step: u64,
     data: &'a Value,
+    is_late: bool,
     received: Moment,
 }
 
@@ -52,7 +55,14 @@ pub fn violations(entries: &[Entry]) -> Vec<Violation> {
         return found;
     }
     let ids = FinalIds::new(entries);
-    let checker = Checker { order, exchanges: acks::exchanges(entries, order, &ids), erasures: erasures(entries, order, &ids), ids };
+    let mut deletions = HashMap::new();
+    for (place, entry) in entries.iter().enumerate() {
+        if let Event::DeleteCampaign { id } = &entry.what {
+            deletions.entry(id.as_str()).or_insert_with(|| order.moment(entries, place));
+        }
+    }
+    let checker =
+        Checker { order, deletions, exchanges: acks::exchanges(entries, order, &ids), erasures: erasures(entries, order, &ids), ids };
     for export in &exports {
         found.extend(checker.check(export));
     }
@@ -70,8 +80,8 @@ fn exports(entries: &[Entry], order: Order) -> (Vec<Export<'_>>, Vec<Violation>)
             Event::Export { id } => {
                 open.insert((*process, id.as_str()), (moment, Vec::new()));
             }
-            Event::Response { key, state, step, data } => match open.get_mut(&(*process, key.id.as_str())) {
-                Some((_, responses)) => responses.push(Response { key, state, step: *step, data, received: moment }),
+            Event::Response { key, state, step, data, late } => match open.get_mut(&(*process, key.id.as_str())) {
+                Some((_, responses)) => responses.push(Response { key, state, step: *step, data, is_late: *late, received: moment }),
                 None => found.push(stray(&key.id)),
             },
             Event::Exported { id } => match open.remove(&(*process, id.as_str())) {
@@ -89,6 +99,8 @@ struct Checker<'a> {
     ids: FinalIds<'a>,
     /// By engagement ID.
     exchanges: HashMap<&'a str, BTreeMap<Subject<'a>, Exchange<'a>>>,
+    /// When each campaign's deletion was first requested.
+    deletions: HashMap<&'a str, Moment>,
     /// By final user ID.
     erasures: HashMap<&'a str, Vec<Erasure<'a>>>,
 }
@@ -102,7 +114,12 @@ impl<'a> Checker<'a> {
         for response in &export.responses {
             let (key, subject) = (response.key, Subject::of(response.key, &self.ids));
             let acks = exchanges.and_then(|exchanges| exchanges.get(&subject)).map_or(&[][..], |exchange| exchange.acks.as_slice());
-            if !deliveries.insert((subject.user, key.window.as_str())) {
+            // After a merge, a late answer is stored under the new ID, and an earlier response stays under the old one.
+            if !deliveries.insert((
+                subject.user,
+                key.window.as_str(),
+                response.is_late.then_some(&key.user).filter(|_| subject.window.is_none()),
+            )) {
                 found.push(violation(key, format!("{key} has two responses in one export")));
             }
             if !acks.iter().any(|ack| self.may_be_source(ack, response)) {
@@ -119,8 +136,11 @@ impl<'a> Checker<'a> {
             }
             let responses = by_subject.get(subject).map_or(&[][..], Vec::as_slice);
             // The newest confirm gives the most useful report.
-            let mut earlier = exchange.confirms.iter().rev().filter(|confirm| self.order.is_before(confirm.received, export.started));
-            found.extend(earlier.find_map(|confirm| {
+            let earlier = || exchange.confirms.iter().rev().filter(|confirm| self.order.is_before(confirm.received, export.started));
+            found.extend(earlier().find_map(|confirm| {
+                self.lost_late_answer(exchange, confirm, responses).map(|text| Violation::new("G12", export.t, text).of(confirm.key))
+            }));
+            found.extend(earlier().find_map(|confirm| {
                 let outdated = || subject.window.and(responses.first()).and_then(|response| outdated_progress(confirm, response));
                 self.lost_data(exchange, confirm, responses).or_else(outdated).map(|text| violation(confirm.key, text))
             }));
@@ -148,6 +168,19 @@ impl<'a> Checker<'a> {
             && acks.iter().any(is_earlier)
     }
 
+    /// Describes the violation if data was sent for a settled delivery, but no response has data of that step or a higher one.
+    fn lost_late_answer(&self, exchange: &Exchange<'_>, confirm: &Confirm<'_>, responses: &[&Response<'_>]) -> Option<String> {
+        let (key, ack) = (confirm.key, exchange.late_answer_of(confirm)?);
+        let may_be_deleted = self.deletions.get(key.id.as_str()).is_some_and(|sent| !self.order.is_before(confirm.received, *sent));
+        let is_kept = responses.iter().any(|response| response.step >= ack.data_step);
+        (!is_kept && !may_be_deleted).then(|| {
+            format!(
+                "{key} was {} when {} arrived for step {}, and no response has reached that step",
+                confirm.state, ack.data, ack.data_step
+            )
+        })
+    }
+
     /// Describes the violation if no response has the data that a confirm guarantees, or newer data.
     fn lost_data(&self, exchange: &Exchange<'_>, confirm: &Confirm<'_>, responses: &[&Response<'_>]) -> Option<String> {
         let (confirmed, allowed) = exchange.guaranteed_by(confirm, self.order)?;
@@ -164,7 +197,7 @@ impl<'a> Checker<'a> {
 
 /// Describes the violation if a response reports less progress than a confirm.
 fn outdated_progress(confirm: &Confirm<'_>, response: &Response<'_>) -> Option<String> {
-    let is_outdated = response.step < confirm.step || is_settled(confirm.state) && response.state != confirm.state;
+    let is_outdated = response.step < confirm.step && !response.is_late || is_settled(confirm.state) && response.state != confirm.state;
     is_outdated.then(|| {
         format!(
             "the response of {} is {} at step {}, but it was confirmed as {} at step {}",

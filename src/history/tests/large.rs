@@ -73,9 +73,9 @@ impl Writer {
     }
 
     fn settle(&mut self, session: u64, key: &Key, reference: i64) {
-        self.note(Event::Ack { session, key: key.clone(), step: Some(1), data: Value::Null, reference: Some(reference) });
+        self.note(Event::Ack { session, key: key.clone(), step: Some(1), data: Value::Null, reference: Some(reference), data_step: 0 });
         let (at, state) = (self.at(), "completed".to_owned());
-        self.note(Event::Confirm { session, key: key.clone(), step: 1, state, yours: true, at, reference: Some(reference) });
+        self.note(Event::Confirm { session, key: key.clone(), step: 1, state, yours: true, at, reference: Some(reference), stored: None });
     }
 
     fn feed(&mut self, key: &Key) {

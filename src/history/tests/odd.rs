@@ -233,16 +233,24 @@ fn closed_meanwhile() -> Sample {
 }
 
 fn snoozed_and_lost() -> Sample {
-    let dismiss = Event::Ack { session: 1, key: key(), step: None, data: json!(null), reference: Some(1) };
+    let dismiss = Event::Ack { session: 1, key: key(), step: None, data: json!(null), reference: Some(1), data_step: 0 };
     Sample::held().hello(2).then(dismiss).end(1, Leave::Lost).offer(2, 1)
 }
 
 fn posted_and_read_first() -> Sample {
     let asked = Sample::held().ack(1, 1);
     let at = asked.at();
-    let ack = |reference| Event::Ack { session: 1, key: key(), step: Some(1), data: json!({"step": 1}), reference };
-    let confirm =
-        |at, reference| Event::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at, reference };
+    let ack = |reference| Event::Ack { session: 1, key: key(), step: Some(1), data: json!({"step": 1}), reference, data_step: 0 };
+    let confirm = |at, reference| Event::Confirm {
+        session: 1,
+        key: key(),
+        step: 1,
+        state: "in_progress".to_owned(),
+        yours: false,
+        at,
+        reference,
+        stored: None,
+    };
     asked.then(ack(None)).then(confirm(at + 50, None)).then(confirm(at, Some(1)))
 }
 
@@ -258,7 +266,16 @@ fn edited_campaign() -> Sample {
 fn late_ack() -> Sample {
     let sample = Sample::settled().hello(2).ack(2, 1);
     let at = sample.at();
-    let late = Event::Confirm { session: 2, key: key(), step: 2, state: "completed".to_owned(), yours: false, at, reference: Some(1) };
+    let late = Event::Confirm {
+        session: 2,
+        key: key(),
+        step: 2,
+        state: "completed".to_owned(),
+        yours: false,
+        at,
+        reference: Some(1),
+        stored: None,
+    };
     sample.then(late)
 }
 
@@ -270,10 +287,10 @@ fn one_for_each_device() -> Sample {
     let (phone, laptop) = (key().on("phone"), key().on("laptop"));
     let sample = Sample::new(Targets::All).then(publish(|publish| publish.scope = Scope::Device)).published(1, 201, "queued");
     let sample = sample.hello(1).offer_of(1, phone.clone()).hello(2).offer_of(2, laptop.clone());
-    let ack = Event::Ack { session: 1, key: phone.clone(), step: Some(1), data: json!(null), reference: Some(1) };
+    let ack = Event::Ack { session: 1, key: phone.clone(), step: Some(1), data: json!(null), reference: Some(1), data_step: 0 };
     let sample = sample.then(ack);
     let (at, state) = (sample.at(), "completed".to_owned());
-    let confirm = Event::Confirm { session: 1, key: phone.clone(), step: 1, state, yours: true, at, reference: Some(1) };
+    let confirm = Event::Confirm { session: 1, key: phone.clone(), step: 1, state, yours: true, at, reference: Some(1), stored: None };
     let sample = sample.then(confirm).with(|run| run.buffer_max = Some(2)).feed(key(), "published", None);
     let sample = sample.feed(phone.clone(), "offered", None).feed(laptop.clone(), "offered", None).feed(phone, "completed", None);
     sample.feed(laptop, "expired", Some("window_closed"))
@@ -287,8 +304,16 @@ fn refused_in_hello() -> Sample {
 fn confirms_that_crossed() -> Sample {
     let sample = shared().ack(1, 1).ack(2, 2);
     let at = sample.at();
-    let first =
-        Event::Confirm { session: 1, key: key(), step: 1, state: "in_progress".to_owned(), yours: false, at: at - 9, reference: Some(1) };
+    let first = Event::Confirm {
+        session: 1,
+        key: key(),
+        step: 1,
+        state: "in_progress".to_owned(),
+        yours: false,
+        at: at - 9,
+        reference: Some(1),
+        stored: None,
+    };
     sample.confirm(2, 2, "completed").then(first)
 }
 
@@ -327,7 +352,9 @@ fn carried_and_over(sample: Sample) -> Sample {
 fn answered_by_another_ledger() -> Sample {
     let asked = Sample::held().ack(1, 1).confirm(1, 1, "in_progress").merge("visitor").ack(1, 2);
     let (key, state) = (key(), "completed".to_owned());
-    asked.then(Event::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2) }).noted_of("visitor")
+    asked
+        .then(Event::Confirm { session: 1, key, step: 2, state, yours: true, at: 1_000_060, reference: Some(2), stored: None })
+        .noted_of("visitor")
 }
 
 /// On a WebSocket this would violate G6.

@@ -8,10 +8,11 @@ use super::samples::{Sample, key, payload};
 use crate::history::record::{Event, Fault, Key, Leave, Publish, Targets, Transport, Window};
 
 /// All rule names.
-pub const NAMES: [&str; 27] = [
+pub const NAMES: [&str; 28] = [
     "G1",
     "G10",
     "G11",
+    "G12",
     "G2",
     "G3",
     "G4",
@@ -81,6 +82,7 @@ fn settling() -> Vec<Planted> {
         ("settled state changed", "unsettled", Sample::settled().confirm(1, 2, "expired")),
         ("offered to a hello after it was withdrawn", "G10", Sample::held().taken_back(2, "withdrawn").hello(2).offer(2, 1)),
         ("confirmed, and not in the export", "G11", Sample::settled().export(&[])),
+        ("late answer not in the export", "G12", super::responses::dropped_late_answer()),
         ("withdrawal reports queued", "G10", Sample::held().taken_back(2, "queued")),
         ("withdrawal reports withdrawn but the feed has completed", "G10", Sample::whole().taken_back(2, "withdrawn")),
     ]
@@ -89,7 +91,16 @@ fn settling() -> Vec<Planted> {
 fn read_before_the_confirm() -> Sample {
     let sample = Sample::held().hello(2).ack(1, 2);
     let at = sample.at();
-    let late = Event::Confirm { session: 1, key: key(), step: 2, state: "completed".to_owned(), yours: true, at, reference: Some(2) };
+    let late = Event::Confirm {
+        session: 1,
+        key: key(),
+        step: 2,
+        state: "completed".to_owned(),
+        yours: true,
+        at,
+        reference: Some(2),
+        stored: None,
+    };
     sample.withdraw(1, "moved").offer(2, 1).then(late)
 }
 
@@ -247,8 +258,16 @@ fn running() -> Vec<Planted> {
 }
 
 fn ack_before_its_time() -> Sample {
-    let late =
-        Event::Confirm { session: 2, key: key(), step: 1, state: "shown".to_owned(), yours: false, at: 1_000_055, reference: Some(1) };
+    let late = Event::Confirm {
+        session: 2,
+        key: key(),
+        step: 1,
+        state: "shown".to_owned(),
+        yours: false,
+        at: 1_000_055,
+        reference: Some(1),
+        stored: None,
+    };
     Sample::new(Targets::All).publish(1).published(1, 201, "queued").hello(1).hello(2).offer(1, 1).ack(2, 1).then(late)
 }
 

@@ -1,4 +1,4 @@
-//! Valid and invalid histories for G11.
+//! Valid and invalid histories for G11 and G12.
 
 use serde_json::{Value, json};
 
@@ -15,7 +15,7 @@ fn offered() -> Sample {
 
 /// An ack whose data and reference are both `number`. Without a step, it is a dismiss.
 fn ack(session: u64, step: Option<u64>, number: i64) -> Event {
-    Event::Ack { session, key: key(), step, data: json!(number), reference: Some(number) }
+    Event::Ack { session, key: key(), step, data: json!(number), reference: Some(number), data_step: 0 }
 }
 
 trait Answers {
@@ -29,7 +29,7 @@ trait Answers {
 impl Answers for Sample {
     fn confirmed(self, session: u64, number: i64, (step, state): (u64, &str), yours: bool) -> Sample {
         let at = self.at();
-        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: Some(number) })
+        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: Some(number), stored: None })
     }
 
     fn answer(self, step: u64, number: i64) -> Sample {
@@ -112,14 +112,39 @@ fn planted_response_violations_are_detected() {
     }
 }
 
+/// Sends data from the other device after the delivery was dismissed at step 1.
+fn late(sample: Sample, step: u64, number: i64, stored: bool) -> Sample {
+    let (at, state) = (sample.at(), "dismissed".to_owned());
+    let confirm =
+        Event::Confirm { session: 2, key: key(), step: 1, state, yours: false, at, reference: Some(number), stored: Some(stored) };
+    sample.then(ack(2, Some(step), number)).then(confirm)
+}
+
+pub fn dropped_late_answer() -> Sample {
+    late(dismissed(), 3, 3, false).export(&[(key(), "dismissed", 1, json!(2))])
+}
+
+#[test]
+fn late_answer_must_be_kept() {
+    let exported = |sample: Sample, step, number: i64| sample.export(&[(key(), "dismissed", step, json!(number))]).broken();
+    let deleted = || dismissed().then(Event::DeleteCampaign { id: "x".to_owned() });
+    assert_eq!(exported(late(dismissed(), 3, 3, true), 3, 3), [""; 0]);
+    assert_eq!(exported(late(dismissed(), 3, 3, true), 1, 2), ["G11", "G12"], "stored and then lost");
+    assert_eq!(exported(late(deleted(), 3, 3, false), 1, 2), [""; 0], "the campaign was deleted");
+    assert_eq!(exported(late(dismissed(), 1, 3, false), 1, 2), [""; 0], "the step is not higher");
+    assert_eq!(exported(late(late(dismissed(), 2, 3, true), 3, 4, true), 3, 4), [""; 0], "replaced by a higher step");
+    assert_eq!(exported(late(late(dismissed(), 3, 3, true), 3, 4, true), 3, 4), ["G11"], "replaced by the same step");
+}
+
 #[test]
 fn valid_exports_pass() {
     let one = || offered().answer(1, 1);
     let unconfirmed = || one().then(ack(2, Some(1), 2));
     let (export, exported) = (|| Event::Export { id: "x".to_owned() }, || Event::Exported { id: "x".to_owned() });
-    let without_data = Event::Ack { session: 1, key: key(), step: Some(3), data: Value::Null, reference: Some(2) };
-    let unnumbered = |step, number| Event::Ack { session: 1, key: key(), step: Some(step), data: json!(number), reference: None };
-    let returned = Event::Ack { session: 1, key: Key::new("u", "x", "w2"), step: Some(1), data: json!(2), reference: None };
+    let without_data = Event::Ack { session: 1, key: key(), step: Some(3), data: Value::Null, reference: Some(2), data_step: 0 };
+    let unnumbered =
+        |step, number| Event::Ack { session: 1, key: key(), step: Some(step), data: json!(number), reference: None, data_step: 0 };
+    let returned = Event::Ack { session: 1, key: Key::new("u", "x", "w2"), step: Some(1), data: json!(2), reference: None, data_step: 0 };
     let cases = [
         ("corrected and completed", one().answer(1, 2).answer(3, 3).export(&[completed(3)])),
         ("dismissed with data", dismissed().export(&[(key(), "dismissed", 1, json!(2))])),
@@ -156,7 +181,7 @@ fn valid_exports_pass() {
 
 #[test]
 fn response_outside_an_export_is_malformed() {
-    let response = Event::Response { key: key(), state: "in_progress".to_owned(), step: 1, data: json!(1) };
+    let response = Event::Response { key: key(), state: "in_progress".to_owned(), step: 1, data: json!(1), late: false };
     assert_eq!(offered().answer(1, 1).then(response).broken(), ["history"]);
 }
 

@@ -136,28 +136,37 @@ impl Sample {
     pub fn ack_of_hello(mut self, step: u64) -> Sample {
         let welcome = self.entries.pop().expect("a welcome");
         let session = crate::history::violation::session_of(&welcome.what).expect("a welcome");
-        let ack = Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference: None };
+        let ack = Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference: None, data_step: 0 };
         self.then(ack).then(welcome.what)
     }
 
     /// Records the confirm for an ack in a hello.
     pub fn confirm_of_hello(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, yours) = (self.at(), state == "completed");
-        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None })
+        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours, at, reference: None, stored: None })
     }
 
     pub fn dismiss(self, session: Session) -> Sample {
-        self.then(Event::Ack { session, key: key(), step: None, data: Value::Null, reference: Some(99) })
+        self.then(Event::Ack { session, key: key(), step: None, data: Value::Null, reference: Some(99), data_step: 0 })
     }
 
     pub fn ack(self, session: Session, step: u64) -> Sample {
         let reference = Some(i64::try_from(step).expect("a small number"));
-        self.then(Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference })
+        self.then(Event::Ack { session, key: key(), step: Some(step), data: json!({"step": step}), reference, data_step: 0 })
     }
 
     pub fn confirm(self, session: Session, step: u64, state: &str) -> Sample {
         let (at, reference) = (self.at(), i64::try_from(step).ok());
-        self.then(Event::Confirm { session, key: key(), step, state: state.to_owned(), yours: state == "completed", at, reference })
+        self.then(Event::Confirm {
+            session,
+            key: key(),
+            step,
+            state: state.to_owned(),
+            yours: state == "completed",
+            at,
+            reference,
+            stored: None,
+        })
     }
 
     pub fn withdraw(self, session: Session, reason: &str) -> Sample {
@@ -176,6 +185,7 @@ impl Sample {
             yours: state == "dismissed",
             at,
             reference: Some(99),
+            stored: None,
         })
     }
 
@@ -243,7 +253,13 @@ impl Sample {
     /// Records a complete export of the default engagement. Each response is a key, a state, a step and data.
     pub fn export(self, responses: &[(Key, &str, u64, Value)]) -> Sample {
         let started = self.then(Event::Export { id: "x".to_owned() });
-        let lines = responses.iter().cloned().map(|(key, state, step, data)| Event::Response { key, state: state.to_owned(), step, data });
+        let lines = responses.iter().cloned().map(|(key, state, step, data)| Event::Response {
+            key,
+            state: state.to_owned(),
+            step,
+            data,
+            late: false,
+        });
         lines.fold(started, Sample::then).then(Event::Exported { id: "x".to_owned() })
     }
 

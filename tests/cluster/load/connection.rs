@@ -248,7 +248,14 @@ impl<'a> Connection<'a> {
         let (step, data) = if is_dismissed { (None, Value::Null) } else { (Some(step), json!({"step": step})) };
         self.person.pending.retain(|earlier| earlier.key != *key);
         self.person.pending.push(Pending { key: key.clone(), step, reference, session: self.session, is_refused: false });
-        self.note(What::Ack { session: self.session, key: key.clone(), step, data: data.clone(), reference: Some(reference) });
+        self.note(What::Ack {
+            session: self.session,
+            key: key.clone(),
+            step,
+            data: data.clone(),
+            reference: Some(reference),
+            data_step: 0,
+        });
         let mut message = json!({"type": "ack", "id": key.id, "window": key.window, "ref": reference});
         match step {
             Some(step) => (message["step"], message["data"]) = (json!(step), data),
@@ -284,7 +291,7 @@ impl<'a> Connection<'a> {
             shown.step = shown.step.max(step + 1);
         }
         let yours = message["yours"].as_bool().unwrap_or_else(|| panic!("no yours in {message}"));
-        self.note(What::Confirm { session: self.session, key, step, state, yours, at, reference });
+        self.note(What::Confirm { session: self.session, key, step, state, yours, at, reference, stored: None });
     }
 
     fn refused(&mut self, message: &Value) {

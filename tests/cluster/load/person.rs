@@ -139,7 +139,7 @@ impl Person {
             pending.session = session;
             let (key, data) = (pending.key.clone(), json!({"step": pending.step}));
             acks.push(json!({"id": key.id, "window": key.window, "step": pending.step, "data": data}));
-            self.shared.history.note(What::Ack { session, key, step: pending.step, data, reference: None });
+            self.shared.history.note(What::Ack { session, key, step: pending.step, data, reference: None, data_step: 0 });
         }
         acks
     }

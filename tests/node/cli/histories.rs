@@ -35,9 +35,17 @@ fn client() -> Vec<Entry> {
         transport: Transport::Websocket,
     };
     let offer = |session, at| What::Offer { session, key: key(), offer: 1, step: 1, at, data: Value::Null, payload: json!({}) };
-    let ack = What::Ack { session: 1, key: key(), step: Some(1), data: Value::Null, reference: Some(1) };
-    let confirm =
-        What::Confirm { session: 1, key: key(), step: 1, state: "completed".to_owned(), yours: true, at: 1_000_140, reference: Some(1) };
+    let ack = What::Ack { session: 1, key: key(), step: Some(1), data: Value::Null, reference: Some(1), data_step: 0 };
+    let confirm = What::Confirm {
+        session: 1,
+        key: key(),
+        step: 1,
+        state: "completed".to_owned(),
+        yours: true,
+        at: 1_000_140,
+        reference: Some(1),
+        stored: None,
+    };
     let first = [What::Run(run), hello(1), What::Welcome { session: 1, window: None }, offer(1, 1_000_115), ack, confirm];
     let again = [What::End { session: 1, leave: Leave::Closed }, hello(2), What::Welcome { session: 2, window: None }, offer(2, 1_000_180)];
     first.into_iter().chain(again).zip(0..).map(|(what, number)| Entry::at(number * 10_000, what)).collect()

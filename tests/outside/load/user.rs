@@ -198,7 +198,14 @@ impl User {
             let data = json!({"step": pending.step});
             acks.push(json!({"id": key.id, "window": key.window, "step": pending.step, "data": data}));
             (pending.sent, pending.is_refused) = (now(), false);
-            self.shared.history.note(What::Ack { session, key: key.clone(), step: Some(pending.step), data, reference: None });
+            self.shared.history.note(What::Ack {
+                session,
+                key: key.clone(),
+                step: Some(pending.step),
+                data,
+                reference: None,
+                data_step: 0,
+            });
         }
         json!({"type": "hello", "token": self.token, "device": "phone", "max_in_flight": 16, "acks": acks, "open": shown}).to_string()
     }
@@ -302,7 +309,7 @@ impl Talk<'_> {
             *step = (*step).max(said.step + 1);
         }
         let Said { step, yours, at, reference, .. } = *said;
-        self.note(What::Confirm { session: self.session, key, step, state: said.state.clone(), yours, at, reference });
+        self.note(What::Confirm { session: self.session, key, step, state: said.state.clone(), yours, at, reference, stored: None });
     }
 
     /// What there is to say now.
@@ -332,7 +339,7 @@ impl Talk<'_> {
         user.pending.insert(key.clone(), Pending { step, sent: now(), is_refused: false });
         let data = json!({"step": step});
         let message = json!({"type": "ack", "id": key.id, "window": key.window, "step": step, "data": data, "ref": reference});
-        self.note(What::Ack { session: self.session, key, step: Some(step), data, reference: Some(reference) });
+        self.note(What::Ack { session: self.session, key, step: Some(step), data, reference: Some(reference), data_step: 0 });
         message
     }
 }

@@ -86,6 +86,11 @@ pub const PATHS: &[(&str, u64)] = &[
     ("outcomes_evicted", 1),
     ("response_store_full", 1),
     ("snapshot_with_responses", 1),
+    // Answers that were given offline are kept.
+    ("answered_offline", 50),
+    ("dismissal_in_hello", 20),
+    ("outcome_late", 20),
+    ("response_late", 5),
     // Visitors sign in, and a merge that a node left half done is finished.
     ("merged", 20),
     ("merged_ack_late", 3),

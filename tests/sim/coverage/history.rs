@@ -80,8 +80,11 @@ impl<'a> Seen<'a> {
                 self.count("lost_without_close");
             }
             What::Ended { code: Some(code), .. } => self.count(&format!("closed_{code}")),
-            What::Response { state, .. } => {
+            What::Response { state, late, .. } => {
                 self.count("response_checked");
+                if *late {
+                    self.count("response_late");
+                }
                 self.count(&format!("response_{state}"));
             }
             What::Erased { .. } => self.count("user_erased"),

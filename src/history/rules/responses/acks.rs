@@ -1,7 +1,7 @@
 //! Matches confirms with their acks, and derives which data a confirm guarantees.
 //!
-//! A confirm does not prove that its ack was applied: the ledger also confirms an ack of a lower step, or of a settled
-//! delivery. An ack without a confirm may be applied at any later time, or never.
+//! Without `stored`, a confirm does not prove that its data was kept: the ledger also confirms stale data, an ack of a
+//! lower step, and an ack of a settled delivery. An ack without a confirm may be applied at any later time, or never.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -32,6 +32,8 @@ pub(super) struct Ack<'a> {
     device: Option<&'a str>,
     /// `None` for a dismiss.
     step: Option<u64>,
+    /// The step of an ack or of a dismiss.
+    pub data_step: u64,
     pub data: &'a Value,
     pub sent: Moment,
     confirmed: Option<Moment>,
@@ -43,6 +45,7 @@ pub(super) struct Confirm<'a> {
     pub step: u64,
     pub state: &'a str,
     yours: bool,
+    stored: Option<bool>,
     pub received: Moment,
     /// The index of the ack that this confirms, or `None` if it could be one of several.
     ack: Option<usize>,
@@ -70,19 +73,20 @@ pub(super) fn exchanges<'a>(
             Event::Hello { session, device, .. } => {
                 devices.insert(*session, device);
             }
-            Event::Ack { session, key, step, data, reference } => {
+            Event::Ack { session, key, step, data, reference, data_step } => {
                 let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
                 unconfirmed.entry((*session, key, *reference)).or_default().push(exchange.acks.len());
-                exchange.acks.push(Ack { key, device: devices.get(session).copied(), step: *step, data, sent: moment, confirmed: None });
+                let (device, data_step) = (devices.get(session).copied(), step.unwrap_or(*data_step));
+                exchange.acks.push(Ack { key, device, step: *step, data_step, data, sent: moment, confirmed: None });
             }
-            Event::Confirm { session, key, step, state, yours, reference, .. } => {
+            Event::Confirm { session, key, step, state, yours, reference, stored, .. } => {
                 let exchange = all.entry(&key.id).or_default().entry(Subject::of(key, ids)).or_default();
                 let ack = unconfirmed.get_mut(&(*session, key, *reference)).filter(|acks| acks.len() == 1).and_then(Vec::pop);
                 if let Some(index) = ack {
                     exchange.acks[index].confirmed = Some(moment);
                 }
                 let device = devices.get(session).copied();
-                exchange.confirms.push(Confirm { key, device, step: *step, state, yours: *yours, received: moment, ack });
+                exchange.confirms.push(Confirm { key, device, step: *step, state, yours: *yours, stored: *stored, received: moment, ack });
             }
             _ => {}
         }
@@ -94,9 +98,36 @@ impl<'a> Exchange<'a> {
     /// Returns the data that a confirm guarantees, and the acks whose data the response may have from then on. Returns
     /// `None` if the confirm does not prove that any data was stored.
     pub fn guaranteed_by(&self, confirm: &Confirm<'_>, order: Order) -> Option<(&'a Value, Vec<&Ack<'a>>)> {
-        if is_settled(confirm.state) {
-            return self.settling_acks(confirm, order);
-        }
+        let (data, mut allowed) = match (confirm.stored, confirm.ack) {
+            (Some(false), _) => return None,
+            (Some(true), Some(index)) if is_settled(confirm.state) => (self.acks[index].data, vec![&self.acks[index]]),
+            _ if is_settled(confirm.state) => self.settling_acks(confirm, order)?,
+            _ => self.current_acks(confirm, order)?,
+        };
+        let (step, sent) = (allowed.iter().map(|ack| ack.data_step).min()?, allowed.first()?.sent);
+        let may_be_late = |ack: &Ack<'_>| {
+            takes_late_answers(confirm.state)
+                && ack.data_step > step
+                && ack.confirmed.is_none_or(|confirmed| !order.is_before(confirmed, sent))
+        };
+        // The confirmed data may have been stale, in which case another device's data stayed.
+        let may_have_stayed = |ack: &Ack<'_>| {
+            confirm.stored.is_none()
+                && ack.device != confirm.device
+                && !order.is_before(confirm.received, ack.sent)
+                && ack.step.is_none_or(|step| step >= confirm.step)
+        };
+        allowed.extend(self.acks.iter().filter(|ack| may_be_late(ack) || may_have_stayed(ack)));
+        Some((data, allowed))
+    }
+
+    /// Returns the ack of a confirm if G12 applies to it. Servers that report `stored` keep late answers.
+    pub fn late_answer_of(&self, confirm: &Confirm<'_>) -> Option<&Ack<'a>> {
+        confirm.ack.filter(|_| confirm.stored.is_some() && takes_late_answers(confirm.state)).map(|index| &self.acks[index])
+    }
+
+    /// Handles the confirm of an open delivery.
+    fn current_acks(&self, confirm: &Confirm<'_>, order: Order) -> Option<(&'a Value, Vec<&Ack<'a>>)> {
         let applied = &self.acks[confirm.ack?];
         if applied.data.is_null() || applied.step.is_some_and(|step| step != confirm.step) {
             return None;
@@ -122,4 +153,8 @@ impl<'a> Exchange<'a> {
         let data = candidates.first()?.data;
         candidates.iter().all(|ack| !ack.data.is_null()).then_some((data, candidates))
     }
+}
+
+fn takes_late_answers(state: &str) -> bool {
+    is_settled(state) && state != "completed"
 }
