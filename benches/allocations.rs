@@ -140,7 +140,7 @@ fn attach(number: u64) -> Command {
 fn ack(number: u64, window: WindowId) -> Command {
     let id = EngagementId::parse(&format!("survey-{number:06}")).expect("a valid id");
     let by = By { connection: Some(connection(number % USERS)), ..By::posted(device()) };
-    Command::Ack { user: user(number), by, ack: Ack { id, window, step: 0, data: None } }
+    Command::Ack { user: user(number), by, ack: Ack::new(id, window, 0, None) }
 }
 
 fn window(applied: &Applied) -> WindowId {
@@ -196,7 +196,7 @@ fn settled_people() {
             Action::Offer(offer) => Some(offer.window),
             _ => None,
         });
-        let ack = Ack { id: nps(), window: window.expect("the campaign is offered"), step: 1, data: None };
+        let ack = Ack::new(nps(), window.expect("the campaign is offered"), 1, None);
         let by = By { connection: Some(connection(number)), ..By::posted(device()) };
         house.apply(Command::Ack { user: user.clone(), by, ack });
         house.apply(Command::Detach { user, device: device(), connection: connection(number), departure: Departure::Closed });

@@ -65,7 +65,7 @@ impl Bench {
 
     fn ack(&mut self, number: u64, window: WindowId) {
         let id = EngagementId::parse(&format!("e{number}")).expect("a valid id");
-        let ack = Ack { id, window, step: 0, data: None };
+        let ack = Ack::new(id, window, 0, None);
         black_box(self.apply(Command::Ack { user: self.user(number), by: By::posted(self.device.clone()), ack }));
         while self.ledger.next_due().is_some_and(|due| due <= self.ledger.now()) {
             self.ledger.apply(Command::Advance, self.ledger.now());

@@ -32,8 +32,16 @@ fn read(criterion: &mut Criterion) {
 fn write(criterion: &mut Criterion) {
     let id = EngagementId::parse("nps-2026").expect("it is an id");
     let window: WindowId = "w1l3kq9x0g".parse().expect("it is a window");
-    let confirm =
-        Confirm { id: id.clone(), window, step: 2, steps: 5, state: State::InProgress, yours: false, at: LedgerTime(1_790_000_000_000) };
+    let confirm = Confirm {
+        id: id.clone(),
+        window,
+        step: 2,
+        steps: 5,
+        state: State::InProgress,
+        yours: false,
+        at: LedgerTime(1_790_000_000_000),
+        stored: None,
+    };
     let offer = Offer {
         id,
         window,

@@ -151,6 +151,12 @@ mutants! {
     RemovalRisksMajority,
     /// A repeated event with the same ID counts again towards a trigger.
     EventCountsTwice,
+    /// An answer that arrives after its delivery has settled is confirmed but not stored.
+    LateAnswerDropped,
+    /// A device that is not a holder overwrites newer data of the same step.
+    StaleDataWins,
+    /// A delivery is offered to a device that does not match its `show_on`.
+    ShowOnIgnored,
 }
 
 /// Environment variable that holds the name of the active mutant, or [`NONE`].

@@ -79,7 +79,7 @@ impl Load {
             shards.propose(command, Box::new(done));
             let applied = receiver.await.expect("it is answered").expect("it is applied");
             let Reply::Publish(PublishReply::Queued { window, .. }) = applied.reply else { panic!("it is queued") };
-            let ack = Ack { id: survey.id.clone(), window, step: 1, data: Some(Payload(Bytes::from_static(b"{\"q1\":9}"))) };
+            let ack = Ack::new(survey.id.clone(), window, 1, Some(Payload(Bytes::from_static(b"{\"q1\":9}"))));
             acks.push(Command::Ack { user: user(number), by: By::posted(device.clone()), ack });
         }
         let zero = || AtomicU64::new(0);

@@ -135,7 +135,7 @@ impl AbsentCluster<'_> {
             let mut answers = Vec::with_capacity(CONCURRENCY);
             for (number, window) in some.zip(windows) {
                 for place in 0..each {
-                    let ack = Ack { id: engagement_id(number * each + place), window, step: 0, data: None };
+                    let ack = Ack::new(engagement_id(number * each + place), window, 0, None);
                     answers.push(self.send(Command::Ack { user: user(UserGroup::Settled, number), by: By::posted(device(number)), ack }));
                 }
             }

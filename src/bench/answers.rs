@@ -143,7 +143,7 @@ impl Campaign<'_> {
 
     fn ack(&mut self, number: usize, window: WindowId, step: u32) -> Answer {
         let data = (step > 0).then(|| survey::answer(&mut self.rng, self.answer_bytes));
-        let ack = Ack { id: survey_id(), window, step, data };
+        let ack = Ack::new(survey_id(), window, step, data);
         self.send(Command::Ack { user: user(number), by: By::posted(device(number)), ack })
     }
 

@@ -148,7 +148,7 @@ impl Load {
         // Skip the last step, which would settle the delivery.
         let step = 1 + slot.step.fetch_add(1, Ordering::Relaxed) % u64::from(STEPS - 1);
         let data = Some(Payload(Bytes::from_static(b"{\"q1\":9}")));
-        let ack = Ack { id: self.id.clone(), window: slot.window, step: u32::try_from(step).expect("step fits in u32"), data };
+        let ack = Ack::new(self.id.clone(), slot.window, u32::try_from(step).expect("step fits in u32"), data);
         let command = Command::Ack { user: slot.user.clone(), by: By::posted(self.device.clone()), ack };
         let (owner, sent) = (Arc::clone(&slot.owner), clock::monotonic());
         let load = Arc::clone(&self);

@@ -79,7 +79,7 @@ impl<'a> Survey<'a> {
         let mut acks = Vec::with_capacity(numbers.len());
         for (&number, offer) in numbers.iter().zip(offers) {
             let window = offer.await.ok().flatten().ok_or_else(not_taken)?;
-            let ack = Ack { id: self.id.clone(), window, step: STEPS, data: Some(answer(&mut self.rng, self.answer_bytes)) };
+            let ack = Ack::new(self.id.clone(), window, STEPS, Some(answer(&mut self.rng, self.answer_bytes)));
             let user = &self.respondents[number];
             acks.push(ask(self.cluster.owner_of(user), Command::Ack { user: user.clone(), by: By::posted(device(number)), ack }));
         }

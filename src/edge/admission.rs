@@ -20,13 +20,14 @@ pub struct Admitted {
     pub can_defer: bool,
 }
 
-/// The data needed, besides the ledger's replies, to respond to a hello's acks.
+/// The data needed, besides the ledger's replies, to respond to a hello's acks, followed by its dismissals.
 #[derive(Clone, Debug, Default)]
 pub struct HelloAcks {
     /// Invalid acks, each with its index in the hello.
     pub refused: Vec<(usize, Refusal)>,
     /// The `ref` of each ack, to be echoed.
     pub references: Vec<Option<i64>>,
+    pub dismissal_count: usize,
 }
 
 /// The connection and time at which a hello arrived.
@@ -52,9 +53,9 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
     if claims.device.as_ref().is_some_and(|device| *device != hello.device) {
         return Err(Refusal::new(Code::Forbidden, "the token is for another device"));
     }
-    let mut acks = Vec::with_capacity(hello.acks.len());
-    let mut answers = HelloAcks::default();
-    for (index, HelloAck { ack, reference }) in hello.acks.into_iter().enumerate() {
+    let mut acks = Vec::with_capacity(hello.acks.len() + hello.dismissals.len());
+    let mut answers = HelloAcks { dismissal_count: hello.dismissals.len(), ..HelloAcks::default() };
+    for (index, HelloAck { ack, reference }) in hello.acks.into_iter().chain(hello.dismissals).enumerate() {
         answers.references.push(reference);
         match ack {
             Ok(ack) => acks.push(ack),
@@ -73,6 +74,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
         tags: claims.tags,
         issued_at: claims.issued_at,
         revisions: hello.revisions,
+        context: hello.context,
     };
     Ok(Admitted { user: claims.user, attach, acks: answers, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
 }

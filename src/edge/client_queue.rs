@@ -26,6 +26,8 @@ const FRAME_BYTES: usize = 32 * 1024;
 const GREETING_MS: u64 = 200;
 /// Number of silent heartbeat intervals after which a client counts as gone.
 const SILENT_HEARTBEATS: u64 = 2;
+/// Time within which a client must respond to a probe.
+const PROBE_TIMEOUT_MS: u64 = 3_000;
 
 /// A connection's transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +58,8 @@ pub struct ClientQueue {
     opened_at_ms: u64,
     heard_at_ms: AtomicU64,
     pinged_at_ms: AtomicU64,
+    /// When an unanswered probe times out, or `u64::MAX` if there is none.
+    probe_due_ms: AtomicU64,
     /// The token's expiry by the wall clock, or `u64::MAX` if unknown.
     expires_at_ms: AtomicU64,
     has_greeted: AtomicBool,
@@ -119,6 +123,7 @@ impl ClientQueue {
             opened_at_ms: now_ms,
             heard_at_ms: AtomicU64::new(now_ms),
             pinged_at_ms: AtomicU64::new(now_ms),
+            probe_due_ms: AtomicU64::new(u64::MAX),
             expires_at_ms: AtomicU64::new(u64::MAX),
             has_greeted: AtomicBool::new(false),
             is_cut: AtomicBool::new(false),
@@ -138,6 +143,7 @@ impl ClientQueue {
     /// Records activity from the client.
     pub fn heard(&self) {
         self.heard_at_ms.store(clock::monotonic_ms(), Relaxed);
+        self.probe_due_ms.store(u64::MAX, Relaxed);
     }
 
     /// Stops the hello timeout, because the hello is valid or its token's key is being fetched.
@@ -186,6 +192,10 @@ impl ClientQueue {
                 return (now_ms.saturating_sub(since_ms) >= self.limits.close_timeout_ms).then_some(Due::Cut);
             }
             End::Open => {}
+        }
+        // A closing handshake would only delay the handover.
+        if self.probe_due_ms.load(Relaxed) <= now_ms {
+            return Some(Due::Cut);
         }
         if !self.has_greeted.load(Relaxed) {
             let is_late = now_ms.saturating_sub(self.opened_at_ms) >= self.limits.hello_timeout_ms;
@@ -300,6 +310,13 @@ impl Outbox for ClientQueue {
 
     fn renew(&self, expires_at_ms: u64) {
         self.expires_at_ms.store(expires_at_ms, Relaxed);
+    }
+
+    fn probe(&self) {
+        let now_ms = clock::monotonic_ms();
+        if self.kind == Kind::WebSocket && self.probe_due_ms.fetch_min(now_ms + PROBE_TIMEOUT_MS, Relaxed) == u64::MAX {
+            self.attend(Due::Ping, now_ms);
+        }
     }
 }
 

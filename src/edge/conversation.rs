@@ -246,9 +246,6 @@ impl Conversation {
         match message {
             ClientMessage::Hello(_) => Err(Refusal::new(Code::BadMessage, "hello was already sent on this connection")),
             ClientMessage::Ack { ack, reference } => Ok(Some(ClientRequest { said: DeviceMessage::Ack { ack, number: 0 }, reference })),
-            ClientMessage::Dismiss { key, data, reference } => {
-                Ok(Some(ClientRequest { said: DeviceMessage::dismiss(key, data), reference }))
-            }
             ClientMessage::Visible(visibility) => Ok(Some(DeviceMessage::Visible(visibility).into())),
             ClientMessage::Defer(defer) => Ok(Some(DeviceMessage::Defer(defer).into())),
             ClientMessage::Seen(id) => Ok(Some(DeviceMessage::Seen(id).into())),

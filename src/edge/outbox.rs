@@ -27,6 +27,9 @@ pub trait Outbox: Send + Sync {
 
     /// Sets the token's expiry, in wall-clock ms since the epoch.
     fn renew(&self, expires_at_ms: u64);
+
+    /// Pings the client, and drops the connection unless it responds soon. Has no effect on a stream.
+    fn probe(&self);
 }
 
 /// Why messages cannot be queued.
@@ -121,6 +124,8 @@ pub struct Output {
     pub ending: Option<Ending>,
     /// The expiry of a renewed token.
     pub expires_at_ms: Option<u64>,
+    /// Whether to call [`Outbox::probe`].
+    pub needs_probe: bool,
 }
 
 impl Output {

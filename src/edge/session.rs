@@ -22,6 +22,7 @@ use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::{Ack, Attach, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::device::DeviceContext;
 use crate::ports::owners::Owner;
 use crate::ports::session::{Attempt, DeviceMessage, ToOwner};
 use crate::protocol::code::Code;
@@ -41,6 +42,7 @@ pub struct Session {
     device: DeviceId,
     connection: ConnectionId,
     max_in_flight: u16,
+    context: DeviceContext,
     /// Whether the client supports deferring deliveries. Otherwise its offers have no `resume`.
     can_defer: bool,
     /// The `tags` and `iat` claims of the latest token.
@@ -127,12 +129,13 @@ impl Session {
     #[must_use]
     pub fn new(admitted: Admitted, now: Instant) -> Session {
         let Admitted { user, attach, acks: answers, can_defer, .. } = admitted;
-        let Attach { device, connection, visibility, max_in_flight, acks, open, revisions, tags, issued_at, waited, .. } = attach;
+        let Attach { device, connection, visibility, max_in_flight, acks, open, revisions, tags, issued_at, waited, context, .. } = attach;
         Session {
             user,
             device,
             connection,
             max_in_flight,
+            context,
             can_defer,
             tags,
             issued_at,
@@ -211,6 +214,7 @@ impl Session {
         let attach = Attach {
             visibility: self.visibility,
             max_in_flight: self.max_in_flight,
+            context: self.context.clone(),
             tags: self.tags.clone(),
             issued_at: self.issued_at,
             waited: Millis::from(now.saturating_duration_since(self.opened_at)),

@@ -216,7 +216,10 @@ impl SessionHandle {
     }
 
     fn send_output(&self, session: &Session, output: Output) -> ConnectionAction {
-        let Output { batches, ending, expires_at_ms } = output;
+        let Output { batches, ending, expires_at_ms, needs_probe } = output;
+        if needs_probe {
+            self.outbox.probe();
+        }
         if let Some(expires_at_ms) = expires_at_ms {
             self.outbox.renew(expires_at_ms);
         }

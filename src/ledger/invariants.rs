@@ -221,16 +221,12 @@ impl Ledger {
         };
         let places = user.places();
         for delivery in user.replay.iter() {
-            let waits = places.iter().any(|place| user.fits(place, delivery, &context));
+            let waits = user.find_candidate(&places, delivery, &context).is_some();
             hold(!waits || delivery.is_offered_out(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
             hold(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
-        }
-        let Some(active) = user.devices.active() else { return Ok(()) };
-        let may_move = |delivery: &&Delivery| delivery.is_for_active() && !delivery.is_past_its_time(self.now);
-        for delivery in user.replay.iter().filter(may_move) {
-            let hidden = delivery.holders().first().and_then(|holder| user.devices.get(&holder.device));
-            let is_stuck = hidden.is_some_and(|holder| holder.is_attached() && !holder.is_in_sight());
-            hold(!is_stuck, || format!("{} is held by a hidden device while {} is visible", delivery.id(), active.id))?;
+            hold(user.hidden_holder(delivery, &context).is_none(), || {
+                format!("{} is held by a hidden device while another device is visible", delivery.id())
+            })?;
         }
         Ok(())
     }

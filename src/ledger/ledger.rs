@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::audit::{AuditEntry, AuditLog};
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
 use super::merge::{MERGES_MAX, MergeStep, Stage};
-use super::model::command::{Command, Key};
+use super::model::command::{Ack, By, Command, Key};
 use super::model::effect::Effect;
 use super::model::engagement::Engagement;
 use super::model::ids::{EngagementId, UserId, WindowId};
@@ -310,19 +310,11 @@ impl Ledger {
     /// Applies a command that has no effect on an unknown user.
     fn apply_to_known(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
         match command {
-            Command::Ack { by, ack, .. } => {
-                let reply = self.with_user(id, effects, |user, context| user.ack(context, &by, &ack));
-                Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window }))
-            }
+            Command::Ack { by, ack, .. } => self.ack(id, &by, ack, effects),
             Command::Dismiss { by, id: engagement, window, .. } => {
-                let reply =
-                    self.with_user(id, effects, |user, context| user.dismiss(context, &by, &Key { id: engagement.clone(), window }, None));
-                Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: engagement, window }))
+                self.ack(id, &by, Ack::dismiss(Key { id: engagement, window }, None), effects)
             }
-            Command::DismissWithData { by, key, data, .. } => {
-                let reply = self.with_user(id, effects, |user, context| user.dismiss(context, &by, &key, Some(&data)));
-                Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: key.id, window: key.window }))
-            }
+            Command::DismissWithData { by, key, data, .. } => self.ack(id, &by, Ack::dismiss(key, Some(data)), effects),
             Command::Reset { id: engagement, .. } => {
                 self.with_user(id, effects, |user, context| user.reset(context, &engagement));
                 Reply::Done
@@ -341,6 +333,11 @@ impl Ledger {
             }
             _ => unreachable!("`execute` dispatches all other commands elsewhere"),
         }
+    }
+
+    fn ack(&mut self, id: &UserId, by: &By, ack: Ack, effects: &mut Vec<Effect>) -> Reply {
+        let reply = self.with_user(id, effects, |user, context| user.ack(context, by, &ack));
+        Reply::Ack(reply.unwrap_or(AckReply::Unknown { id: ack.id, window: ack.window }))
     }
 
     /// Unpacks the user if cold. Commands operate only on hot users.

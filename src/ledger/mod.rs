@@ -12,8 +12,9 @@
 //! | Decision | Function | File |
 //! |---|---|---|
 //! | Is a publish new, a duplicate or over a limit? | `User::publish` | `user/state.rs` |
-//! | Which device is offered which delivery? | `User::fill`, `User::fits` | `user/offer.rs` |
+//! | Which device is offered which delivery? | `User::fill`, `User::find_candidate` | `user/offer.rs` |
 //! | Does an ack or dismiss advance or settle a delivery? | `User::ack`, `User::dismiss` | `user/ack.rs` |
+//! | Is stale or late data stored? | `Delivery::accept_data`, `User::store_late_answer` | `user/answers.rs` |
 //! | Is a connection accepted, and what is it sent? | `User::attach` | `user/attach.rs` |
 //! | How is a delivery withdrawn or settled? | `User::withdraw`, `User::settle` | `user/state.rs` |
 //! | When does a delivery or lease expire? | `User::pass_time` | `user/due.rs` |

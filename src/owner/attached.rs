@@ -197,6 +197,12 @@ impl AttachedConnections {
         self.all.iter().filter(|attached| attached.device == *device).max_by_key(|attached| attached.connect_order)
     }
 
+    /// Returns the accepted connections of the devices other than that of `connection`.
+    pub fn of_other_devices(&self, connection: ConnectionId) -> impl Iterator<Item = ConnectionId> {
+        let device = self.get(connection).map(|attached| &attached.device);
+        self.all.iter().filter(move |other| other.is_attached && Some(&other.device) != device).map(|other| other.connection)
+    }
+
     /// Records a device's visibility. Returns whether a `Visible` command must be proposed now.
     pub fn show(&mut self, connection: ConnectionId, visibility: Visibility) -> bool {
         let order = self.order + 1;

@@ -85,6 +85,7 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
     match item {
         Item::NewToken(token) if !version.forwards_whole_token() => Some(Item::Renew { expires_at_ms: token.expires_at_ms }),
         Item::Visible(_) if !version.edge_accepts_visibility() => None,
+        Item::Probe if !version.edge_probes_holders() => None,
         Item::Do(Action::Grant { .. }) if !version.defers_deliveries() => None,
         Item::Do(Action::Offer(mut offer)) if !version.defers_deliveries() => {
             offer.resume = None;

@@ -28,19 +28,19 @@ pub struct Attempt {
 /// A message that a device sends after its hello.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DeviceMessage {
-    /// Expects a response with the same `number`, which the edge increments per connection.
+    /// An ack or dismiss. Expects a response with the same `number`, which the edge increments per connection.
     Ack {
         ack: Ack,
         number: u64,
     },
-    /// Numbered like `Ack`.
+    /// A dismiss from or to a node before rule version 8. Numbered like `Ack`.
     Dismiss {
         key: Key,
         number: u64,
     },
     Visible(Visibility),
     Seen(EngagementId),
-    /// A dismiss that carries the user's data.
+    /// A `Dismiss` that carries the user's data.
     DismissWithData {
         key: Key,
         data: Payload,
@@ -54,9 +54,19 @@ impl DeviceMessage {
     /// Creates a dismiss that is not numbered yet.
     #[must_use]
     pub fn dismiss(key: Key, data: Option<Payload>) -> DeviceMessage {
-        match data {
-            Some(data) => DeviceMessage::DismissWithData { key, data, number: 0 },
-            None => DeviceMessage::Dismiss { key, number: 0 },
+        DeviceMessage::Ack { ack: Ack::dismiss(key, data), number: 0 }
+    }
+
+    /// Downgrades an ack or dismiss for an older node.
+    fn downgrade(&mut self, version: Version) {
+        let DeviceMessage::Ack { ack, number } = self else { return };
+        ack.revision = 0;
+        if ack.is_dismiss {
+            let (key, number) = (ack.key(), *number);
+            *self = match ack.data.take().filter(|_| version.accepts_extended_device_messages()) {
+                Some(data) => DeviceMessage::DismissWithData { key, data, number },
+                None => DeviceMessage::Dismiss { key, number },
+            };
         }
     }
 
@@ -84,7 +94,7 @@ impl DeviceMessage {
     #[must_use]
     pub fn key(&self) -> Option<Key> {
         match self {
-            DeviceMessage::Ack { ack, .. } => Some(Key { id: ack.id.clone(), window: ack.window }),
+            DeviceMessage::Ack { ack, .. } => Some(ack.key()),
             DeviceMessage::Dismiss { key, .. } | DeviceMessage::DismissWithData { key, .. } => Some(key.clone()),
             DeviceMessage::Visible(_) | DeviceMessage::Seen(_) | DeviceMessage::Defer(_) => None,
         }
@@ -156,35 +166,25 @@ impl ToOwner {
 }
 
 impl ToOwner {
-    /// Downgrades the message for an older node. Requests to defer are omitted, a new token may be reduced to its
-    /// expiry, and for rule version 1 a dismiss loses its data.
+    /// Downgrades the message for an older node, which loses the fields and messages that the node does not support.
     #[must_use]
     pub fn for_version(mut self, version: Version) -> ToOwner {
-        if !version.defers_deliveries()
-            && let ToOwner::Attach { said, .. } | ToOwner::Said { said, .. } | ToOwner::Posted { said, .. } = &mut self
-        {
-            said.retain(|said| !matches!(said, DeviceMessage::Defer(_)));
-        }
-        if version.forwards_whole_token() {
+        if version >= Version::NEWEST {
             return self;
-        }
-        if let ToOwner::NewToken { user, device, token } = self {
-            return ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms };
-        }
-        if version.accepts_extended_device_messages() {
-            return self;
-        }
-        if let ToOwner::Attach { user, attempt, attach, said } = self {
-            self = ToOwner::Attach { user, attempt, attach: Box::new(attach.as_released()), said };
         }
         if let ToOwner::Attach { said, .. } | ToOwner::Said { said, .. } | ToOwner::Posted { said, .. } = &mut self {
-            for said in said {
-                if let DeviceMessage::DismissWithData { key, number, .. } = said {
-                    *said = DeviceMessage::Dismiss { key: key.clone(), number: *number };
-                }
-            }
+            said.retain(|said| version.defers_deliveries() || !matches!(said, DeviceMessage::Defer(_)));
+            said.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|said| said.downgrade(version));
         }
-        self
+        match self {
+            ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
+                ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms }
+            }
+            ToOwner::Attach { user, attempt, attach, said } => {
+                ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said }
+            }
+            other => other,
+        }
     }
 
     /// Adds a transit delay to the age of an attach.
@@ -211,7 +211,7 @@ pub struct ToEdge {
 /// One instruction or response for a connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Item {
-    /// The hello was accepted. `acks` has one reply per ack of the hello, in order.
+    /// The hello was accepted. `acks` has one reply per ack and dismiss that the ledger received, in order.
     Welcome { window: Window, at: LedgerTime, acks: Vec<AckReply> },
     /// A re-attach was accepted. The items that the connection missed follow.
     Resumed,
@@ -238,6 +238,8 @@ pub enum Item {
     Visible(Visibility),
     /// Nothing is waiting for this hello, so the client may be welcomed before its commit. A `Welcome` still follows.
     EarlyWelcome { window: Window, at: LedgerTime },
+    /// Another device has connected or become visible. If this one holds a delivery, it must prove that it is still there.
+    Probe,
 }
 
 /// Whether a device still holds a delivery after its ack or dismiss.

@@ -21,14 +21,22 @@ use crate::ledger::targeting::trigger::Event;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClientMessage {
     Hello(Box<Hello>),
-    Ack { ack: Ack, reference: Option<i64> },
-    Dismiss { key: Key, data: Option<Payload>, reference: Option<i64> },
+    /// An ack or a dismiss.
+    Ack {
+        ack: Ack,
+        reference: Option<i64>,
+    },
     Visible(Visibility),
     Seen(EngagementId),
     Token(Token),
-    Ping { reference: Option<i64> },
+    Ping {
+        reference: Option<i64>,
+    },
     Defer(Defer),
-    Track { event: Box<Event>, reference: Option<i64> },
+    Track {
+        event: Box<Event>,
+        reference: Option<i64>,
+    },
 }
 
 /// An unverified token. Its `Debug` output is redacted.
@@ -47,8 +55,8 @@ impl ClientMessage {
     pub fn kind(&self) -> &'static str {
         match self {
             ClientMessage::Hello(_) => "hello",
+            ClientMessage::Ack { ack, .. } if ack.is_dismiss => "dismiss",
             ClientMessage::Ack { .. } => "ack",
-            ClientMessage::Dismiss { .. } => "dismiss",
             ClientMessage::Visible(_) => "visible",
             ClientMessage::Seen(_) => "seen",
             ClientMessage::Token(_) => "token",
@@ -66,7 +74,6 @@ impl ClientMessage {
         let refusal = Refusal::new(code, message);
         match self {
             ClientMessage::Ack { ack, reference } => refusal.with_reference(*reference).with_key(&ack.id, ack.window),
-            ClientMessage::Dismiss { key, reference, .. } => refusal.with_reference(*reference).with_key(&key.id, key.window),
             ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => refusal.with_reference(*reference),
             ClientMessage::Defer(defer) => refusal.with_key(&defer.key.id, defer.key.window),
             _ => refusal,
@@ -100,6 +107,10 @@ pub(super) struct MessageFields<'a> {
     pub(super) max_in_flight: Option<&'a RawValue>,
     #[serde(borrow)]
     pub(super) acks: Option<&'a RawValue>,
+    #[serde(borrow)]
+    pub(super) dismissals: Option<&'a RawValue>,
+    #[serde(borrow)]
+    pub(super) context: Option<&'a RawValue>,
     #[serde(borrow)]
     pub(super) open: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -160,8 +171,7 @@ impl MessageFields<'_> {
     fn message(&self) -> Result<ClientMessage, Refusal> {
         let reference = self.reference().map_err(|refusal| self.named(refusal))?;
         let message = match self.kind.and_then(text).as_deref() {
-            Some("ack") => self.ack().map(|ack| ClientMessage::Ack { ack, reference }),
-            Some("dismiss") => self.key().and_then(|key| Ok(ClientMessage::Dismiss { key, data: self.data()?, reference })),
+            Some(kind @ ("ack" | "dismiss")) => self.ack(kind).map(|ack| ClientMessage::Ack { ack, reference }),
             Some("defer") => self.defer().map(ClientMessage::Defer),
             Some("track") => self.event().map(|event| ClientMessage::Track { event: Box::new(event), reference }),
             Some("ping") => Ok(ClientMessage::Ping { reference }),
@@ -186,19 +196,22 @@ impl MessageFields<'_> {
         self.reference.map(|raw| raw.get().parse().map_err(|_| bad("ref must be an integer"))).transpose()
     }
 
-    /// Parses an ack inside a hello. An error includes the delivery's key.
-    pub(super) fn hello_ack(&self) -> HelloAck {
+    /// Parses an ack or dismiss inside a hello. An error includes the delivery's key.
+    pub(super) fn hello_ack(&self, kind: &str) -> HelloAck {
         let reference = self.reference();
-        let ack = reference.clone().and_then(|_| self.ack()).map_err(|refusal| self.named(refusal));
+        let ack = reference.clone().and_then(|_| self.ack(kind)).map_err(|refusal| self.named(refusal));
         let reference = reference.unwrap_or_default();
         HelloAck { ack: ack.map_err(|refusal| refusal.with_reference(reference)), reference }
     }
 
-    fn ack(&self) -> Result<Ack, Refusal> {
-        let step = self.step.and_then(|raw| raw.get().parse::<i64>().ok()).ok_or_else(|| bad("step must be an integer"))?;
+    /// Parses a message whose type `kind` is `ack` or `dismiss`.
+    fn ack(&self, kind: &str) -> Result<Ack, Refusal> {
+        let is_dismiss = kind == "dismiss";
+        let step =
+            self.step.map_or(is_dismiss.then_some(0), |raw| raw.get().parse::<i64>().ok()).ok_or_else(|| bad("step must be an integer"))?;
         let Key { id, window } = self.key()?;
         let step = u32::try_from(step).map_err(|_| Refusal::new(Code::StepOutOfRange, "step is out of range"))?;
-        Ok(Ack { id, window, step, data: self.data()? })
+        Ok(Ack { id, window, step, data: self.data()?, revision: self.revision()?, is_dismiss })
     }
 
     fn defer(&self) -> Result<Defer, Refusal> {
@@ -243,7 +256,7 @@ impl MessageFields<'_> {
         Ok(Key { id, window })
     }
 
-    /// Returns the revision of an entry in `open`, or 0 if absent.
+    /// Returns the revision, or 0 if absent.
     pub(super) fn revision(&self) -> Result<u64, Refusal> {
         let Some(revision) = self.revision.map(RawValue::get).filter(|revision| *revision != "null") else { return Ok(0) };
         revision.parse().map_err(|_| bad("revision must be an integer"))

@@ -1,14 +1,17 @@
 //! The first message of a connection: the client's identity, open deliveries and unconfirmed acks.
 
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 
 use super::client_message::{MessageFields, Token, bad, fields, text};
 use super::code::Code;
 use super::refusal::Refusal;
 use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::ids::DeviceId;
+use crate::ledger::targeting::attributes::is_name;
+use crate::ledger::targeting::device::{CONTEXT_KEYS_MAX, CONTEXT_MAX_BYTES, DeviceContext};
 
-/// Maximum number of acks, and of open deliveries, in a hello.
+/// Maximum number of acks, of dismissals and of open deliveries in a hello.
 pub const HELLO_KEYS_MAX: usize = 256;
 /// Default number of unsettled offers that a connection may hold.
 pub const MAX_IN_FLIGHT_DEFAULT: u16 = 16;
@@ -26,14 +29,16 @@ pub struct Hello {
     /// 1 to [`MAX_IN_FLIGHT_MAX`].
     pub max_in_flight: u16,
     pub acks: Vec<HelloAck>,
+    pub dismissals: Vec<HelloAck>,
     pub open: Vec<Key>,
     /// The client's payload revision for each entry of `open`.
     pub revisions: Vec<u64>,
     /// Whether the client supports deferring deliveries.
     pub can_defer: bool,
+    pub context: DeviceContext,
 }
 
-/// An ack for which the client has no confirm.
+/// An ack or dismiss for which the client has no confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HelloAck {
     pub ack: Result<Ack, Refusal>,
@@ -59,7 +64,25 @@ pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Refusal> {
         Some(_) => return Err(bad("defer must be true or false")),
     };
     let (open, revisions) = open(fields)?.into_iter().unzip();
-    Ok(Hello { token, device, visibility, max_in_flight: max_in_flight(fields)?, acks: acks(fields)?, open, revisions, can_defer })
+    let (max_in_flight, context) = (max_in_flight(fields)?, context(fields)?);
+    let dismissals = acks(list(fields.dismissals, "dismissals must be an array of at most 256 dismissals")?, "dismiss");
+    let acks = acks(list(fields.acks, "acks must be an array of at most 256 acks")?, "ack");
+    Ok(Hello { token, device, visibility, max_in_flight, acks, dismissals, open, revisions, can_defer, context })
+}
+
+fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Refusal> {
+    let Some(raw) = fields.context else { return Ok(DeviceContext::default()) };
+    let object: Map<String, Value> = serde_json::from_str(raw.get()).map_err(|_| bad("context must be an object"))?;
+    if object.len() > CONTEXT_KEYS_MAX || !serde_json::to_vec(&object).is_ok_and(|compact| compact.len() <= CONTEXT_MAX_BYTES) {
+        return Err(Refusal::new(
+            Code::BadMessage,
+            format!("context must have at most {CONTEXT_KEYS_MAX} keys and {CONTEXT_MAX_BYTES} bytes"),
+        ));
+    }
+    if object.iter().any(|(name, value)| !is_name(name) || value.is_object() || value.is_array()) {
+        return Err(bad("context must map names to strings, numbers or booleans"));
+    }
+    Ok(DeviceContext::from_json(&object))
 }
 
 fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Refusal> {
@@ -70,10 +93,9 @@ fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Refusal> {
     }
 }
 
-fn acks(hello: &MessageFields<'_>) -> Result<Vec<HelloAck>, Refusal> {
-    let items = list(hello.acks, "acks must be an array of at most 256 acks")?;
-    let read = |item| object(item).map_or_else(|refusal| HelloAck { ack: Err(refusal), reference: None }, |fields| fields.hello_ack());
-    Ok(items.into_iter().map(read).collect())
+fn acks(items: Vec<&RawValue>, kind: &str) -> Vec<HelloAck> {
+    let read = |item| object(item).map_or_else(|refusal| HelloAck { ack: Err(refusal), reference: None }, |fields| fields.hello_ack(kind));
+    items.into_iter().map(read).collect()
 }
 
 /// Parses `open`. Skips keys with a malformed window ID, which the ledger cannot have issued.

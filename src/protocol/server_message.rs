@@ -44,6 +44,8 @@ pub struct Welcome<'a> {
     pub max_in_flight: u16,
     /// One response per ack of the hello, in order.
     pub acks: &'a [(Answer, Option<i64>)],
+    /// The same for its dismissals. `None` if they were ignored, because the shard has not been upgraded yet.
+    pub dismissals: Option<&'a [(Answer, Option<i64>)]>,
 }
 
 /// The response to an ack.
@@ -189,7 +191,10 @@ fn write_welcome(object: &mut Object<'_>, welcome: &Welcome<'_>) {
     object.number("server_time", welcome.server_time.0);
     object.number("heartbeat_ms", welcome.heartbeat_ms);
     object.number("max_in_flight", welcome.max_in_flight);
-    object.list("acks", welcome.acks, |(answer, reference), out| answer.message(*reference).write(out));
+    let write = |(answer, reference): &(Answer, Option<i64>), out: &mut String| answer.message(*reference).write(out);
+    object.list("features", welcome.dismissals.map(|_| r#""dismissals""#).as_slice(), |feature, out| out.push_str(feature));
+    object.list("dismissals", welcome.dismissals.unwrap_or_default(), write);
+    object.list("acks", welcome.acks, write);
 }
 
 fn write_offer(object: &mut Object<'_>, offer: &Offer) {
@@ -220,6 +225,10 @@ fn write_confirm(object: &mut Object<'_>, confirm: &Confirm, reference: Option<i
     object.number("steps", confirm.steps);
     object.word("state", state(confirm.state));
     object.number("yours", confirm.yours);
+    object.number("settled", confirm.state.is_settled());
+    if let Some(stored) = confirm.stored {
+        object.number("stored", stored);
+    }
     object.number("at", confirm.at.0);
     object.reference(reference);
 }

@@ -135,9 +135,13 @@ impl fmt::Display for Batch {
 pub fn command_bytes(command: &Command) -> u64 {
     let user = command.user().map_or(0, |user| user.as_str().len());
     let rest = match command {
-        Command::Publish { engagement, .. } => 64 + engagement.id.as_str().len() + engagement.payload.0.len(),
+        Command::Publish { engagement, .. } => {
+            64 + engagement.id.as_str().len()
+                + engagement.payload.0.len()
+                + engagement.show_on.as_ref().map_or(0, |show_on| show_on.text().len())
+        }
         Command::Attach { attach, .. } => {
-            64 + attach.revisions.len() + attach.acks.iter().map(ack_bytes).sum::<usize>() + attach.open.len() * 32
+            64 + attach.context.bytes() + attach.revisions.len() + attach.acks.iter().map(ack_bytes).sum::<usize>() + attach.open.len() * 32
         }
         Command::Ack { ack, .. } => 16 + ack_bytes(ack),
         Command::Takeover { .. } => 64,

@@ -3,6 +3,7 @@
 
 mod matching;
 mod samples;
+mod offline;
 mod recording;
 mod binary;
 mod upgrade;

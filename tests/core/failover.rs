@@ -106,7 +106,7 @@ impl World {
             Step::Show { device, visible } => self.show(device, if visible { Visibility::Visible } else { Visibility::Hidden }),
             Step::Say { device, id, step } => {
                 let Some(&window) = self.windows.get(&id) else { return };
-                let ack = Ack { id: EngagementId::parse(&format!("e{id}")).unwrap(), window, step: u32::from(step), data: None };
+                let ack = Ack::new(EngagementId::parse(&format!("e{id}")).unwrap(), window, u32::from(step), None);
                 self.say(device, Command::Ack { user: user(), by: self.by(device), ack });
             }
             Step::Dismiss { device, id } => self.dismiss(device, id),

@@ -18,6 +18,8 @@ mod merges;
 mod merged_spreads;
 mod outcomes;
 mod responses;
+mod offline;
+mod show_on;
 mod snapshots;
 mod properties;
 mod edges;

@@ -239,7 +239,7 @@ impl Person {
 
     pub fn ack_of(&self, id: &str, step: u32, data: Option<&str>) -> Ack {
         let Key { id, window } = self.key(id);
-        Ack { id, window, step, data: data.map(|text| Payload(Bytes::from(text.to_string()))) }
+        Ack::new(id, window, step, data.map(|text| Payload(Bytes::from(text.to_string()))))
     }
 
     pub fn ack(&mut self, device: &str, id: &str, step: u32) -> (AckReply, Vec<String>) {

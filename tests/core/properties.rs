@@ -2,6 +2,7 @@
 //! with the guarantees.
 
 use crate::seeded::seeded;
+use crate::show_on::{context, mobile_only};
 use bytes::Bytes;
 use engage::ledger::campaign::{Audience, Change, Wanted};
 use engage::ledger::command::{Ack, Attach, By, Defer, Departure, Key, Visibility};
@@ -436,6 +437,10 @@ impl World {
         assert_eq!(of_person + self.settled_by_forget, published_for_person);
     }
 
+    fn has_device_conditions(&self) -> bool {
+        self.ledger.settings().version >= Version::EIGHTH
+    }
+
     fn change(&mut self, id: u8, change: Change) -> Applied {
         self.apply(Command::ChangeCampaign { id: EngagementId::parse(&format!("e{id}")).unwrap(), change })
     }
@@ -449,11 +454,12 @@ impl World {
     fn ack(&self, by: (u8, u8), id: u8, step: u8) -> Option<Ack> {
         let window = self.window_known_to(by, id)?;
         let data = (step % 2 == 1).then(|| Payload(Bytes::from(format!("{step}"))));
-        Some(Ack { id: EngagementId::parse(&format!("e{id}")).unwrap(), window, step: u32::from(step), data })
+        Some(Ack::new(EngagementId::parse(&format!("e{id}")).unwrap(), window, u32::from(step), data))
     }
 
     fn publish(&mut self, user: u8, id: u8, kind: u16) -> Vec<Applied> {
-        let engagement = Arc::new(engagement(id, kind));
+        let is_mobile = self.has_device_conditions() && kind.is_multiple_of(11);
+        let engagement = Arc::new(if is_mobile { mobile_only(engagement(id, kind)) } else { engagement(id, kind) });
         let tried = self.ledger.try_publish(&user_id(user), &engagement, LedgerTime(self.now));
         self.ledger.check().unwrap();
         let applied = self.apply(Command::Publish { user: user_id(user), engagement });
@@ -485,6 +491,7 @@ impl World {
             tags: if kind.is_multiple_of(5) { Tags::default() } else { Tags::new([("plan", "pro")]).unwrap() },
             issued_at: self.issued_at,
             revisions: if kind.is_multiple_of(7) { vec![9; 3] } else { Vec::new() },
+            context: if self.has_device_conditions() && device % 2 == 1 { context("ios") } else { Default::default() },
             ..Attach::new(device_id(device), connection)
         };
         let (at, is_attach) = (self.now, Command::Attach { user: user_id(user), attach });
@@ -629,7 +636,7 @@ impl World {
     fn watch_outcomes(&mut self) {
         for (sequence, outcome) in self.ledger.outcomes().after(self.seen, usize::MAX).unwrap() {
             self.seen = sequence;
-            if matches!(outcome.what, What::Published | What::Offered | What::Shown | What::Step | What::Unseen) {
+            if matches!(outcome.what, What::Published | What::Offered | What::Shown | What::Step | What::Unseen | What::Late) {
                 continue;
             }
             if outcome.is_anonymous {
@@ -737,6 +744,7 @@ fn random_commands_reach_every_reply_effect_and_ending() {
         "dropped Some(UserForgotten)",
         "shown None",
         "step None",
+        "late None",
     ];
     let missing: Vec<_> = wanted.iter().filter(|name| !found.contains_key(**name)).collect();
     assert!(missing.is_empty(), "never reached: {missing:?}; reached: {found:?}");

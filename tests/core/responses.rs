@@ -22,8 +22,8 @@ use crate::snapshots::{bytes_of, restored};
 
 const DAY: u64 = 24 * HOUR;
 
-/// Applies all emitted changes to an empty store, and returns its records as `user state data`.
-fn stored(person: &Person) -> Vec<String> {
+/// Applies all emitted changes to an empty store.
+pub fn store_of(person: &Person) -> BTreeMap<ResponseKey, ResponseRecord> {
     fn upsert(store: &mut BTreeMap<ResponseKey, ResponseRecord>, Response { key, record }: Response, cause: Cause) {
         let record = match store.remove(&key) {
             Some(stored) => record.after(stored, cause),
@@ -42,15 +42,20 @@ fn stored(person: &Person) -> Vec<String> {
         }
     }
     assert_eq!(person.ledger.response_sequence(), person.response_changes.len() as u64);
-    store.iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
+    store
 }
 
-fn text(data: Option<&Payload>) -> String {
+/// Returns the stored records as `user state data`.
+fn stored(person: &Person) -> Vec<String> {
+    store_of(person).iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
+}
+
+pub fn text(data: Option<&Payload>) -> String {
     data.map(|Payload(data)| String::from_utf8_lossy(data).into_owned()).unwrap_or_default()
 }
 
 /// Returns a user whose phone holds the campaign `nps`, which has three steps.
-fn respondent(version: Version) -> Person {
+pub fn respondent(version: Version) -> Person {
     let mut person = Person::under(version, Settings::default());
     person.attach("phone");
     put(&mut person, nps());
@@ -62,7 +67,7 @@ fn answer(person: &mut Person, step: u32, data: &str) -> String {
     confirmed(&person.ack_with("phone", ack).0)
 }
 
-fn change(person: &mut Person, id: &str, change: Change) -> CampaignReply {
+pub fn change(person: &mut Person, id: &str, change: Change) -> CampaignReply {
     match person.apply(Command::ChangeCampaign { id: EngagementId::parse(id).unwrap(), change }).reply {
         Reply::Campaign(reply) => reply,
         other => panic!("expected a campaign reply, got {other:?}"),
@@ -74,7 +79,7 @@ fn create(person: &mut Person, id: &str) -> CampaignReply {
     change(person, id, Change::Put(Box::new(Wanted { engagement, ..nps() })))
 }
 
-fn reload(person: &mut Person) {
+pub fn reload(person: &mut Person) {
     person.ledger = restored(&bytes_of(&person.ledger)).unwrap();
 }
 

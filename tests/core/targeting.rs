@@ -80,7 +80,7 @@ fn attributes(person: &Person) -> Value {
     }
 }
 
-fn explain(person: &Person) -> (Cause, String) {
+pub fn explain(person: &Person) -> (Cause, String) {
     match person.ledger.query_targeting(&TargetingQuery::Explain(person.user.clone()), LedgerTime(person.now)) {
         TargetingReply::Explanations(mut all) => all.pop().map(|oldest| (oldest.cause, oldest.detail)).unwrap(),
         other => panic!("{other:?}"),
@@ -375,7 +375,7 @@ proptest! {
                 (0..=3, _) => drop((keys.insert(number), track(&mut person, number))),
                 (4, _) => drop(person.pass([500, 500, 1_000, 1_000, 60_000, 15 * 60_000][number as usize])),
                 (5, Some(view)) => {
-                    let ack = engage::ledger::model::command::Ack { id: id(), window: view.window, step: number as u32 % 4, data: None };
+                    let ack = engage::ledger::model::command::Ack::new(id(), view.window, number as u32 % 4, None);
                     person.ack_with("phone", ack);
                 }
                 (6, _) => drop(start_test(&mut person)),

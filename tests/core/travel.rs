@@ -44,8 +44,16 @@ fn data() -> Option<Payload> {
 
 fn ack_replies() -> Vec<AckReply> {
     let (id, window) = (id(), window());
-    let confirm =
-        Confirm { id: id.clone(), window, step: 2, steps: 5, state: State::InProgress, yours: true, at: LedgerTime(1_700_000_000_000) };
+    let confirm = Confirm {
+        id: id.clone(),
+        window,
+        step: 2,
+        steps: 5,
+        state: State::InProgress,
+        yours: true,
+        at: LedgerTime(1_700_000_000_000),
+        stored: None,
+    };
     let unknown = AckReply::Unknown { id: id.clone(), window };
     vec![AckReply::Confirm(confirm), unknown, AckReply::OutOfRange { id, window, steps: 100 }]
 }
@@ -134,7 +142,7 @@ fn everything_that_an_edge_says_to_an_owner_travels() {
     let person = Person::new();
     let (user, device) = (person.user.clone(), DeviceId::parse("phone").unwrap());
     let key = Key { id: id(), window: window() };
-    let ack = Ack { id: id(), window: window(), step: 2, data: data() };
+    let ack = Ack::new(id(), window(), 2, data());
     let said = vec![
         Said::Ack { ack: ack.clone(), number: 1 },
         Said::Dismiss { key: key.clone(), number: 2 },
@@ -173,11 +181,7 @@ fn every_call_travels() {
     let departure = Departure::Closed;
     travels(&Command::Detach { user: user.clone(), device: device.clone(), connection, departure });
     travels(&Command::Visible { user: user.clone(), device: device.clone(), connection, visibility: Visibility::Visible });
-    travels(&Command::Ack {
-        user: user.clone(),
-        by: By::posted(device.clone()),
-        ack: Ack { id: id(), window: window(), step: 0, data: None },
-    });
+    travels(&Command::Ack { user: user.clone(), by: By::posted(device.clone()), ack: Ack::new(id(), window(), 0, None) });
     travels(&Command::Dismiss { user: user.clone(), by: By::posted(device.clone()), id: id(), window: window() });
     travels(&Command::Withdraw { user: user.clone(), id: id() });
     travels(&Command::Forget { user: user.clone() });

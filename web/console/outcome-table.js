@@ -16,6 +16,7 @@ export const OUTCOMES = [
   "expired",
   "withdrawn",
   "dropped",
+  "late",
   "notice_sent",
   "notice_seen",
 ];

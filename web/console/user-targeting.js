@@ -26,6 +26,7 @@ const REASONS = {
   group: ["waiting for group", "busy"],
   page: ["waiting for page", "busy"],
   offline: ["user offline", "busy"],
+  device: ["no matching device", "busy"],
   open: ["open", "move"],
   settled: ["settled", "good"],
 };

@@ -185,6 +185,7 @@ function facts(one) {
     (engagement.window ?? FOREVER) !== FOREVER && fact("Repeats", `every ${engagement.window}`),
     engagement.snooze && fact("Snooze", `shown again after ${engagement.snooze}`),
     engagement.unseen_after && fact("Unseen", `reported after ${engagement.unseen_after}`),
+    engagement.show_on && fact("Devices", JSON.stringify(engagement.show_on)),
     engagement.priority !== 0 && fact("Priority", engagement.priority),
     engagement.group && fact("Group", engagement.group),
     engagement.spacing && fact("Spacing", engagement.spacing),

@@ -8,7 +8,7 @@ import { heading } from "./parts.js";
 /** What can be asked for besides each outcome alone. */
 const GROUPS = [
   ["", "all"],
-  ["step,completed,dismissed", "user actions"],
+  ["step,completed,dismissed,late", "user actions"],
   ["completed,dismissed,expired,withdrawn,dropped", "final outcomes"],
 ];
 const ORDERS = [

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use clap::Args;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::targeting::{Targeting, TargetingBody};
 use super::{OutputOptions, contents};
@@ -21,7 +21,7 @@ pub(super) struct Put {
     id: String,
     /// Read the whole campaign from a JSON file in the HTTP API's format; - reads stdin
     #[arg(long, value_name = "FILE", conflicts_with_all = [
-        "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "starts_at", "ends_at", "stop_after", "again",
+        "payload", "everyone", "listed", "tag", "steps", "window", "priority", "group", "spacing", "show_on", "starts_at", "ends_at", "stop_after", "again",
         "name", "draft", "condition", "percent", "trigger", "trigger_match", "trigger_count", "trigger_delay", "trigger_expires", "record",
     ])]
     file: Option<PathBuf>,
@@ -54,6 +54,9 @@ pub(super) struct Put {
     /// Minimum time since another engagement of the group was shown
     #[arg(long, value_name = "DURATION", requires = "group", value_parser = input::period())]
     spacing: Option<String>,
+    /// Offer only to devices whose context matches this condition, such as '{"platform":"ios"}' [default: web for a tour, otherwise all]
+    #[arg(long, value_name = "JSON", value_parser = pasted::object)]
+    show_on: Option<Map<String, Value>>,
     /// Start time, such as 2026-12-24T18:00:00Z or "24 Dec 2026 18:00 Europe/Berlin"
     #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
     starts_at: Option<u64>,
@@ -98,6 +101,8 @@ struct Engagement<'a> {
     priority: Option<i8>,
     group: Option<&'a str>,
     spacing: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    show_on: Option<&'a Map<String, Value>>,
 }
 
 impl Put {
@@ -118,6 +123,7 @@ impl Put {
             priority: self.priority,
             group: self.group.as_deref(),
             spacing: self.spacing.as_deref(),
+            show_on: self.show_on.as_ref(),
         };
         Ok(to_raw_value(&CampaignBody {
             engagement,

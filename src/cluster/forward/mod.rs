@@ -133,7 +133,7 @@ impl Router {
         self.check_owner_version(self.shard_of(user), command)?;
         let request = ForwardedRequest {
             shard: self.shard_of(user),
-            question: &|| Question::Command(command.clone()),
+            question: &|| Question::Command(self.for_owner(self.shard_of(user), command).unwrap_or_else(|| command.clone())),
             retry: RetryPolicy::of(command, self.parts.timeout),
             open: |found| if let Found::Applied(applied) = found { Some(applied) } else { None },
         };
@@ -148,8 +148,6 @@ impl Router {
         let ForwardedRequest { shard, question, retry, open } = request;
         let owners = self.parts.owners.as_ref();
         let deadline = clock::monotonic() + self.parts.timeout;
-        // Encoded lazily, because most calls are local.
-        let mut body = None;
         let mut changed = owners.changed();
         let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
         loop {
@@ -161,7 +159,8 @@ impl Router {
                     tokio::time::timeout(left(deadline), here()).await.unwrap_or(Err(CallError::Unknown))
                 }
                 Some(owner) => {
-                    let body = body.get_or_insert_with(|| format::encode(&Call::new(question(), self.parts.timeout))).clone();
+                    // Encoded for each attempt, because the encoding may depend on the owner's version.
+                    let body = format::encode(&Call::new(question(), self.parts.timeout));
                     self.ask(shard, owner, body, deadline).await.and_then(|found| open(found).ok_or(CallError::Unknown))
                 }
             };
@@ -178,14 +177,25 @@ impl Router {
     /// Whether a shard is owned by another node that is older than `version`. Such a node would not respond to a newer
     /// request.
     fn is_owner_before(&self, shard: ShardId, version: Version) -> bool {
-        let owners = self.parts.owners.as_ref();
-        let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
-        other.is_some_and(|node| self.parts.peers.version_of(node) < version)
+        self.owner_version(shard) < version
     }
 
-    /// Rejects a command of rule version 7 that an older owner could not decode, and would leave without a response.
+    fn owner_version(&self, shard: ShardId) -> Version {
+        let owners = self.parts.owners.as_ref();
+        let other = owners.owner_of(shard).map(|owner| owner.node).filter(|node| *node != owners.me());
+        other.map_or(Version::NEWEST, |node| self.parts.peers.version_of(node))
+    }
+
+    /// Returns the command in a form that the shard's owner can decode, if there is one.
+    fn for_owner(&self, shard: ShardId, command: &Command) -> Option<Command> {
+        command.clone().for_version(self.owner_version(shard))
+    }
+
+    /// Rejects a command of rule version 7 or later that an older owner could not decode, and would leave without a
+    /// response.
     fn check_owner_version(&self, shard: ShardId, command: &Command) -> Result<(), CallError> {
-        let is_too_new = command.version() >= Version::TARGETING && self.is_owner_before(shard, Version::TARGETING);
+        let needed = command.version();
+        let is_too_new = needed >= Version::TARGETING && self.is_owner_before(shard, needed) && self.for_owner(shard, command).is_none();
         if is_too_new { Err(CallError::TooNew) } else { Ok(()) }
     }
 
@@ -336,7 +346,7 @@ impl Read for Router {
     }
 
     async fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>) -> Result<PublishReply, ReadError> {
-        if self.is_owner_before(self.shard_of(user), Version::DRY_RUN_QUERY) {
+        if self.is_owner_before(self.shard_of(user), engagement.version().max(Version::DRY_RUN_QUERY)) {
             return Err(ReadError);
         }
         let question = || Question::TryPublish { user: user.clone(), engagement: Arc::clone(engagement) };

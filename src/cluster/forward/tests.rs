@@ -346,7 +346,7 @@ async fn short_window_publish_is_not_retried() {
 async fn full_queue_retries_publish_but_not_ack() {
     let (_net, nodes) = nodes(Some(2), 60_000);
     nodes[1].local.full_count.store(3, Ordering::Relaxed);
-    let ack = Ack { id: EngagementId::parse("e").unwrap(), window: "w1".parse().unwrap(), step: 0, data: None };
+    let ack = Ack::new(EngagementId::parse("e").unwrap(), "w1".parse().unwrap(), 0, None);
     let acked = nodes[0].router.call(Command::Ack { user: user(), by: By::posted(DeviceId::parse("d").unwrap()), ack }).await;
     assert_eq!(acked, Err(CallError::Overloaded));
     assert!(is_queued(nodes[0].router.call(publish("e")).await));

@@ -33,7 +33,7 @@ impl PendingRequest {
     }
 
     pub fn is_dismiss(&self) -> bool {
-        !matches!(self.said, DeviceMessage::Ack { .. })
+        !matches!(&self.said, DeviceMessage::Ack { ack, .. } if !ack.is_dismiss)
     }
 }
 
@@ -101,7 +101,7 @@ impl Pending {
         let Greeting::Again { steps, .. } = &mut report.greeting else { return report };
         for (key, step) in report.open.iter().zip(steps) {
             let own = self.asked.iter().filter_map(|asked| match &asked.said {
-                DeviceMessage::Ack { ack, .. } if ack.id == key.id && ack.window == key.window => Some(ack.step),
+                DeviceMessage::Ack { ack, .. } if ack.id == key.id && ack.window == key.window && !ack.is_dismiss => Some(ack.step),
                 _ => None,
             });
             *step = own.fold(*step, u32::max);

@@ -84,6 +84,7 @@ impl Session {
                 self.renew((token.tags, token.issued_at), told.now);
             }
             Item::Visible(visibility) => self.visibility = visibility,
+            Item::Probe => output.needs_probe |= self.held.is_holding(),
         }
     }
 
@@ -115,7 +116,7 @@ impl Session {
 
     fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), asked: HelloAcks, told: &TellContext<'_>, output: &mut Output) {
         self.held.window = Some(window.id);
-        let acks = answers(acks, asked);
+        let (acks, dismissals) = answers(acks, asked);
         let welcome = Welcome {
             user: &self.user,
             device: &self.device,
@@ -126,6 +127,7 @@ impl Session {
             heartbeat_ms: told.limits.heartbeat_ms,
             max_in_flight: self.max_in_flight,
             acks: &acks,
+            dismissals: dismissals.as_deref(),
         };
         output.tell(&ServerMessage::Welcome(welcome));
     }
@@ -134,7 +136,8 @@ impl Session {
         if let Some(hello) = self.hello.take() {
             // The hello's acks are applied only in these two cases.
             if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
-                for (answer, reference) in answers(acks, hello.answers) {
+                let (acks, dismissals) = answers(acks, hello.answers);
+                for (answer, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
                     output.tell(&answer.message(reference));
                 }
             }
@@ -238,16 +241,22 @@ impl Session {
     }
 }
 
-/// Merges the ledger's replies with the acks that the edge rejected, in the order of the hello.
-fn answers(replies: Vec<AckReply>, asked: HelloAcks) -> Vec<(Answer, Option<i64>)> {
+/// Responses, each with the client's `ref`.
+type Answers = Vec<(Answer, Option<i64>)>;
+
+/// Merges the ledger's replies with the entries that the edge rejected, in the order of the hello. Returns the responses
+/// to the acks and those to the dismissals, which are `None` if a shard with older rules ignored them.
+fn answers(replies: Vec<AckReply>, asked: HelloAcks) -> (Answers, Option<Answers>) {
     let mut answers: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
     for (index, refusal) in asked.refused {
         answers.insert(index.min(answers.len()), Answer::Error(refusal));
     }
     answers.iter().for_each(count);
-    let references = asked.references.into_iter().chain(std::iter::repeat(None));
-    answers.iter_mut().zip(references.clone()).for_each(|(answer, reference)| answer.refer_to(reference));
-    answers.into_iter().zip(references).collect()
+    let ack_count = asked.references.len() - asked.dismissal_count;
+    let mut acks: Answers = answers.into_iter().zip(asked.references).collect();
+    acks.iter_mut().for_each(|(answer, reference)| answer.refer_to(*reference));
+    let dismissals = acks.split_off(ack_count.min(acks.len()));
+    (acks, Some(dismissals).filter(|dismissals| dismissals.len() == asked.dismissal_count))
 }
 
 fn count(answer: &Answer) {

@@ -257,10 +257,10 @@ async fn message_uses_recipient_version() {
     let node = TestNode::new(offering());
     node.owners.set(Some(owner(OTHER, 2)));
     let key = Key { id: engagement("a"), window: window("w1") };
-    let said = vec![DeviceMessage::dismiss(key, Some(Payload("\"later\"".into())))];
-    let posted = ToOwner::Posted { user: user("u1"), device: device("phone"), said };
-    assert!(node.sessions.post(posted.clone()).is_ok());
-    assert_eq!(node.peers.take(), [(OTHER, SessionMessage::ToOwner(posted))]);
+    let data = Payload("\"later\"".into());
+    let posted = |message| ToOwner::Posted { user: user("u1"), device: device("phone"), said: vec![message] };
+    assert!(node.sessions.post(posted(DeviceMessage::dismiss(key.clone(), Some(data.clone())))).is_ok());
+    assert_eq!(node.peers.take(), [(OTHER, SessionMessage::ToOwner(posted(DeviceMessage::DismissWithData { key, data, number: 0 })))]);
 }
 
 #[actix_web::test]

@@ -84,13 +84,13 @@ impl Propose for FakeLedger {
 
 /// Returns a plausible successful result.
 pub fn yes(command: &Command) -> Applied {
-    let confirmed = |ack: &Ack| AckReply::Confirm(confirm(&ack.id, ack.window, State::InProgress));
+    let confirmed =
+        |ack: &Ack| AckReply::Confirm(confirm(&ack.id, ack.window, if ack.is_dismiss { State::Dismissed } else { State::InProgress }));
     let reply = match command {
         Command::Attach { attach, .. } => {
             Reply::Attach(AttachReply::Attached { window: session(), acks: attach.acks.iter().map(confirmed).collect() })
         }
         Command::Ack { ack, .. } => Reply::Ack(confirmed(ack)),
-        Command::Dismiss { id, window, .. } => Reply::Ack(AckReply::Confirm(confirm(id, *window, State::Dismissed))),
         Command::Withdraw { .. } => Reply::Withdraw(None),
         _ => Reply::Done,
     };
@@ -107,7 +107,7 @@ pub fn session() -> Window {
 }
 
 pub fn confirm(id: &EngagementId, window: WindowId, state: State) -> Confirm {
-    Confirm { id: id.clone(), window, step: 1, steps: 3, state, yours: true, at: LedgerTime(7) }
+    Confirm { id: id.clone(), window, step: 1, steps: 3, state, yours: true, at: LedgerTime(7), stored: None }
 }
 
 pub fn user(name: &str) -> UserId {
@@ -135,7 +135,7 @@ pub fn attach(name: &str, number: u64) -> Attach {
 }
 
 pub fn ack(name: &str) -> Ack {
-    Ack { id: engagement(name), window: window("w1"), step: 1, data: None }
+    Ack::new(engagement(name), window("w1"), 1, None)
 }
 
 pub fn effect(to: ConnectionId, action: Action) -> Effect {

@@ -245,7 +245,14 @@ pub fn registry(ledger: Arc<FakeLedger>, owners: Arc<FakeOwners>, limits: Limits
 
 /// Builds an admitted hello of user `u1`.
 pub fn admitted(attach: Attach, refused: Vec<(usize, Refusal)>) -> Admitted {
-    Admitted { user: user("u1"), attach, acks: HelloAcks { refused, references: Vec::new() }, expires_at_ms: u64::MAX, can_defer: false }
+    let references = vec![None; attach.acks.len() + refused.len()];
+    Admitted {
+        user: user("u1"),
+        attach,
+        acks: HelloAcks { dismissal_count: 0, refused, references },
+        expires_at_ms: u64::MAX,
+        can_defer: false,
+    }
 }
 
 /// Records frames, up to an optional limit.
@@ -311,4 +318,6 @@ impl Outbox for FakeOutbox {
     }
 
     fn renew(&self, _: u64) {}
+
+    fn probe(&self) {}
 }

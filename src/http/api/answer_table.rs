@@ -148,6 +148,7 @@ mod tests {
             at: LedgerTime(20),
             changed_at: LedgerTime(30),
             is_superseded: false,
+            is_late: false,
         };
         let row = r#"'-5,w1,completed,2,,10,20,-5,,,,'=pro,"{""delta"":-5}","{""plan"":""=pro""}""#;
         assert_eq!(columns.rows(&[Response { key, record }]), format!("{row}\r\n"));

@@ -129,6 +129,9 @@ pub struct CampaignEngagement {
     pub group: Option<String>,
     pub spacing: Option<String>,
     pub unseen_after: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = words::show_on_option)]
+    pub show_on: Option<Box<RawValue>>,
 }
 
 /// User counts. `waiting`, `open` and the settled states count each user once, by current delivery state. `offered`,
@@ -257,6 +260,7 @@ impl CampaignEngagement {
             group: engagement.group.as_ref().map(ToString::to_string),
             spacing: span(engagement.spacing),
             unseen_after: span(engagement.unseen_after),
+            show_on: engagement.show_on.as_ref().map(condition_json),
         }
     }
 }

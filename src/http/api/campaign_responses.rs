@@ -52,6 +52,9 @@ pub struct ResponseLine {
     pub started_at: u64,
     /// When the last answer was confirmed.
     pub at: u64,
+    /// Present if the answers arrived after the delivery had settled.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late: Option<bool>,
 }
 
 impl From<&Response> for ResponseLine {
@@ -66,6 +69,7 @@ impl From<&Response> for ResponseLine {
             revision: (record.revision > 0).then_some(record.revision),
             started_at: record.started_at.0,
             at: record.at.0,
+            late: record.is_late.then_some(true),
         }
     }
 }

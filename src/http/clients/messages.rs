@@ -159,17 +159,8 @@ impl<'a> Poster<'a> {
         let (user, device) = (self.user.clone(), self.device.clone());
         match message {
             ClientMessage::Ack { ack, reference } => {
-                let key = Key { id: ack.id.clone(), window: ack.window };
+                let key = ack.key();
                 self.ask(Command::Ack { user, by: self.by(device), ack }, key, reference).await
-            }
-            ClientMessage::Dismiss { key, data, reference } => {
-                let by = self.by(device);
-                let Key { id, window } = key.clone();
-                let command = match data {
-                    Some(data) => Command::DismissWithData { user, by, key: key.clone(), data },
-                    None => Command::Dismiss { user, by, id, window },
-                };
-                self.ask(command, key, reference).await
             }
             ClientMessage::Visible(visibility) => self.say(DeviceMessage::Visible(visibility)),
             ClientMessage::Defer(defer) => self.say(DeviceMessage::Defer(defer)),

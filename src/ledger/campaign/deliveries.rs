@@ -44,12 +44,12 @@ impl User {
                     let has_new_content = delivery.content.revision() != due.content.revision();
                     let unseen_after = delivery.content.unseen_after();
                     (delivery.closes_at, delivery.expires_at) = ends(&due, delivery.published_at, context.settings.window_length);
-                    delivery.content = due.content;
+                    delivery.replace_content(due.content, context.settings.version);
                     if context.settings.version.campaign_edit_moves_unseen() {
                         delivery.reschedule_unseen(unseen_after, context.at);
                     }
                     if has_new_content {
-                        self.tell_update(context, &delivery);
+                        self.tell_update(context, &mut delivery);
                     }
                     self.replay.insert(delivery);
                     // A new priority may have reordered the buffer.
@@ -120,6 +120,11 @@ impl User {
         }
         for id in context.campaigns.for_user(&Subject::of(context.user, self, context.at)) {
             if self.has_had(context.campaigns, (context.at, context.settings.version), &id) {
+                continue;
+            }
+            // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
+            let is_listed = context.campaigns.runs_by_name(&id, context.at);
+            if !is_listed && !context.campaigns.device_filter(&id, context.at).accepts_any(&self.devices) {
                 continue;
             }
             // Retry on the next command, when there may be room.
@@ -261,13 +266,11 @@ impl User {
     }
 
     /// Sends the delivery's current payload to its holders.
-    pub fn tell_update(&self, context: &mut Context<'_>, delivery: &Delivery) {
-        for holder in delivery.holders() {
-            if let Some(connection) = self.devices.connection_of(&holder.device)
-                && !mutant!(UpdateNotTold)
-            {
-                context.tell(connection, update_of(delivery));
-            }
+    pub fn tell_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
+        let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
+        for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotTold)) {
+            context.tell(connection, update_of(delivery));
+            delivery.mark_content_sent();
         }
     }
 

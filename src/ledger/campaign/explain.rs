@@ -37,13 +37,14 @@ pub enum Cause {
     Offline,
     Open,
     Settled,
+    Device,
 }
 
 impl Cause {
     /// All variants.
-    pub const ALL: [Cause; 14] = {
+    pub const ALL: [Cause; 15] = {
         use Cause::*;
-        [Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled]
+        [Draft, Scheduled, Paused, Ended, Storage, Audience, Percent, Trigger, Spacing, Group, Page, Offline, Open, Settled, Device]
     };
 }
 
@@ -94,10 +95,12 @@ impl Inquiry<'_> {
         if let Some(delivery) = self.user.replay.of(campaign.id()).next() {
             let may_be_excluded = delivery.holders().is_empty() && !delivery.is_seen() && self.subject.can_check(campaign);
             let storage = storage().filter(|_| delivery.state == State::Queued);
-            return storage.or_else(|| self.excluded(campaign).filter(|_| may_be_excluded)).unwrap_or_else(|| self.open(delivery));
+            let finding = storage.or_else(|| self.excluded(campaign).filter(|_| may_be_excluded));
+            let device = || self.no_matching_device(campaign).filter(|_| delivery.holders().is_empty());
+            return finding.or_else(device).unwrap_or_else(|| self.open(delivery));
         }
         let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign)).or_else(|| self.untriggered(campaign));
-        finding.unwrap_or(match self.subject.presence {
+        finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
             Presence::Offline => NOT_CONNECTED,
             Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
         })
@@ -133,8 +136,8 @@ impl Inquiry<'_> {
             (None, Some(holder)) => (Cause::Open, format!("it was offered to device {}, which has not shown it yet", holder.device).into()),
             (None, None) if delivery.is_seen() => (Cause::Open, "the user has seen it and can continue on the next visit".into()),
             (None, None) if self.subject.presence == Presence::Offline => NOT_CONNECTED,
-            (None, None) if user.devices.active().is_none() => {
-                (Cause::Offline, "the app is not visible on any of the user's devices".into())
+            (None, None) if self.ledger.campaigns.device_filter(&delivery.id(), at).active(&user.devices).is_none() => {
+                (Cause::Offline, "the app is not visible on any of the user's devices that can show it".into())
             }
             (None, None) => (Cause::Open, "it waits until the user's device can take another engagement".into()),
         }
@@ -182,6 +185,13 @@ impl Inquiry<'_> {
             (!subject.is_in_rollout(campaign))
                 .then(|| (Cause::Percent, format!("the user is not among the selected {percent}% of users").into()))
         })
+    }
+
+    fn no_matching_device(&self, campaign: &Campaign) -> Option<Finding> {
+        let filter = self.ledger.campaigns.device_filter(campaign.id(), self.subject.at);
+        let device = self.user.devices.iter().find(|device| device.is_attached()).filter(|_| !filter.accepts_any(&self.user.devices))?;
+        let mismatch = filter.show_on?.mismatch(&device.context.inputs(filter.at))?;
+        Some((Cause::Device, format!("no connected device can show it. On device {}, {mismatch}", device.id).into()))
     }
 
     fn missing_tag(&self, required: &BTreeMap<String, BTreeSet<String>>) -> Option<String> {

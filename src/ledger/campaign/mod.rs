@@ -25,6 +25,7 @@ use super::model::ids::EngagementId;
 use super::model::time::LedgerTime;
 use super::model::version::Version;
 use super::targeting::condition::Condition;
+use super::targeting::device::web_only;
 use super::targeting::trigger::Trigger;
 
 /// Campaign settings supplied by the publisher.
@@ -153,9 +154,16 @@ impl Campaign {
     /// Returns whether the engagement expects input: it waits for the user to finish it, and it is not a tour.
     #[must_use]
     pub fn asks_for_responses(&self) -> bool {
-        let Engagement { settle_on, payload, .. } = &self.wanted.engagement;
-        let is_tour = || serde_json::from_slice::<serde_json::Value>(&payload.0).is_ok_and(|payload| payload["kind"] == "tour");
-        *settle_on == SettleOn::Completed && !is_tour()
+        self.wanted.engagement.settle_on == SettleOn::Completed && !self.is_tour()
+    }
+
+    /// Returns the condition on devices. A tour is for the web by default.
+    pub(crate) fn show_on(&self) -> Option<Condition> {
+        self.wanted.engagement.show_on.clone().or_else(|| self.is_tour().then(web_only))
+    }
+
+    fn is_tour(&self) -> bool {
+        serde_json::from_slice::<serde_json::Value>(&self.wanted.engagement.payload.0).is_ok_and(|payload| payload["kind"] == "tour")
     }
 
     /// Returns the trigger, if any.
@@ -167,7 +175,8 @@ impl Campaign {
     /// Returns the lowest rule version that can decode the campaign.
     #[must_use]
     pub fn version(&self) -> Version {
-        if matches!(self.ended, Some(CampaignEnd::Stopped(_))) { Version::RESPONSE_STORE } else { self.wanted.version() }
+        let is_stopped = matches!(self.ended, Some(CampaignEnd::Stopped(_)));
+        self.wanted.version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
     }
 
     fn has_reached_enough(&self) -> bool {

@@ -34,7 +34,7 @@ impl CampaignSpec {
     #[must_use]
     pub fn version(&self) -> Version {
         let is_extended = self.options != CampaignOptions::default() || matches!(self.audience, Audience::Match(_));
-        if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS }
+        self.engagement.version().max(if is_extended { Version::TARGETING } else { Version::EXTENDED_COMMANDS })
     }
 
     /// Returns the size of the name, the conditions and the recorded attribute names.
@@ -42,7 +42,7 @@ impl CampaignSpec {
     pub fn targeting_bytes(&self) -> usize {
         let CampaignOptions { name, trigger, record, .. } = &self.options;
         let audience = if let Audience::Match(condition) = &self.audience { Some(condition) } else { None };
-        let conditions = audience.into_iter().chain(trigger.iter().flat_map(|trigger| &trigger.condition));
+        let conditions = audience.into_iter().chain(trigger.iter().flat_map(|trigger| &trigger.condition)).chain(&self.engagement.show_on);
         name.iter().chain(record).map(String::len).sum::<usize>() + conditions.map(|condition| condition.text().len()).sum::<usize>()
     }
 }

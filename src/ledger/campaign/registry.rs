@@ -19,6 +19,8 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
+use crate::ledger::targeting::condition::Condition;
+use crate::ledger::targeting::device::DeviceFilter;
 use crate::ledger::user::settled::Settled;
 
 /// Maximum number of campaigns that have not ended.
@@ -74,6 +76,8 @@ pub(super) struct StoredCampaign {
     content: Content,
     /// Derived: [`Campaign::asks_for_responses`], which parses the payload.
     pub asks_for_responses: bool,
+    /// Derived: [`Campaign::show_on`], which parses the payload.
+    show_on: Option<Condition>,
     /// Derived: the payload for listings.
     brief_payload: Payload,
 }
@@ -336,6 +340,11 @@ impl Campaigns {
         selecting.map(|(id, _)| id.clone()).collect()
     }
 
+    /// Returns the filter for the devices that may be offered a campaign.
+    pub fn device_filter(&self, id: &EngagementId, at: LedgerTime) -> DeviceFilter {
+        DeviceFilter { show_on: self.by_id.get(id).and_then(|kept| kept.show_on.clone()), at }
+    }
+
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {
         self.by_id.get(id).map(|kept| &kept.snapshot.campaign)
     }
@@ -513,7 +522,7 @@ impl StoredCampaign {
     fn new(snapshot: CampaignSnapshot) -> StoredCampaign {
         let (content, asks_for_responses) = (Content::of(&snapshot.campaign.engagement()), snapshot.campaign.asks_for_responses());
         let brief_payload = brief_payload(&snapshot.campaign.wanted.engagement.payload);
-        StoredCampaign { snapshot, content, asks_for_responses, brief_payload }
+        StoredCampaign { show_on: snapshot.campaign.show_on(), snapshot, content, asks_for_responses, brief_payload }
     }
 
     /// Updates the campaign to a later edition.
@@ -529,6 +538,7 @@ impl StoredCampaign {
         if campaign.content_revision != before.content_revision {
             self.content = Content::of(&campaign.engagement());
             self.asks_for_responses = campaign.asks_for_responses();
+            self.show_on = campaign.show_on();
             self.brief_payload = brief_payload(&campaign.wanted.engagement.payload);
             totals.steps.resize(usize::from(campaign.wanted.engagement.steps), 0);
         }

@@ -85,15 +85,18 @@ impl Part {
     /// Returns the lowest rule version that can decode this part.
     #[must_use]
     pub fn version(&self) -> Version {
-        let is_newer = |thing: &Moved| match thing {
-            Moved::Settled(record) => record.turn.is_some(),
-            Moved::Delivery(delivery) => delivery.was_put_off || delivery.brought_on_by != 0,
-            _ => false,
+        let version_of = |item: &Moved| match item {
+            Moved::Delivery(Delivery { content, .. }) | Moved::Spread(Spread { content, .. }) if content.has_show_on() => {
+                Version::DEVICE_CONDITIONS
+            }
+            Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
+            Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
+            Moved::Targeting(_) => Version::TARGETING,
+            Moved::Delivery(delivery) if delivery.was_put_off || delivery.brought_on_by != 0 => Version::EXTENDED_MERGE_PARTS,
+            Moved::Settled(record) if record.turn.is_some() => Version::EXTENDED_MERGE_PARTS,
+            _ => Version::MERGES,
         };
-        if self.things.iter().any(|thing| matches!(thing, Moved::Targeting(_))) {
-            return Version::TARGETING;
-        }
-        if self.things.iter().any(is_newer) { Version::EXTENDED_MERGE_PARTS } else { Version::MERGES }
+        self.things.iter().map(version_of).max().unwrap_or(Version::MERGES)
     }
 
     /// Returns the approximate size.
@@ -385,6 +388,7 @@ impl User {
             }
             let own_copy = self.replay.remove(index);
             count_until(context, &mut record, own_copy.closes_at);
+            record.inherit_data(&own_copy.to_settled(&gone(), context));
             self.end(context, &own_copy, &gone());
             self.note_other_key(context, &id, (own, window));
         } else if let Some(own) = self.blocking_twin(context, &id, (record.scope, device_of(&record))) {
@@ -404,6 +408,7 @@ impl User {
             }
             self.remove_record(context, &own);
             count_until(context, &mut record, own.times.closes_at);
+            record.inherit_data(&own);
             self.note_other_key(context, &id, (own.window, window));
         }
         self.keep_record(context, &record);

@@ -15,6 +15,7 @@ use crate::ledger::merge::MergeStep;
 use crate::ledger::outcomes::outcome::NoticeOutcome;
 use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::targeting::attributes::AttributePatch;
+use crate::ledger::targeting::device::DeviceContext;
 use crate::ledger::targeting::trigger::Track;
 
 /// An input to the ledger. A command with a `user` field changes only that user.
@@ -28,9 +29,9 @@ pub enum Command {
     Detach { user: UserId, device: DeviceId, connection: ConnectionId, departure: Departure },
     /// Reports that a device became visible or hidden. Returns [`super::reply::Reply::Done`].
     Visible { user: UserId, device: DeviceId, connection: ConnectionId, visibility: Visibility },
-    /// Acks that an engagement was shown or a step was finished. Returns [`super::reply::Reply::Ack`].
+    /// Acks a step of a delivery, or dismisses it. Returns [`super::reply::Reply::Ack`].
     Ack { user: UserId, by: By, ack: Ack },
-    /// Dismisses or snoozes a delivery. Returns [`super::reply::Reply::Ack`].
+    /// A dismiss in the form that rule versions before 8 decode. Returns [`super::reply::Reply::Ack`].
     Dismiss { user: UserId, by: By, id: EngagementId, window: WindowId },
     /// Withdraws an engagement. Returns [`super::reply::Reply::Withdraw`].
     Withdraw { user: UserId, id: EngagementId },
@@ -140,8 +141,15 @@ impl Command {
             Command::DismissWithData { user, by, key: Key { id, window }, .. } => {
                 Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window })
             }
-            Command::Attach { user, attach } => Some(Command::Attach { user, attach: attach.as_released() }),
-            Command::Ack { user, by, ack } => Some(Command::Ack { user, by: By { issued_at: 0, ..by }, ack }),
+            Command::Attach { user, attach } => Some(Command::Attach { user, attach: attach.for_version(version) }),
+            Command::Ack { user, by, ack: Ack { id, window, data, is_dismiss: true, .. } } => match data {
+                Some(data) => Command::DismissWithData { user, by, key: Key { id, window }, data }.for_version(version),
+                None => Command::Dismiss { user, by, id, window }.for_version(version),
+            },
+            Command::Ack { user, by, ack } => {
+                let issued_at = if version < Version::EXTENDED_COMMANDS { 0 } else { by.issued_at };
+                Some(Command::Ack { user, by: By { issued_at, ..by }, ack: Ack { revision: 0, ..ack } })
+            }
             Command::Dismiss { user, by, id, window } => Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window }),
             _ => None,
         }
@@ -171,8 +179,9 @@ impl Command {
     #[must_use]
     pub fn version(&self) -> Version {
         match self {
-            Command::Publish { engagement, .. } if !engagement.is_as_released() => Version::EXTENDED_COMMANDS,
-            Command::Attach { attach, .. } if !attach.is_as_released() => Version::EXTENDED_COMMANDS,
+            Command::Publish { engagement, .. } => engagement.version(),
+            Command::Attach { attach, .. } => attach.version(),
+            Command::Ack { ack, .. } if !ack.is_as_released() => Version::OFFLINE_ANSWERS,
             Command::Ack { by, .. } | Command::Dismiss { by, .. } if by.issued_at > 0 => Version::EXTENDED_COMMANDS,
             Command::Defer { .. } => Version::DEFERRALS,
             Command::Takeover { settings, .. } => settings.version,
@@ -181,11 +190,8 @@ impl Command {
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
-            Command::SetAttributes { .. }
-            | Command::Track { .. }
-            | Command::Test { .. }
-            | Command::Audit(_)
-            | Command::ChangeCampaign { change: Change::Replace(_), .. } => Version::TARGETING,
+            Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,
+            Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),
             Command::BringCampaign(campaign) => campaign.version(),
             Command::Reader { .. }
@@ -213,7 +219,7 @@ pub struct Attach {
     pub visibility: Visibility,
     /// Maximum number of unsettled offers that the connection holds at a time, from 1 to 256.
     pub max_in_flight: u16,
-    /// Acks that the client has no confirm for. They are applied before anything is offered (G9).
+    /// The acks and then the dismisses that the client has no confirm for. They are applied before any offer (G9).
     pub acks: Vec<Ack>,
     /// The deliveries that the client has on screen.
     pub open: Vec<Key>,
@@ -232,8 +238,10 @@ pub struct Attach {
     /// The payload revision that the client has for each key in `open`. Missing entries count as 0.
     #[serde(default)]
     pub revisions: Vec<u64>,
+    #[serde(default)]
+    pub context: DeviceContext,
 }
-impl_extensible!(Attach, released: 7, first: &'de str, as_released: Attach::is_as_released);
+impl_extensible!(Attach, released: 7, first: &'de str, as_released: Attach::is_as_released, until 11: |attach| attach.context.is_default());
 
 impl Attach {
     /// Creates a hello with the protocol's default for every optional field.
@@ -251,18 +259,39 @@ impl Attach {
             tags: Tags::default(),
             issued_at: 0,
             revisions: Vec::new(),
+            context: DeviceContext::default(),
         }
     }
 
     /// Returns whether rule version 1 can represent all fields.
     fn is_as_released(&self) -> bool {
-        self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty()
+        self.waited == Millis(0) && self.tags.is_empty() && self.issued_at == 0 && self.revisions.is_empty() && self.context.is_default()
     }
 
-    /// Clears the fields that rule version 1 does not support.
+    /// Returns the lowest rule version that can decode the attach.
+    fn version(&self) -> Version {
+        match self.is_as_released() {
+            _ if !self.context.is_default() => Version::DEVICE_CONDITIONS,
+            _ if !self.acks.iter().all(Ack::is_as_released) => Version::OFFLINE_ANSWERS,
+            false => Version::EXTENDED_COMMANDS,
+            true => Version::RELEASED,
+        }
+    }
+
+    /// Clears the fields that `version` does not support. Dismisses that are removed get no reply.
     #[must_use]
-    pub fn as_released(self) -> Attach {
-        Attach { waited: Millis(0), tags: Tags::default(), issued_at: 0, revisions: Vec::new(), ..self }
+    pub fn for_version(mut self, version: Version) -> Attach {
+        if version < Version::DEVICE_CONDITIONS {
+            self.context = DeviceContext::default();
+        }
+        if version < Version::OFFLINE_ANSWERS {
+            self.acks.retain(|ack| !ack.is_dismiss);
+            self.acks.iter_mut().for_each(|ack| ack.revision = 0);
+        }
+        match version < Version::EXTENDED_COMMANDS {
+            true => Attach { waited: Millis(0), tags: Tags::default(), issued_at: 0, revisions: Vec::new(), ..self },
+            false => self,
+        }
     }
 }
 
@@ -312,15 +341,45 @@ impl By {
     }
 }
 
-/// A device's report that a delivery was shown or that a step was finished.
+/// A device's report that a delivery was shown or dismissed, or that a step was finished.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Ack {
     pub id: EngagementId,
     pub window: WindowId,
-    /// 0 means shown. `k` means that steps 1 to `k` are finished.
+    /// 0 means shown. `k` means that steps 1 to `k` are finished. The step of a dismiss only ranks its data.
     pub step: u32,
     /// JSON text that replaces the delivery's data. `None` leaves the data unchanged.
     pub data: Option<Payload>,
+    /// The revision that was on screen, or 0 if the client did not report it.
+    #[serde(default)]
+    pub revision: u64,
+    #[serde(default)]
+    pub is_dismiss: bool,
+}
+impl_extensible!(Ack, released: 4, first: &'de str, as_released: Ack::is_as_released);
+
+impl Ack {
+    /// Creates an ack without a revision.
+    #[must_use]
+    pub fn new(id: EngagementId, window: WindowId, step: u32, data: Option<Payload>) -> Ack {
+        Ack { id, window, step, data, revision: 0, is_dismiss: false }
+    }
+
+    /// Creates a dismiss without a step or a revision.
+    #[must_use]
+    pub fn dismiss(Key { id, window }: Key, data: Option<Payload>) -> Ack {
+        Ack { is_dismiss: true, ..Ack::new(id, window, 0, data) }
+    }
+
+    #[must_use]
+    pub fn key(&self) -> Key {
+        Key { id: self.id.clone(), window: self.window }
+    }
+
+    fn is_as_released(&self) -> bool {
+        self.revision == 0 && !self.is_dismiss
+    }
 }
 
 /// A holder's request to defer a delivery or to resume it. Repeating a request is harmless.

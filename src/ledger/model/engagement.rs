@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::ids::{EngagementId, GroupName};
 use super::time::{LedgerTime, Millis};
+use super::version::Version;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::condition::Condition;
 
 /// Maximum number of steps in an engagement.
 pub const STEPS_MAX: u8 = 100;
@@ -60,8 +62,17 @@ pub struct Engagement {
     /// An `unseen` outcome is reported if the delivery is not shown within this time of becoming eligible.
     #[serde(default)]
     pub unseen_after: Option<Millis>,
+    /// Only devices whose context matches are offered the engagement.
+    #[serde(default)]
+    pub show_on: Option<Condition>,
 }
-impl_extensible!(Engagement, released: 13, first: &'de str, as_released: Engagement::is_as_released);
+impl_extensible!(
+    Engagement,
+    released: 13,
+    first: &'de str,
+    as_released: Engagement::is_as_released,
+    until 19: |engagement| engagement.show_on.is_none()
+);
 
 impl Engagement {
     /// Creates an engagement with the API's default for every optional field.
@@ -87,14 +98,25 @@ impl Engagement {
             group: None,
             spacing: None,
             unseen_after: None,
+            show_on: None,
         }
     }
 
     /// Returns whether rule version 1 can represent all fields.
     #[must_use]
     pub fn is_as_released(&self) -> bool {
-        let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, .. } = self;
-        !is_forever && *revision == 0 && *campaign == 0 && group.is_none() && spacing.is_none() && unseen_after.is_none()
+        self.version() == Version::RELEASED
+    }
+
+    /// Returns the lowest rule version that can decode the engagement.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        let Engagement { is_forever, revision, campaign, group, spacing, unseen_after, show_on, .. } = self;
+        match *is_forever || *revision > 0 || *campaign > 0 || group.is_some() || spacing.is_some() || unseen_after.is_some() {
+            _ if show_on.is_some() => Version::DEVICE_CONDITIONS,
+            true => Version::EXTENDED_COMMANDS,
+            false => Version::RELEASED,
+        }
     }
 }
 

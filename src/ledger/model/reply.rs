@@ -11,6 +11,7 @@ use super::window::Window;
 use crate::ledger::campaign::CampaignReply;
 use crate::ledger::merge::Part;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::storage::extensible::impl_extensible;
 use crate::ledger::storage::notes::NoteReply;
 use crate::ledger::targeting::attributes::Attributes;
 
@@ -189,6 +190,7 @@ impl AckReply {
 
 /// Confirmation that an ack is recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Confirm {
     pub id: EngagementId,
     pub window: WindowId,
@@ -198,7 +200,11 @@ pub struct Confirm {
     /// Whether this device's ack settled the delivery.
     pub yours: bool,
     pub at: LedgerTime,
+    /// Whether the delivery has the message's data. `None` for a message without data, and before rule version 8.
+    #[serde(default)]
+    pub stored: Option<bool>,
 }
+impl_extensible!(Confirm, released: 7, first: &'de str, as_released: |confirm| confirm.stored.is_none());
 
 /// The final state of a delivery. It may have settled before the withdrawal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -431,6 +431,25 @@ impl Version {
     }
 }
 
+// Rule version 8 and later.
+impl Version {
+    /// The first version that decodes an ack's revision, a dismiss's step, and dismissals in a hello.
+    pub(crate) const OFFLINE_ANSWERS: Version = Version::EIGHTH;
+
+    /// The first version that decodes `show_on` and a device's context.
+    pub(crate) const DEVICE_CONDITIONS: Version = Version::EIGHTH;
+
+    /// Late answers are stored (G12), stale data is not, and a response records the revision that the user saw.
+    pub(crate) fn keeps_offline_answers(self) -> bool {
+        self >= Version::OFFLINE_ANSWERS
+    }
+
+    /// The edge pings a holder when the owner asks it to.
+    pub(crate) fn edge_probes_holders(self) -> bool {
+        self >= Version::EIGHTH
+    }
+}
+
 impl Default for Version {
     /// A log that records no version was created under rule version 1.
     fn default() -> Version {

@@ -242,8 +242,9 @@ impl OutcomeLog {
     }
 
     /// Returns the totals of the outcome kinds that [`OutcomeLogMeta`] has no fields for.
-    pub(crate) fn newer_totals(&self) -> Vec<u64> {
-        self.totals[OutcomeKind::RELEASED_COUNT..].to_vec()
+    pub(crate) fn newer_totals(&self, version: Version) -> Vec<u64> {
+        let count = if version.keeps_offline_answers() { OutcomeKind::ALL.len() } else { OutcomeKind::Late as usize };
+        self.totals[OutcomeKind::RELEASED_COUNT..count].to_vec()
     }
 
     pub(crate) fn set_newer_totals(&mut self, totals: &[u64]) {

@@ -47,11 +47,13 @@ pub enum OutcomeKind {
     NoticeSeen,
     /// The delivery was not shown within its `unseen_after` time.
     Unseen,
+    /// An answer was stored after its delivery had settled (G12).
+    Late,
 }
 
 impl OutcomeKind {
     /// All kinds, in discriminant order.
-    pub const ALL: [OutcomeKind; 12] = [
+    pub const ALL: [OutcomeKind; 13] = [
         OutcomeKind::Published,
         OutcomeKind::Offered,
         OutcomeKind::Shown,
@@ -64,6 +66,7 @@ impl OutcomeKind {
         OutcomeKind::NoticeSent,
         OutcomeKind::NoticeSeen,
         OutcomeKind::Unseen,
+        OutcomeKind::Late,
     ];
     /// The number of kinds in rule version 1.
     pub(crate) const RELEASED_COUNT: usize = 11;
@@ -84,6 +87,7 @@ impl OutcomeKind {
             OutcomeKind::NoticeSent => "notice_sent",
             OutcomeKind::NoticeSeen => "notice_seen",
             OutcomeKind::Unseen => "unseen",
+            OutcomeKind::Late => "late",
         }
     }
 }

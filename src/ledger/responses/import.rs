@@ -48,7 +48,18 @@ impl Import {
             _ => return None,
         };
         let (revision, is_superseded) = (campaign.only_revision, reason == Some(Reason::Merged));
-        let record = ResponseRecord { state, step, data, attributes: None, revision, started_at: at, at, changed_at: at, is_superseded };
+        let record = ResponseRecord {
+            state,
+            step,
+            data,
+            attributes: None,
+            revision,
+            started_at: at,
+            at,
+            changed_at: at,
+            is_superseded,
+            is_late: false,
+        };
         let key = ResponseKey { campaign: campaign.number, user, window: window? };
         campaign.stores(&record).then_some((Response { key, record }, cause))
     }

@@ -71,7 +71,7 @@ pub struct ResponseRecord {
     pub data: Option<Payload>,
     /// The user's tags when the response began, as a JSON object.
     pub attributes: Option<Payload>,
-    /// The revision of the engagement at the last answer, or 0 if unknown.
+    /// The revision of the engagement that the user answered, or 0 if unknown.
     pub revision: u64,
     pub started_at: LedgerTime,
     /// The time of the user's last answer.
@@ -80,8 +80,11 @@ pub struct ResponseRecord {
     pub changed_at: LedgerTime,
     /// Whether a merge discarded this delivery in favour of the other ID's copy.
     pub is_superseded: bool,
+    /// Whether the data arrived after the delivery had settled (G12).
+    #[serde(default)]
+    pub is_late: bool,
 }
-impl_extensible!(ResponseRecord);
+impl_extensible!(ResponseRecord, released: 0, first: u64, as_released: |_| false, until 9: |record| !record.is_late);
 
 /// A response with its key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,6 +103,24 @@ pub enum Cause {
 }
 
 impl ResponseRecord {
+    /// Creates a record without progress or data, which began and last changed at `at`.
+    #[must_use]
+    pub fn new(state: State, at: LedgerTime) -> ResponseRecord {
+        let (data, attributes) = (None, None);
+        ResponseRecord {
+            state,
+            step: 0,
+            data,
+            attributes,
+            revision: 0,
+            started_at: at,
+            at,
+            changed_at: at,
+            is_superseded: false,
+            is_late: false,
+        }
+    }
+
     /// Combines this update with the stored record, keeping the fields that the ledger does not remember.
     #[must_use]
     pub fn after(self, stored: ResponseRecord, cause: Cause) -> ResponseRecord {

@@ -6,14 +6,16 @@ use super::import::Import;
 use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::ledger::Ledger;
+use crate::ledger::model::command::Ack;
 use crate::ledger::model::engagement::Payload;
-use crate::ledger::model::ids::UserId;
+use crate::ledger::model::ids::{EngagementId, UserId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::targeting::attributes::Attributes;
 use crate::ledger::user::context::Context;
 use crate::ledger::user::delivery::{Delivery, Ending};
+use crate::ledger::user::settled::Settled;
 use crate::ledger::user::state::User;
 
 /// The facts about a campaign that decide what is stored for it.
@@ -55,24 +57,38 @@ impl User {
             return;
         }
         let Some(collector) = context.campaigns.collector_of(&delivery.content) else { return };
-        let mut record = ResponseRecord {
-            state,
-            step: u32::from(delivery.step),
+        let record = ResponseRecord {
+            step: u32::from(delivery.data_step()),
             data: delivery.data().cloned(),
-            attributes: None,
-            revision: delivery.content.revision(),
-            started_at: context.at,
-            at: context.at,
-            changed_at: context.at,
+            revision: delivery.data_revision(),
             is_superseded,
+            ..ResponseRecord::new(state, context.at)
         };
         if collector.stores(&record) {
-            record.attributes =
-                self.response_attributes(context.campaigns.get(&delivery.id()).map_or(&[], |campaign| &campaign.wanted.options.record));
-            context.campaigns.note_response(collector.number);
-            let key = ResponseKey { campaign: collector.number, user: context.user.clone(), window: delivery.window };
-            context.responses.push(ResponseChange::Put(Response { key, record }, cause));
+            self.put_response(context, (&delivery.id(), delivery.window), record, cause);
         }
+    }
+
+    /// Stores an answer that arrived after its delivery had settled.
+    pub(crate) fn record_late(&self, context: &mut Context<'_>, settled: &Settled, ack: &Ack, revision: u64) {
+        let record = ResponseRecord {
+            step: ack.step,
+            data: ack.data.clone(),
+            revision,
+            is_superseded: settled.reason == Some(Reason::Merged),
+            is_late: true,
+            ..ResponseRecord::new(settled.state, context.at)
+        };
+        self.put_response(context, (&settled.id, settled.window), record, Cause::User);
+    }
+
+    /// Stores a response to the campaign with this ID, if there is one.
+    fn put_response(&self, context: &mut Context<'_>, (id, window): (&EngagementId, WindowId), record: ResponseRecord, cause: Cause) {
+        let Some(campaign) = context.campaigns.get(id) else { return };
+        let record = ResponseRecord { attributes: self.response_attributes(&campaign.wanted.options.record), ..record };
+        let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
+        context.campaigns.note_response(key.campaign);
+        context.responses.push(ResponseChange::Put(Response { key, record }, cause));
     }
 
     /// Returns the token tags and the stored attributes with these names, as a JSON object. Tags take precedence.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::ledger::model::engagement::{Engagement, Payload, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::condition::Condition;
 
 // Offsets in the header. It is followed by the optional numbers, the optional extension, the ID and the payload.
 const FINGERPRINT_BYTES: usize = 8;
@@ -40,8 +41,10 @@ const CAMPAIGN: u8 = 1 << 2;
 const SPACING: u8 = 1 << 3;
 const UNSEEN_AFTER: u8 = 1 << 4;
 const MORE_NUMBERS: u8 = REVISION | CAMPAIGN | SPACING | UNSEEN_AFTER;
-/// The extension ends with a length-prefixed group name.
+/// The extension continues with a group name, after a one-byte length.
 const GROUP: u8 = 1 << 5;
+/// The extension ends with the text of a condition, after a two-byte length.
+const SHOW_ON: u8 = 1 << 6;
 
 /// A packed engagement. Invariant: the bytes pass the checks in [`Content::read`].
 #[derive(Clone, PartialEq, Eq)]
@@ -70,12 +73,14 @@ impl Content {
             (UNSEEN_AFTER, engagement.unseen_after.map(|span| span.0)),
         ];
         let group = engagement.group.as_ref().map(|group| group.as_str().as_bytes());
+        let show_on = engagement.show_on.as_ref().map(|show_on| show_on.text().as_bytes());
         let more = flag(engagement.is_forever, FOREVER)
+            | flag(show_on.is_some(), SHOW_ON)
             | flag(group.is_some(), GROUP)
             | more_numbers.iter().fold(0, |flags, (number, value)| flags | flag(value.is_some(), *number));
         let has_more = flag(more != 0, HAS_MORE);
         let more_bytes = if more == 0 { 0 } else { 1 + numbers_bytes(more & MORE_NUMBERS) + group.map_or(0, |group| 1 + group.len()) };
-        let head_bytes = HEAD_BYTES + numbers_bytes(flags & NUMBERS) + more_bytes;
+        let head_bytes = HEAD_BYTES + numbers_bytes(flags & NUMBERS) + more_bytes + show_on.map_or(0, |text| 2 + text.len());
         let mut packed: Arc<[u8]> = std::iter::repeat_n(0, head_bytes + id.len() + payload.len()).collect();
         // Write in place. Building a `Vec` first would allocate and copy twice.
         let mut rest = Arc::get_mut(&mut packed).expect("the new allocation is not shared yet");
@@ -94,6 +99,10 @@ impl Content {
                 put(&[group.len() as u8]);
                 put(group);
             }
+            if let Some(text) = show_on {
+                put(&(text.len() as u16).to_le_bytes());
+                put(text);
+            }
         }
         put(id);
         put(payload);
@@ -108,7 +117,7 @@ impl Content {
         let content = Content(Arc::from(packed));
         let is_sound =
             content.group_bytes().is_none_or(|group| std::str::from_utf8(group).is_ok_and(|group| GroupName::parse(group).is_ok()));
-        is_sound.then_some(content)
+        (is_sound && content.has_show_on() == content.show_on().is_some()).then_some(content)
     }
 
     pub fn fingerprint(&self) -> u64 {
@@ -175,6 +184,16 @@ impl Content {
         Some(&self.0[start + 1..start + 1 + usize::from(self.0[start])])
     }
 
+    pub fn has_show_on(&self) -> bool {
+        self.more() & SHOW_ON != 0
+    }
+
+    /// Parses the condition on devices, if any.
+    pub fn show_on(&self) -> Option<Condition> {
+        let text = self.has_show_on().then(|| &self.0[self.text_start() + 2..self.id_start()])?;
+        Condition::parse(std::str::from_utf8(text).ok()?).ok()
+    }
+
     pub fn has_own_window(&self) -> bool {
         self.has(WINDOW)
     }
@@ -209,9 +228,13 @@ impl Content {
         Payload(Bytes::from_owner(Arc::clone(&self.0)).slice(self.payload_start()..))
     }
 
-    /// Returns the combined size of the ID and the payload.
+    /// Returns the combined size of the condition, the ID and the payload.
     pub fn text_bytes(&self) -> usize {
-        self.0.len() - self.id_start()
+        self.0.len() - self.text_start()
+    }
+
+    fn text_start(&self) -> usize {
+        text_start(&self.0).expect("invariant: the content is well formed").0
     }
 
     fn has(&self, flag: u8) -> bool {
@@ -256,13 +279,20 @@ impl Content {
 
 /// Returns the offset of the ID, or `None` if the bytes are truncated.
 fn id_start(packed: &[u8]) -> Option<usize> {
+    let (start, has_show_on) = text_start(packed)?;
+    if has_show_on { Some(start + 2 + usize::from(u16::from_le_bytes(*packed.get(start..)?.first_chunk()?))) } else { Some(start) }
+}
+
+/// Returns the offset after the numbers and the group, and whether a condition is stored there.
+fn text_start(packed: &[u8]) -> Option<(usize, bool)> {
     let more_start = HEAD_BYTES + numbers_bytes(packed.get(FLAGS)? & NUMBERS);
     if packed[STEPS] & HAS_MORE == 0 {
-        return (packed.len() >= HEAD_BYTES).then_some(more_start);
+        return (packed.len() >= HEAD_BYTES).then_some((more_start, false));
     }
     let more = *packed.get(more_start)?;
     let group_start = more_start + 1 + numbers_bytes(more & MORE_NUMBERS);
-    if more & GROUP == 0 { Some(group_start) } else { Some(group_start + 1 + usize::from(*packed.get(group_start)?)) }
+    let group_bytes = if more & GROUP == 0 { 0 } else { 1 + usize::from(*packed.get(group_start)?) };
+    Some((group_start + group_bytes, more & SHOW_ON != 0))
 }
 
 /// Returns the size of the numbers whose presence bits are set.
@@ -387,6 +417,16 @@ mod tests {
         assert_eq!(Content::read(&other), None);
         other[ID_LENGTH] = 0;
         assert_eq!(Content::read(&other), None);
+    }
+
+    #[test]
+    fn content_keeps_show_on_beside_group() {
+        let (show_on, group) = (Condition::parse(r#"{"platform":"ios"}"#).ok(), GroupName::parse("surveys").ok());
+        let engagement = Engagement { show_on, group, ..engagement(WINDOW) };
+        let content = Content::of(&engagement);
+        assert_eq!((content.show_on(), content.group(), content.id()), (engagement.show_on, engagement.group, engagement.id));
+        assert!((0..content.payload_start()).all(|length| Content::read(&content.0[..length]).is_none()));
+        assert_eq!(Content::read(&content.0), Some(content));
     }
 
     #[test]

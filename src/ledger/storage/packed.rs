@@ -6,6 +6,7 @@ use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::Reason;
+use crate::ledger::user::answers::SettledData;
 use crate::ledger::user::settled::{Settled, Times, Turn};
 
 /// An index into the user's table of device names.
@@ -15,13 +16,14 @@ pub(crate) struct Name(pub u32);
 const STATES: [State; 5] = [State::Completed, State::Dismissed, State::Expired, State::Withdrawn, State::Dropped];
 const WINDOW_BYTES: usize = 8;
 const FINGERPRINT_BYTES: usize = 8;
-// The layout of the first marks byte: the state and four flags. The second byte holds the reason.
+// The layout of the first marks byte: the state and five flags. The second byte holds the reason.
 const STATE_BITS: u8 = 0b0111;
 const DEVICE: u8 = 1 << 3;
 const MAY_BE_CARRIED: u8 = 1 << 4;
 const OF_CAMPAIGN: u8 = 1 << 5;
-/// The record ends with a campaign turn.
+/// The record ends with a campaign turn, then with facts about its data, if these bits are set.
 const TURN: u8 = 1 << 6;
+const DATA: u8 = 1 << 7;
 
 /// Maximum size of a record, because its length prefix is one byte.
 const RECORD_BYTES_MAX: usize = u8::MAX as usize;
@@ -50,7 +52,8 @@ impl Packed {
         let carried = flag(record.times.may_be_carried, MAY_BE_CARRIED);
         let campaign = flag(record.is_of_campaign, OF_CAMPAIGN);
         let turn = flag(record.turn.is_some(), TURN);
-        packed.put(&[state as u8 | device | carried | campaign | turn, reason as u8, record.step, record.steps]);
+        let data = flag(record.data.is_some(), DATA);
+        packed.put(&[state as u8 | device | carried | campaign | turn | data, reason as u8, record.step, record.steps]);
         let Times { settled_at, closes_at, .. } = record.times;
         packed.put_number(settled_at.0);
         packed.put_number(zigzag(closes_at.0.wrapping_sub(settled_at.0)));
@@ -60,6 +63,9 @@ impl Packed {
             packed.put_number(campaign);
             let marks = u64::from(was_offered) << 2 | u64::from(is_cut_off) << 1 | u64::from(was_seen);
             packed.put_number(u64::from(round) << 3 | marks);
+        }
+        if let Some(SettledData { hash, step, sent_revision }) = record.data {
+            [u64::from(hash), u64::from(step), sent_revision].into_iter().for_each(|number| packed.put_number(number));
         }
         packed.bytes[0] = (packed.length - 1) as u8;
         packed
@@ -140,7 +146,7 @@ impl<'a> Slot<'a> {
     /// Decodes the record, except for the device, which the caller looks up in the name table.
     pub fn record(self) -> Settled {
         let id = EngagementId::checked(std::str::from_utf8(self.id_bytes()).expect("invariant: an id is UTF-8"));
-        let (marks, Tail { times, sequence, turn, .. }) = (self.marks(), self.tail());
+        let (marks, Tail { times, sequence, turn, data, .. }) = (self.marks(), self.tail());
         Settled {
             id,
             window: self.window(),
@@ -155,6 +161,7 @@ impl<'a> Slot<'a> {
             steps: marks[3],
             is_of_campaign: marks[0] & OF_CAMPAIGN != 0,
             turn,
+            data,
         }
     }
 
@@ -185,7 +192,12 @@ impl<'a> Slot<'a> {
             let (campaign, round) = (number(&mut rest), number(&mut rest));
             Turn { campaign, round: (round >> 3) as u32, was_offered: round & 4 != 0, was_seen: round & 1 != 0, is_cut_off: round & 2 != 0 }
         });
-        Tail { times, sequence, name: name.checked_sub(1).map(|place| Name(place as u32)), turn }
+        let data = (self.marks()[0] & DATA != 0).then(|| SettledData {
+            hash: number(&mut rest) as u32,
+            step: number(&mut rest) as u8,
+            sent_revision: number(&mut rest),
+        });
+        Tail { times, sequence, name: name.checked_sub(1).map(|place| Name(place as u32)), turn, data }
     }
 }
 
@@ -195,6 +207,7 @@ struct Tail {
     sequence: u64,
     name: Option<Name>,
     turn: Option<Turn>,
+    data: Option<SettledData>,
 }
 
 fn number(rest: &mut &[u8]) -> u64 {
@@ -244,6 +257,7 @@ mod tests {
                             was_seen: place > 1,
                             is_cut_off: place < 2,
                         }),
+                        data: (place > 1).then_some(SettledData { hash: u32::MAX, step: 100, sent_revision: closes_at }),
                     };
                     let name = (place > 0).then_some(Name(place as u32 * 1_000));
                     let packed = Packed::of(&record, name);
@@ -272,6 +286,7 @@ mod tests {
             steps: 1,
             is_of_campaign: false,
             turn: None,
+            data: None,
         };
         assert_eq!(Packed::of(&record, Some(Name(0))).as_bytes().len(), 50);
     }

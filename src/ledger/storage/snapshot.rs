@@ -113,7 +113,7 @@ impl View {
                 segment_count,
                 readers: self.outcomes.readers.clone(),
                 notes: self.notes.clone(),
-                outcome_totals: self.outcomes.newer_totals(),
+                outcome_totals: self.outcomes.newer_totals(version),
                 campaigns: self.campaigns.meta().clone(),
                 campaign_count: self.campaigns.snapshots().len() as u64,
             }));

@@ -9,6 +9,7 @@ use crate::ledger::model::ids::{DeviceId, EngagementId};
 use crate::ledger::model::limits::{BufferLimits, Overflow};
 use crate::ledger::model::reply::{State, TestReply};
 use crate::ledger::model::time::Millis;
+use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::Reason;
 use crate::ledger::storage::content::Content;
 use crate::ledger::user::context::Context;
@@ -27,8 +28,16 @@ impl User {
         let Some(campaign) = context.campaigns.get(id).filter(|campaign| !campaign.is_taken_back()) else { return TestReply::Unknown };
         let Engagement { ref payload, steps, settle_on, targets, priority, .. } = campaign.wanted.engagement;
         let window = Some(TEST_LIFETIME);
-        let content =
-            Content::of(&Engagement { steps, settle_on, targets, priority, window, ..Engagement::new(id.clone(), payload.clone()) });
+        let show_on = campaign.show_on().filter(|_| context.settings.version >= Version::DEVICE_CONDITIONS);
+        let content = Content::of(&Engagement {
+            steps,
+            settle_on,
+            targets,
+            priority,
+            window,
+            show_on,
+            ..Engagement::new(id.clone(), payload.clone())
+        });
         let is_this_test = |delivery: &Delivery| delivery.is_test && delivery.content.is_of(id);
         if let Some(index) = self.replay.position(is_this_test) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));

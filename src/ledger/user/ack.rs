@@ -4,7 +4,7 @@ use super::context::{Context, OutcomeSubject};
 use super::delivery::{Delivery, Ending};
 use super::settled::Settled;
 use super::state::User;
-use crate::ledger::model::command::{Ack, By, Key};
+use crate::ledger::model::command::{Ack, By};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::DeviceId;
@@ -18,7 +18,7 @@ use crate::ledger::responses::Cause;
 const CORRECTIONS_MAX: u8 = 20;
 
 impl User {
-    /// Applies an ack. If a merge replaced the delivery that the key refers to, the ack applies to its replacement.
+    /// Applies an ack or dismiss. If a merge replaced the delivery that the key refers to, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         match self.now_known_as(context, &ack.id, ack.window, &by.device) {
             Some(window) => self.ack_own(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
@@ -27,32 +27,36 @@ impl User {
     }
 
     fn ack_own(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
-        let device = &by.device;
-        let key = Key { id: ack.id.clone(), window: ack.window };
-        if by.issued_at > 0 && self.is_signed_out(by.issued_at) {
+        let (device, key) = (&by.device, ack.key());
+        let open = self.replay.find(&key, device);
+        let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
+        if checks_sign_out && by.issued_at > 0 && self.is_signed_out(by.issued_at) {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
-        let Some(index) = self.replay.find(&key, device) else {
-            return self.answer_settled(context, device, &key, ack.step);
+        let Some(index) = open else {
+            return self.answer_settled(context, device, ack);
         };
         let delivery = self.replay.get(index);
         let steps = delivery.content.steps();
         let Some(step) = u8::try_from(ack.step).ok().filter(|step| *step <= steps) else {
             return AckReply::OutOfRange { id: key.id, window: key.window, steps };
         };
-        if step < delivery.step && !mutant!(StepFalls) {
-            return AckReply::Confirm(confirm(context, delivery, delivery.state));
-        }
-        self.advance(context, index, by, step, ack.data.as_ref())
+        AckReply::Confirm(match ack.is_dismiss {
+            true => self.dismiss(context, index, by, ack, step),
+            false if step < delivery.step && !mutant!(StepFalls) => confirm(context, delivery, delivery.state, ack),
+            false => self.advance(context, index, by, ack, step),
+        })
     }
 
-    fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, step: u8, data: Option<&Payload>) -> AckReply {
+    fn advance(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
         let device = &by.device;
         let delivery = self.replay.get_mut(index);
         let (state_before, step_before, was_seen) = (delivery.state, delivery.step, delivery.is_seen());
-        let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && data.is_some() && data != delivery.data();
-        let is_changed = step > step_before || data.is_some() && data != delivery.data();
-        let state = delivery.advance_to(step, data);
+        let is_different = ack.data.as_ref() != delivery.data();
+        let has_data = delivery.accept_data(context.settings.version, device, ack, step);
+        let is_corrected = context.settings.version.reports_corrected_answers() && step > 0 && has_data && is_different;
+        let is_changed = step > step_before || has_data && is_different;
+        let state = delivery.advance_to(step);
         delivery.set_deferral(device, None);
         if context.settings.version.tracks_advancing_device() && step > step_before {
             delivery.note_brought_on(device);
@@ -72,7 +76,7 @@ impl User {
                 OutcomeSubject { data: delivery.data().cloned(), ..OutcomeSubject::delivery(delivery, Some(device)) },
             );
         }
-        let mut answer = confirm(context, delivery, state);
+        let mut answer = confirm(context, delivery, state, ack);
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
             self.note_shown(context, &content, published_at);
@@ -80,13 +84,13 @@ impl User {
         if state.is_settled() {
             answer.yours = true;
             self.settle(context, index, Ending::by_user(state, by));
-        } else if step > step_before || data.is_some() {
+        } else if step > step_before || has_data {
             if is_changed {
                 self.record_progress(context, self.replay.get(index), Cause::User);
             }
             self.tell_progress(context, index, by);
         }
-        AckReply::Confirm(answer)
+        answer
     }
 
     fn tell_progress(&self, context: &mut Context<'_>, index: usize, by: &By) {
@@ -99,40 +103,24 @@ impl User {
         }
     }
 
-    /// Replies to an ack for a delivery that is not open. A settled state never changes, so this only reports it.
-    fn answer_settled(&self, context: &Context<'_>, device: &DeviceId, key: &Key, step: u32) -> AckReply {
-        match self.settled.find(key, device).or_else(|| self.find_test(key, device)) {
-            None => AckReply::Unknown { id: key.id.clone(), window: key.window },
-            Some(record) if step > u32::from(record.steps) => {
-                AckReply::OutOfRange { id: key.id.clone(), window: key.window, steps: record.steps }
+    /// Handles an ack or dismiss for a delivery that is not open. A settled state never changes, but a late answer is kept.
+    fn answer_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
+        let key = ack.key();
+        let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
+        match record.or_else(|| self.find_test(&key, device)) {
+            None => AckReply::Unknown { id: key.id, window: key.window },
+            Some(record) if ack.step > u32::from(record.steps) => {
+                AckReply::OutOfRange { id: key.id, window: key.window, steps: record.steps }
             }
-            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device)),
+            Some(record) => AckReply::Confirm(confirm_settled(context, &record, device, ack)),
         }
     }
 
-    /// Applies a dismissal, which settles or snoozes the delivery. `data`, if given, replaces the earlier answers.
-    pub fn dismiss(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
-        match self.now_known_as(context, &key.id, key.window, &by.device) {
-            Some(window) => self.dismiss_own(context, by, &Key { window, ..key.clone() }, data).about(key.window),
-            None => self.dismiss_own(context, by, key, data),
-        }
-    }
-
-    fn dismiss_own(&mut self, context: &mut Context<'_>, by: &By, key: &Key, data: Option<&Payload>) -> AckReply {
-        let device = &by.device;
-        let signed_out = AckReply::SignedOut { id: key.id.clone(), window: key.window };
-        let is_signed_out = by.issued_at > 0 && self.is_signed_out(by.issued_at);
-        if is_signed_out && context.settings.version.dismiss_checks_sign_out_first() {
-            return signed_out;
-        }
-        let Some(index) = self.replay.find(key, device) else {
-            return self.answer_settled(context, device, key, 0);
-        };
-        if is_signed_out {
-            return signed_out;
-        }
-        if let Some(data) = data.filter(|data| self.replay.get(index).data() != Some(data)) {
-            self.replay.get_mut(index).answer(data);
+    /// Applies a dismissal, which settles or snoozes the delivery.
+    fn dismiss(&mut self, context: &mut Context<'_>, index: usize, by: &By, ack: &Ack, step: u8) -> Confirm {
+        let delivery = self.replay.get_mut(index);
+        let is_different = ack.data.as_ref() != delivery.data() || step > delivery.data_step();
+        if delivery.accept_data(context.settings.version, &by.device, ack, step) && is_different {
             self.record_progress(context, self.replay.get(index), Cause::User);
         }
         if !self.replay.get(index).is_seen() {
@@ -143,15 +131,15 @@ impl User {
             self.note_shown(context, &content, published_at);
         }
         let delivery = self.replay.get(index);
-        let reply = match delivery.content.snooze() {
+        match delivery.content.snooze() {
             None => {
-                let mut answer = confirm(context, delivery, State::Dismissed);
+                let mut answer = confirm(context, delivery, State::Dismissed, ack);
                 answer.yours = true;
                 self.settle(context, index, Ending::by_user(State::Dismissed, by));
                 answer
             }
             Some(span) => {
-                let (answer, is_snoozed) = (confirm(context, delivery, delivery.state), delivery.is_waiting(context.at));
+                let (answer, is_snoozed) = (confirm(context, delivery, delivery.state, ack), delivery.is_waiting(context.at));
                 if context.settings.version.snooze_cancels_unseen() {
                     // A snooze implies that the user saw the delivery, even without an ack.
                     self.replay.get_mut(index).unseen_at = LedgerTime(0);
@@ -165,8 +153,7 @@ impl User {
                 }
                 answer
             }
-        };
-        AckReply::Confirm(reply)
+        }
     }
 
     /// Releases all holders of a snoozed delivery, and sends a withdraw to all but the sender of the snooze.
@@ -194,7 +181,7 @@ fn count_correction(context: &Context<'_>, delivery: &mut Delivery) -> bool {
     is_reported
 }
 
-fn confirm(context: &Context<'_>, delivery: &Delivery, state: State) -> Confirm {
+fn confirm(context: &Context<'_>, delivery: &Delivery, state: State, ack: &Ack) -> Confirm {
     Confirm {
         id: delivery.id(),
         window: delivery.window,
@@ -203,10 +190,11 @@ fn confirm(context: &Context<'_>, delivery: &Delivery, state: State) -> Confirm 
         state,
         yours: false,
         at: context.at,
+        stored: reported_data(context, ack).map(|data| delivery.data() == Some(data)),
     }
 }
 
-fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId) -> Confirm {
+fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId, ack: &Ack) -> Confirm {
     Confirm {
         id: record.id.clone(),
         window: record.window,
@@ -215,5 +203,11 @@ fn confirm_settled(context: &Context<'_>, record: &Settled, device: &DeviceId) -
         state: record.state,
         yours: record.is_settled_by(device),
         at: context.at,
+        stored: reported_data(context, ack).map(|data| record.has_data(data)),
     }
+}
+
+/// Returns the data for which a confirm reports `stored`. Older nodes cannot decode that field.
+fn reported_data<'a>(context: &Context<'_>, ack: &'a Ack) -> Option<&'a Payload> {
+    ack.data.as_ref().filter(|_| context.settings.version.keeps_offline_answers())
 }

@@ -84,6 +84,11 @@ impl User {
     }
 
     fn take_acks(&mut self, context: &mut Context<'_>, attach: &Attach) -> Vec<AckReply> {
+        // A late answer may begin a response, which records the user's tags.
+        let has_tags = self.profile.as_ref().is_some_and(|profile| profile.tags.is_some());
+        if context.settings.version.keeps_offline_answers() && !attach.acks.is_empty() && !has_tags && self.devices.is_empty() {
+            self.take_tags(context, attach);
+        }
         let by = By::posted(attach.device.clone());
         attach.acks.iter().map(|ack| self.ack(context, &by, ack)).collect()
     }
@@ -104,6 +109,7 @@ impl User {
             known.lease_until = None;
             known.issued_at = attach.issued_at;
             known.max_in_flight = attach.max_in_flight;
+            known.context = attach.context.clone();
             return self.devices.set_visibility(&attach.device, attach.visibility, context.hidden_at());
         }
         if let Some(earlier) = self.devices.connection_of(&attach.device) {
@@ -119,6 +125,7 @@ impl User {
             lease_until: None,
             hidden_since: context.hidden_at().filter(|_| attach.visibility == Visibility::Hidden),
             issued_at: attach.issued_at,
+            context: attach.context.clone(),
         };
         match arrival {
             // The device's lease has expired. A reattach is not user activity, so the device does not become the active

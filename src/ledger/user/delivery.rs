@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::answers::DataSource;
 use super::context::Context;
 use super::due::NEVER;
 use super::settled::{REVISED, Settled, Times, Turn};
@@ -56,6 +57,12 @@ pub(crate) struct Delivery {
     /// Whether this is a test of a campaign. See `targeting::test_delivery`.
     #[serde(default)]
     pub is_test: bool,
+    /// The revision that was last sent to a holder, or 0 if that is the current one. 32 bits fit in the struct's padding.
+    #[serde(default)]
+    pub outdated_revision: u32,
+    /// `None` without data, or if the data was stored before rule version 8.
+    #[serde(default)]
+    pub source: Option<Box<DataSource>>,
 }
 impl_extensible!(
     Delivery,
@@ -63,7 +70,8 @@ impl_extensible!(
     first: u64,
     as_released: |delivery| delivery.unseen_at == LedgerTime(0) && delivery.fits_12_fields(),
     until 12: Delivery::fits_12_fields,
-    until 14: Delivery::fits_14_fields
+    until 14: Delivery::fits_14_fields,
+    until 16: Delivery::fits_16_fields
 );
 
 /// The parts of a delivery that are needed only once a device is involved.
@@ -124,7 +132,31 @@ impl Delivery {
     }
 
     fn fits_14_fields(&self) -> bool {
-        self.corrections == 0 && !self.is_test
+        self.corrections == 0 && !self.is_test && self.fits_16_fields()
+    }
+
+    /// Returns whether rule version 7 can decode the delivery's own fields.
+    pub fn fits_16_fields(&self) -> bool {
+        self.outdated_revision == 0 && self.source.is_none()
+    }
+
+    /// Returns the revision that was last sent to a holder.
+    pub fn sent_revision(&self) -> u64 {
+        if self.outdated_revision > 0 { u64::from(self.outdated_revision) } else { self.content.revision() }
+    }
+
+    /// Applies an edit, which no holder has been sent yet.
+    pub fn replace_content(&mut self, content: Content, version: Version) {
+        if version.keeps_offline_answers() && self.state > State::Queued && content.revision() != self.content.revision() {
+            // A campaign's revision always fits.
+            self.outdated_revision = u32::try_from(self.sent_revision()).unwrap_or(0);
+        }
+        self.content = content;
+    }
+
+    /// Records that a holder was sent the current content.
+    pub fn mark_content_sent(&mut self) {
+        self.outdated_revision = 0;
     }
 
     pub fn id(&self) -> EngagementId {
@@ -272,7 +304,10 @@ impl Delivery {
         (self.step, self.state, self.offers) = (other.step, other.state, self.offers.max(other.offers));
         self.was_put_off |= other.was_put_off;
         self.brought_on_by = other.brought_on_by;
-        other.data().into_iter().for_each(|data| self.answer(data));
+        if let Some(data) = other.data() {
+            self.answer(data);
+            self.source.clone_from(&other.source);
+        }
     }
 
     /// Recomputes `unseen_at` after an edit. `before` is the previous `unseen_after`.
@@ -299,6 +334,7 @@ impl Delivery {
         self.offers = self.offers.saturating_add(1);
         self.state = self.state.max(State::Offered);
         self.hold(device, self.offers);
+        self.mark_content_sent();
         self.offer_message(self.offers, context)
     }
 
@@ -376,14 +412,11 @@ impl Delivery {
         }
     }
 
-    /// Applies an ack and returns the resulting state. `step` must not be lower than the confirmed step. If the
+    /// Applies an ack's step and returns the resulting state. `step` must not be lower than the confirmed step. If the
     /// returned state is settled, the caller must settle the delivery.
-    pub fn advance_to(&mut self, step: u8, data: Option<&Payload>) -> State {
+    pub fn advance_to(&mut self, step: u8) -> State {
         debug_assert!(mutant!(StepFalls) || step >= self.step && step <= self.content.steps(), "the caller validates the step");
         self.step = step;
-        if let Some(data) = data {
-            self.answer(data);
-        }
         let reached = if step == self.content.steps() || self.content.settle_on() == SettleOn::Shown {
             State::Completed
         } else if step > 0 {
@@ -406,8 +439,8 @@ impl Delivery {
         if self.expires_at < self.closes_at { Reason::Ttl } else { Reason::WindowClosed }
     }
 
-    /// Converts the delivery into its settled record.
-    pub fn into_settled(self, ending: &Ending, context: &Context<'_>) -> Settled {
+    /// Returns the delivery's settled record.
+    pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
         let knows_turns = context.settings.version.tracks_campaign_turns();
         let has_revisions = knows_turns && self.content.revision() > 0;
@@ -437,6 +470,7 @@ impl Delivery {
             Some(window) => self.published_at.plus(window),
             None => self.closes_at,
         };
+        let needs_data = !self.is_test && (ending.state != State::Completed || self.data().is_some());
         Settled {
             id: self.id(),
             window: self.window,
@@ -451,6 +485,7 @@ impl Delivery {
             steps: self.content.steps(),
             is_of_campaign: self.is_of_campaign(),
             turn,
+            data: (needs_data && context.settings.version.keeps_offline_answers()).then(|| self.settled_data()),
         }
     }
 }

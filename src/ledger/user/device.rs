@@ -6,6 +6,7 @@ use crate::ledger::model::command::{By, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::storage::extensible::impl_extensible;
+use crate::ledger::targeting::device::DeviceContext;
 
 /// A device that is attached or on a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +28,16 @@ pub(crate) struct Device {
     /// The issue time of its token in Unix seconds, or 0 if unknown.
     #[serde(default)]
     pub issued_at: u64,
+    #[serde(default)]
+    pub context: DeviceContext,
 }
-impl_extensible!(Device, released: 7, first: &'de str, as_released: |device| device.hidden_since.is_none() && device.issued_at == 0);
+impl_extensible!(
+    Device,
+    released: 7,
+    first: &'de str,
+    as_released: |device| device.hidden_since.is_none() && device.issued_at == 0 && device.context.is_default(),
+    until 9: |device| device.context.is_default()
+);
 
 impl Device {
     /// Returns whether effects can reach the device.
@@ -90,11 +99,6 @@ impl Devices {
         let connection = self.connection_of(holder)?;
         let is_answered = by.is_some_and(|by| by.device == *holder && by.connection.is_none_or(|own| own == connection));
         (!is_answered).then_some(connection)
-    }
-
-    /// Returns the attached, visible device that became visible last.
-    pub fn active(&self) -> Option<&Device> {
-        self.list.iter().filter(|device| device.is_in_sight()).max_by_key(|device| device.visible_order)
     }
 
     /// Inserts or replaces a newly connected device. If visible, it becomes the active device.

@@ -8,6 +8,7 @@
 //! - `offer`, `groups`: which device is offered which delivery.
 //! - `defer`: deliveries that a device holds but does not show.
 //! - `ack`: acks, dismissals and snoozes.
+//! - `answers`: stale and late data.
 //! - `attach`, `screen`, `detach`: connections, and reconciling what they show.
 //! - `due`: expiry and other timed work.
 //! - `revise`: publishing a new revision.
@@ -15,6 +16,7 @@
 
 pub(super) mod state;
 pub(super) mod ack;
+pub(super) mod answers;
 pub(super) mod attach;
 pub(super) mod detach;
 pub(super) mod device;

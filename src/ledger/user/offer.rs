@@ -8,14 +8,13 @@ use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ledger::targeting::device::DeviceFilter;
 
 /// An attached device and the number of additional offers that it can hold.
 pub(crate) struct Candidate {
     pub device: DeviceId,
     connection: ConnectionId,
     room: usize,
-    /// Whether this is the visible device that became visible last.
-    is_active: bool,
 }
 
 impl User {
@@ -38,7 +37,7 @@ impl User {
         while index < self.replay.len() {
             self.grant(context, index);
             let delivery = self.replay.get(index);
-            match places.iter_mut().find(|place| self.fits(place, delivery, context)) {
+            match self.find_candidate(&places, delivery, context).map(|found| &mut places[found]) {
                 None => index += 1,
                 // The last permitted offer is still on screen, so wait for its result.
                 Some(_) if delivery.is_offered_out() && !delivery.holders().is_empty() => index += 1,
@@ -63,25 +62,35 @@ impl User {
 
     /// Returns the attached devices with their remaining capacity.
     pub fn places(&self) -> Vec<Candidate> {
-        let active = self.devices.active().map(|device| &device.id);
         let attached = self.devices.iter().filter(|device| device.is_attached());
         attached
             .map(|device| Candidate {
                 device: device.id.clone(),
                 connection: device.connection,
                 room: usize::from(device.max_in_flight).saturating_sub(self.replay.held_count(&device.id)),
-                is_active: active == Some(&device.id),
             })
             .collect()
     }
 
-    /// Returns whether the delivery can be offered to this candidate now.
-    pub fn fits(&self, place: &Candidate, delivery: &Delivery, context: &Context<'_>) -> bool {
-        place.fits(delivery, context)
-            && self.is_off_other_screens(delivery)
+    /// Returns the index of the first candidate that the delivery can be offered to now.
+    pub fn find_candidate(&self, candidates: &[Candidate], delivery: &Delivery, context: &Context<'_>) -> Option<usize> {
+        let has_capacity = |candidate: &Candidate| candidate.can_hold(delivery);
+        let is_due = !delivery.is_waiting(context.at) && !delivery.is_past_its_time(context.at);
+        if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
+            return None;
+        }
+        let filter = DeviceFilter::of(&delivery.content, context);
+        let active = delivery.is_for_active().then(|| filter.active(&self.devices));
+        let is_target = |candidate: &Candidate| match active {
+            Some(active) => active.is_some_and(|active| active.id == candidate.device),
+            None => self.devices.get(&candidate.device).is_some_and(|device| filter.accepts(&device.context)),
+        };
+        let found = candidates.iter().position(|candidate| has_capacity(candidate) && is_target(candidate))?;
+        let may_start = self.is_off_other_screens(delivery)
             && context.campaigns.may_offer(&delivery.content, delivery.state)
             && self.is_still_meant(context, delivery)
-            && self.group_wait(delivery, context.at).is_none()
+            && self.group_wait(delivery, context.at).is_none();
+        may_start.then_some(found)
     }
 
     /// Returns whether every former holder is attached and will receive its withdraw. A device on a lease may miss it.
@@ -89,42 +98,32 @@ impl User {
         mutant!(WithdrawNotAwaited) || delivery.former().iter().all(|device| self.devices.get(device).is_none_or(Device::is_attached))
     }
 
-    /// Withdraws single-holder deliveries from hidden devices once another device is visible.
+    /// Withdraws single-holder deliveries from hidden devices once another device that can show them is visible.
     fn move_from_hidden(&mut self, context: &mut Context<'_>) {
-        if self.devices.active().is_none() {
-            return;
-        }
-        let devices = &self.devices;
-        let at = context.at;
-        // A delivery whose window has closed stays, because it could not be offered to another device.
-        for delivery in self.replay.iter_mut().filter(|delivery| delivery.is_for_active() && !delivery.is_past_its_time(at)) {
-            let Some(holder) = delivery.holders().first().and_then(|holder| devices.get(&holder.device)) else { continue };
-            if holder.is_attached() && !holder.is_in_sight() {
+        for index in 0..self.replay.len() {
+            let Some(holder) = self.hidden_holder(self.replay.get(index), context) else { continue };
+            let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.replay.get_mut(index));
+            if !mutant!(MovedWithoutWithdraw) {
                 let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                if !mutant!(MovedWithoutWithdraw) {
-                    context.tell(holder.connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
-                }
-                delivery.part_from(&holder.id);
+                context.tell(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
             }
+            delivery.part_from(&device);
         }
+    }
+
+    /// Returns the holder that must give the delivery up to a visible device.
+    pub fn hidden_holder(&self, delivery: &Delivery, context: &Context<'_>) -> Option<&Device> {
+        // A delivery whose window has closed stays, because it could not be offered to another device.
+        let may_move = delivery.is_for_active() && !delivery.is_past_its_time(context.at);
+        let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
+        let is_hidden = holder.is_attached() && !holder.is_in_sight();
+        (is_hidden && DeviceFilter::of(&delivery.content, context).active(&self.devices).is_some()).then_some(holder)
     }
 }
 
 impl Candidate {
-    /// Returns whether the delivery is due, targets this device and fits its capacity.
-    fn fits(&self, delivery: &Delivery, context: &Context<'_>) -> bool {
-        self.room > 0
-            && !delivery.is_waiting(context.at)
-            && !delivery.is_past_its_time(context.at)
-            && self.is_target_of(delivery)
-            && !delivery.is_held_by(&self.device)
-    }
-
-    fn is_target_of(&self, delivery: &Delivery) -> bool {
-        match delivery.device() {
-            Some(device) => *device == self.device,
-            None if delivery.is_for_active() => self.is_active && delivery.holders().is_empty(),
-            None => true,
-        }
+    /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
+    fn can_hold(&self, delivery: &Delivery) -> bool {
+        self.room > 0 && !delivery.is_held_by(&self.device) && delivery.device().is_none_or(|device| *device == self.device)
     }
 }

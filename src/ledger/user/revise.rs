@@ -49,8 +49,8 @@ impl User {
         let is_edited = |delivery: &Delivery| delivery.is_of(&engagement.id) && delivery.content != content && !is_earlier(delivery);
         while let Some(index) = self.replay.position(is_edited) {
             let mut delivery = self.replay.remove(index);
-            delivery.content = content.clone();
-            self.tell_update(context, &delivery);
+            delivery.replace_content(content.clone(), version);
+            self.tell_update(context, &mut delivery);
             self.replay.insert(delivery);
         }
         Some(PublishReply::Updated { window, state, step, closes_at })

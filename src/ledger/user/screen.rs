@@ -11,6 +11,7 @@ use crate::ledger::model::command::{Attach, Greeting, Key, Visibility};
 use crate::ledger::model::effect::{Action, WithdrawReason};
 use crate::ledger::model::ids::ConnectionId;
 use crate::ledger::model::reply::State;
+use crate::ledger::targeting::device::DeviceFilter;
 
 /// The highest step of a delivery that was sent to a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +43,7 @@ impl User {
         if arrival != Arrival::New {
             self.offer_lost(context, attach);
         }
+        self.replay.iter_mut().filter(|delivery| delivery.is_held_by(&attach.device)).for_each(Delivery::mark_content_sent);
     }
 
     /// Releases the deliveries that the device held but no longer reports as open.
@@ -120,10 +122,14 @@ impl User {
         if delivery.is_waiting(context.at) || delivery.is_past_its_time(context.at) || self.is_group_on_screen(delivery) {
             return false;
         }
+        let filter = DeviceFilter::of(&delivery.content, context);
+        if !filter.accepts(&attach.context) {
+            return false;
+        }
         if !delivery.is_for_active() {
             return true;
         }
-        let is_active = self.devices.active().is_none_or(|active| active.id == attach.device);
+        let is_active = filter.active(&self.devices).is_none_or(|active| active.id == attach.device);
         let holder = delivery.holders().first().and_then(|holder| self.devices.get(&holder.device));
         // Only a hidden holder yields, and only to a visible device.
         let gives_way =

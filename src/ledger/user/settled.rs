@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::answers::SettledData;
 use crate::ledger::model::command::Key;
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
@@ -36,8 +37,18 @@ pub(crate) struct Settled {
     /// `None` for a direct publish, or if the delivery settled before rule version 5.
     #[serde(default)]
     pub turn: Option<Turn>,
+    /// `None` for a test, a completion without data, or if the delivery settled before rule version 8.
+    #[serde(default)]
+    pub data: Option<SettledData>,
 }
-impl_extensible!(Settled, released: 11, first: &'de str, as_released: |record| !record.is_of_campaign, until 12: |record| record.turn.is_none());
+impl_extensible!(
+    Settled,
+    released: 11,
+    first: &'de str,
+    as_released: |record| !record.is_of_campaign && record.data.is_none(),
+    until 12: |record| record.turn.is_none() && record.data.is_none(),
+    until 13: |record| record.data.is_none()
+);
 
 /// A turn: one delivery of a campaign to one user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

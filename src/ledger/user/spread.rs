@@ -72,6 +72,8 @@ impl Spread {
             brought_on_by: 0,
             corrections: 0,
             is_test: false,
+            outdated_revision: 0,
+            source: None,
         }
     }
 

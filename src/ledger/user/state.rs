@@ -21,6 +21,7 @@ use crate::ledger::model::window::Window;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
 use crate::ledger::storage::content::Content;
 use crate::ledger::storage::settled_records::SettledRecords;
+use crate::ledger::targeting::device::DeviceFilter;
 
 /// Everything that the ledger stores about one user.
 ///
@@ -103,7 +104,8 @@ impl User {
         let deliveries = self.replay.len() as u64 * DELIVERY_BYTES + self.replay.bytes() + self.replay.data_bytes();
         let spreads = self.spreads.iter().map(|spread| DELIVERY_BYTES + spread.bytes()).sum::<u64>();
         let profile = self.profile.as_ref().map_or(0, |profile| profile.bytes());
-        USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + self.devices.len() as u64 * DEVICE_BYTES
+        let devices = self.devices.iter().map(|device| DEVICE_BYTES + device.context.bytes() as u64).sum::<u64>();
+        USER_BYTES + profile + deliveries + spreads + self.settled.len() as u64 * SETTLED_BYTES + devices
     }
 
     /// Counts unsettled direct publishes: deliveries in the replay buffer, and spreads that wait for a first device.
@@ -301,13 +303,15 @@ impl User {
         if self.records_count(version) >= records_max { Err(Bound::Records) } else { Ok(()) }
     }
 
-    /// Creates each attached device's delivery of every open spread.
+    /// Creates the delivery of every open spread for each attached device that it targets.
     pub fn spread_out(&mut self, context: &mut Context<'_>) {
         for index in 0..self.spreads.len() {
             if self.spreads[index].ended.is_some() {
                 continue;
             }
-            let devices: Vec<_> = self.devices.iter().filter(|device| device.is_attached()).map(|device| device.id.clone()).collect();
+            let filter = DeviceFilter::of(&self.spreads[index].content, context);
+            let targeted = self.devices.iter().filter(|device| device.is_attached() && filter.accepts(&device.context));
+            let devices: Vec<_> = targeted.map(|device| device.id.clone()).collect();
             for device in devices {
                 let spread = &self.spreads[index];
                 let id = spread.id();
@@ -345,7 +349,7 @@ impl User {
     pub fn settle(&mut self, context: &mut Context<'_>, index: usize, ending: Ending) {
         let delivery = self.replay.remove(index);
         self.end(context, &delivery, &ending);
-        let (is_test, record) = (delivery.is_test, delivery.into_settled(&ending, context));
+        let (is_test, record) = (delivery.is_test, delivery.to_settled(&ending, context));
         if is_test { self.remember_test(record) } else { self.remember(&record, context) }
     }
 

@@ -54,7 +54,7 @@ impl User {
                 // The caller may be gone.
                 let _ = answer.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
             }
-            (ReplyTo::Visible { connection, visibility, .. }, _) => self.shown(connection, visibility),
+            (ReplyTo::Visible { connection, visibility, .. }, _) => self.shown(&mut step, connection, visibility),
             (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
             (ReplyTo::Attach { .. } | ReplyTo::Device { .. }, reply) => {
                 unreachable!("reply does not match the command: {reply:?}")
@@ -114,7 +114,10 @@ impl User {
                 let device = attached.device.clone();
                 acks.iter().for_each(|reply| self.remember(reply, &device));
                 match word {
-                    AttachNotice::Welcome => Item::Welcome { window, at: self.last_at, acks },
+                    AttachNotice::Welcome => {
+                        self.probe_others(step, attempt.connection);
+                        Item::Welcome { window, at: self.last_at, acks }
+                    }
                     AttachNotice::Resumed => Item::Resumed,
                 }
             }
@@ -154,12 +157,21 @@ impl User {
     }
 
     /// Handles a committed visibility change, and proposes another if the visibility has changed since.
-    fn shown(&mut self, connection: ConnectionId, told: Visibility) {
+    fn shown(&mut self, step: &mut Step, connection: ConnectionId, told: Visibility) {
+        if told == Visibility::Visible {
+            self.probe_others(step, connection);
+        }
         let Some(attached) = self.attached.get_mut(connection) else { return };
         attached.is_telling = attached.visibility != told;
         if attached.is_telling {
             self.tell_visible(connection, 0);
         }
+    }
+
+    /// Asks the edges of the user's other devices to ping them. A holder that has lost its network would otherwise keep
+    /// its deliveries until its heartbeat times out.
+    fn probe_others(&self, step: &mut Step, connection: ConnectionId) {
+        self.attached.of_other_devices(connection).for_each(|other| step.tell(other, Item::Probe));
     }
 
     fn failed(&mut self, asker: ReplyTo, error: ProposeError, context: &mut Context<Self>) {

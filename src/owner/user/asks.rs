@@ -141,7 +141,7 @@ impl User {
             return self.queue.push_back(Work { command, asker: ReplyTo::Nobody });
         }
         let device = match &command {
-            Command::Ack { by, .. } => Some(Poster { device: by.device.clone(), is_dismiss: false }),
+            Command::Ack { by, ack, .. } => Some(Poster { device: by.device.clone(), is_dismiss: ack.is_dismiss }),
             Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } => {
                 Some(Poster { device: by.device.clone(), is_dismiss: true })
             }

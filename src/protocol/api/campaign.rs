@@ -33,6 +33,7 @@ pub const ENGAGEMENT_FIELDS: &[&str] = &[
     "group",
     "spacing",
     "unseen_after",
+    "show_on",
     "scope",
     "mode",
 ];

@@ -60,6 +60,10 @@ pub fn fingerprint(engagement: &Engagement, payload: &Value) -> u64 {
             number(&mut hash, span.0);
         }
     }
+    if let Some(show_on) = &engagement.show_on {
+        hash.update(b"show_on");
+        number(&mut hash, show_on.fingerprint());
+    }
     value(&mut hash, payload);
     hash.digest()
 }

@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Payload, STEPS_MAX, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::targeting::device::SHOW_ON_MAX_BYTES;
 use crate::ledger::user::profile::SPACING_MAX;
 use crate::protocol::duration::{self, DAY};
 use crate::protocol::json;
@@ -17,6 +18,7 @@ use crate::protocol::kinds::{self, Fault};
 
 use super::fields::{BodyError, Fields};
 use super::fingerprint::fingerprint;
+use super::targeting::condition_field;
 
 /// The fields of one item in a batch publish.
 pub const ITEM_FIELDS: &[&str] = &[
@@ -38,6 +40,7 @@ pub const ITEM_FIELDS: &[&str] = &[
     "group",
     "spacing",
     "unseen_after",
+    "show_on",
 ];
 /// The fields of a publish.
 pub const FIELDS: &[&str] = ITEM_FIELDS.split_at(1).1;
@@ -204,6 +207,7 @@ pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purp
         group: group.transpose()?,
         spacing,
         unseen_after,
+        show_on: fields.value("show_on").map(|show_on| condition_field("show_on", show_on, SHOW_ON_MAX_BYTES)).transpose()?,
         ..Engagement::new(id, payload)
     };
     engagement.fingerprint = fingerprint(&engagement, &meaning);

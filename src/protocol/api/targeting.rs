@@ -66,10 +66,15 @@ fn trigger(trigger: &RawValue) -> Result<Trigger, BodyError> {
 
 /// Parses the value of a `match` field.
 pub(super) fn condition(condition: &RawValue) -> Result<Condition, BodyError> {
-    if condition.get().len() > CONDITION_MAX_BYTES {
-        return Err(BodyError::TooLarge { field: "match".to_owned(), must: format!("must not exceed {CONDITION_MAX_BYTES} bytes") });
+    condition_field("match", condition, CONDITION_MAX_BYTES)
+}
+
+/// Parses the condition in the field `name`.
+pub(super) fn condition_field(name: &str, condition: &RawValue, max_bytes: usize) -> Result<Condition, BodyError> {
+    if condition.get().len() > max_bytes {
+        return Err(BodyError::TooLarge { field: name.to_owned(), must: format!("must not exceed {max_bytes} bytes") });
     }
-    Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("match{}", error.path), error.must))
+    Condition::parse(condition.get()).map_err(|error| BodyError::bad(format!("{name}{}", error.path), error.must))
 }
 
 /// Returns warnings for a valid audience that probably does not select the intended users.

@@ -35,11 +35,13 @@ fn all_message_types_parse() {
         window: "w1a".parse().unwrap(),
         step: 2,
         data: Some(Payload(Bytes::from_static(br#"{"q1":9}"#))),
+        revision: 3,
+        is_dismiss: false,
     };
-    let text = r#"{"type":"ack","id":"nps","window":"w1a","step":2,"data":{"q1":9},"ref":7}"#;
+    let text = r#"{"type":"ack","id":"nps","window":"w1a","step":2,"data":{"q1":9},"revision":3,"ref":7}"#;
     assert_eq!(one(text), Ok(ClientMessage::Ack { ack, reference: Some(7) }));
     let text = r#"{"type":"dismiss","id":"nps","window":"w1a","ref":8}"#;
-    assert_eq!(one(text), Ok(ClientMessage::Dismiss { key: key("nps", "w1a"), data: None, reference: Some(8) }));
+    assert_eq!(one(text), Ok(ClientMessage::Ack { ack: Ack::dismiss(key("nps", "w1a"), None), reference: Some(8) }));
     assert_eq!(one(r#"{"type":"visible","visible":false}"#), Ok(ClientMessage::Visible(Visibility::Hidden)));
     assert_eq!(one(r#"{"type":"seen","id":"flash"}"#), Ok(ClientMessage::Seen(EngagementId::parse("flash").unwrap())));
     assert_eq!(one(r#"{"type":"token","token":"a.b.c"}"#), Ok(ClientMessage::Token(Token("a.b.c".into()))));

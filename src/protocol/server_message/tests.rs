@@ -24,7 +24,16 @@ fn window_id() -> WindowId {
 }
 
 fn confirm() -> Confirm {
-    Confirm { id: id("nps"), window: window_id(), step: 2, steps: 5, state: State::InProgress, yours: true, at: LedgerTime(9) }
+    Confirm {
+        id: id("nps"),
+        window: window_id(),
+        step: 2,
+        steps: 5,
+        state: State::InProgress,
+        yours: true,
+        at: LedgerTime(9),
+        stored: None,
+    }
 }
 
 #[test]
@@ -55,7 +64,7 @@ fn offer_has_all_fields_and_verbatim_payload() {
 #[test]
 fn confirm_echoes_ref() {
     let confirm = confirm();
-    let text = r#"{"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"at":9,"ref":7}"#;
+    let text = r#"{"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"settled":false,"at":9,"ref":7}"#;
     assert_eq!(written(&ServerMessage::Confirm { confirm: &confirm, reference: Some(7) }), text);
     assert!(!written(&ServerMessage::Confirm { confirm: &confirm, reference: None }).contains("ref"));
 }
@@ -75,11 +84,12 @@ fn welcome_keeps_ack_order() {
         heartbeat_ms: 25_000,
         max_in_flight: 16,
         acks: &acks,
+        dismissals: Some(&[]),
     };
     let value: Value = serde_json::from_str(&written(&ServerMessage::Welcome(welcome))).unwrap();
     let expected = json!({"type":"welcome","user":"ü\"1","device":"d1","connection":"ff-1","node":"n1","window":{"id":"w1a","opened_at":1,"closes_at":2},"server_time":1,
-        "heartbeat_ms":25000,"max_in_flight":16,"acks":[
-            {"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"at":9,"ref":41},
+        "heartbeat_ms":25000,"max_in_flight":16,"dismissals":[],"features":["dismissals"],"acks":[
+            {"type":"confirm","id":"nps","window":"w1a","step":2,"steps":5,"state":"in_progress","yours":true,"settled":false,"at":9,"ref":41},
             {"type":"error","code":"unknown_delivery","message":"x","retry":false,"id":"b","window":"no"}]});
     assert_eq!(value, expected);
 }

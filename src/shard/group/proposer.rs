@@ -464,14 +464,15 @@ impl Proposer {
             self.is_upgrading = false;
             return None;
         }
-        // The newer fields of these commands (waiting time, token issue time) are optional and do not justify an
-        // upgrade. Neither does a `Defer`, which a client must not send under older rules, or an audit entry, because
+        // The newer fields of these commands (waiting time, token issue time, revision) are optional and do not justify
+        // an upgrade. Neither does a `Defer`, which a client must not send under older rules, or an audit entry, because
         // draining or backing up a node must not prevent a rollback.
-        let is_optional = |command: &Command| {
-            matches!(
-                command,
-                Command::Attach { .. } | Command::Ack { .. } | Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)
-            )
+        let is_optional = |command: &Command| match command {
+            // Without its context, a device would count as a browser until it reconnects.
+            Command::Attach { attach, .. } => attach.context.is_default(),
+            // Rule version 1 would lose the data of a dismiss.
+            Command::Ack { ack, .. } => !ack.is_dismiss || ack.data.is_none() || version >= Version::EXTENDED_COMMANDS,
+            command => matches!(command, Command::Dismiss { .. } | Command::Defer { .. } | Command::Audit(_)),
         };
         // An erasure is complete only under the newest rules.
         let is_needed =

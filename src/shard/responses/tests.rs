@@ -71,7 +71,7 @@ impl Replica {
         let attach = Attach::new(device.clone(), ConnectionId { edge: EdgeId(1), number: self.log.len() as u64 });
         let effects = self.apply(Command::Attach { user: user(name), attach }).effects;
         let window = effects.iter().find_map(|effect| if let Action::Offer(offer) = &effect.action { Some(offer.window) } else { None });
-        let ack = Ack { id: survey(), window: window.unwrap(), step: 1, data: Some(Payload(data.to_owned().into())) };
+        let ack = Ack::new(survey(), window.unwrap(), 1, Some(Payload(data.to_owned().into())));
         self.apply(Command::Ack { user: user(name), by: By::posted(device), ack });
     }
 

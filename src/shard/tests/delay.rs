@@ -112,7 +112,7 @@ async fn connection_ack_is_delayed_but_urgent_commands_are_not() {
     let ack = |connection| Command::Ack {
         user: user(&name),
         by: By { connection, ..By::posted(hello.device.clone()) },
-        ack: Ack { id: engagement("nps").id, window: WindowId::default(), step: 0, data: None },
+        ack: Ack::new(engagement("nps").id, WindowId::default(), 0, None),
     };
     let note = Command::Note { name: NoteName::parse("hooks/crm").unwrap(), seen: 0, text: None };
     let started_ms = clock::monotonic_ms();

@@ -11,7 +11,7 @@ use crate::support::wait;
 const NODES: usize = 3;
 
 /// Sends a request until the response is no longer a transient 503, which a leader change can cause.
-async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
+pub async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
     wait::until(path, || async {
         let response = api.send(api.request(method.clone(), path).json(body)).await;
         (response.status != 503 || needs_upgrade(&response)).then_some(response)
@@ -19,7 +19,7 @@ async fn send(api: &Api, method: Method, path: &str, body: &Value) -> Answer {
     .await
 }
 
-fn needs_upgrade(response: &Answer) -> bool {
+pub fn needs_upgrade(response: &Answer) -> bool {
     response.status == 503 && response.json()["detail"].as_str().is_some_and(|detail| detail.contains("finish the upgrade"))
 }
 

@@ -75,7 +75,7 @@ fn ledger() -> Ledger {
     }
     let (name, window) = (EngagementId::parse("a").unwrap(), window.unwrap());
     let device = DeviceId::parse("d1").unwrap();
-    let ack = Ack { id: name.clone(), window, step: 1, data: Some(Payload("[9]".into())) };
+    let ack = Ack::new(name.clone(), window, 1, Some(Payload("[9]".into())));
     ledger.apply(Command::Ack { user: user(), by: By::posted(device.clone()), ack }, LedgerTime(at.0 + 5));
     let id = EngagementId::parse("d").unwrap();
     ledger.apply(Command::Dismiss { user: user(), by: By::posted(device), id, window }, LedgerTime(at.0 + 9));

@@ -26,10 +26,10 @@ fn told(confirm: &Value) -> (u64, &str, bool) {
 async fn a_confirm_has_the_fields_of_the_contract() {
     let (_, mut device, offer) = holding(&json!({"id": "tour", "payload": 1, "steps": 5})).await;
     let confirm = device.ack(&offer, 2).await;
-    assert_eq!(keys(&confirm), words("type id window step steps state yours at ref"));
+    assert_eq!(keys(&confirm), words("type id window step steps state yours settled at ref"));
     let expected = json!({
         "type": "confirm", "id": "tour", "window": offer["window"], "step": 2, "steps": 5, "state": "in_progress", "yours": false,
-        "at": confirm["at"], "ref": confirm["ref"]
+        "settled": false, "at": confirm["at"], "ref": confirm["ref"]
     });
     assert_eq!(confirm, expected);
     assert!(confirm["at"].as_u64() >= offer["at"].as_u64(), "ledger time does not run back: {confirm}");

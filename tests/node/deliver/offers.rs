@@ -17,7 +17,10 @@ async fn a_welcome_has_the_fields_of_the_contract() {
     let user = fresh("user");
     let device = Device::connect_idle(common(), &user, "d1").await;
     let welcome = &device.welcome;
-    assert_eq!(keys(welcome), words("type user device connection node window server_time heartbeat_ms max_in_flight acks"));
+    assert_eq!(
+        keys(welcome),
+        words("type user device connection node window server_time heartbeat_ms max_in_flight features dismissals acks")
+    );
     assert_eq!((&welcome["user"], &welcome["device"], &welcome["node"]), (&json!(user), &json!("d1"), &json!("n1")));
     assert_eq!((&welcome["heartbeat_ms"], &welcome["max_in_flight"], &welcome["acks"]), (&json!(25_000), &json!(16), &json!([])));
     assert!(welcome["connection"].as_str().is_some_and(|connection| !connection.is_empty()), "{welcome}");

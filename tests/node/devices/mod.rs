@@ -3,6 +3,7 @@
 mod active;
 mod all;
 mod lease;
+mod offline;
 mod open;
 mod own;
 mod page_views;

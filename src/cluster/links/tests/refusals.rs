@@ -181,7 +181,7 @@ fn prefix(newest: u16, oldest: u16, len: u16) -> [u8; PREFIX_BYTES] {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hello_with_bad_version_or_length_is_rejected() {
     let node = node();
-    for (hello, refusal) in [(prefix(9, 8, 0), LinkRefusal::Version), (prefix(1, 1, u16::MAX), LinkRefusal::TooLong)] {
+    for (hello, refusal) in [(prefix(u16::MAX, u16::MAX - 1, 0), LinkRefusal::Version), (prefix(1, 1, u16::MAX), LinkRefusal::TooLong)] {
         let mut stream = TcpStream::connect(node.address).await.unwrap();
         stream.write_all(&hello).await.unwrap();
         let mut answer = Vec::new();

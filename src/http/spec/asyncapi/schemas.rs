@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use super::codes;
 use crate::http::spec::openapi::words;
 use crate::ledger::model::engagement::STEPS_MAX;
+use crate::ledger::targeting::device::{CONTEXT_KEYS_MAX, CONTEXT_MAX_BYTES};
 use crate::protocol::frame::FRAME_MESSAGES_MAX;
 use crate::protocol::hello::{HELLO_KEYS_MAX, MAX_IN_FLIGHT_DEFAULT, MAX_IN_FLIGHT_MAX};
 
@@ -32,22 +33,8 @@ pub fn all() -> Map<String, Value> {
 pub fn from_client() -> Vec<(&'static str, Value)> {
     vec![
         ("Hello", hello()),
-        (
-            "Ack",
-            message(
-                "ack",
-                &["id", "window", "step"],
-                json!({"id": id(), "window": window_id(), "step": ack_step(), "data": data(), "ref": optional(number_of_client())}),
-            ),
-        ),
-        (
-            "Dismiss",
-            message(
-                "dismiss",
-                &["id", "window"],
-                json!({"id": id(), "window": window_id(), "data": data(), "ref": optional(number_of_client())}),
-            ),
-        ),
+        ("Ack", message("ack", &["id", "window", "step"], ack_fields(ack_step()))),
+        ("Dismiss", message("dismiss", &["id", "window"], ack_fields(dismiss_step()))),
         (
             "Defer",
             message(
@@ -120,7 +107,8 @@ fn parts() -> Vec<(&'static str, Value)> {
     };
     vec![
         ("Key", object("The key that identifies a delivery.", &["id", "window"], key())),
-        ("HelloAck", hello_ack()),
+        ("HelloAck", object("An ack sent in a hello.", &["id", "window", "step"], ack_fields(ack_step()))),
+        ("HelloDismissal", object("A dismiss sent in a hello.", &["id", "window"], ack_fields(dismiss_step()))),
         (
             "Window",
             object(
@@ -148,6 +136,8 @@ fn hello() -> Value {
         "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
         "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
+        "dismissals": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloDismissal"), "description": "Dismisses that have not been confirmed yet. They are applied after `acks`."},
+        "context": {"type": ["object", "null"], "maxProperties": CONTEXT_KEYS_MAX, "additionalProperties": {"type": ["string", "number", "boolean", "null"]}, "description": format!("Properties of the device for an engagement's `show_on`, up to {CONTEXT_MAX_BYTES} bytes. `platform` defaults to `web`.")},
         "open": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("Key"), "description": "Deliveries that the device is currently showing."},
         "defer": {"type": ["boolean", "null"], "description": "Whether the client supports `defer`. If `true`, offers that can be deferred have `resume`."},
         "client": {"description": "Client name and version as a string. Informational only."},
@@ -165,9 +155,13 @@ fn track() -> Value {
     message("track", &["event"], fields)
 }
 
-fn hello_ack() -> Value {
-    let fields = json!({"id": id(), "window": window_id(), "step": ack_step(), "data": data(), "ref": optional(number_of_client())});
-    object("An ack sent in a hello.", &["id", "window", "step"], fields)
+fn ack_fields(step: Value) -> Value {
+    let revision = json!({"type": ["integer", "null"], "minimum": 0, "description": "Revision of the payload that was on screen. Defaults to the revision that was last sent to a holder."});
+    json!({"id": id(), "window": window_id(), "step": step, "data": data(), "revision": revision, "ref": optional(number_of_client())})
+}
+
+fn dismiss_step() -> Value {
+    optional(about(ack_step(), "The step that `data` belongs to. Defaults to 0. It does not advance the delivery."))
 }
 
 fn post() -> Value {
@@ -191,6 +185,8 @@ fn welcome() -> Value {
         "heartbeat_ms": {"type": "integer", "minimum": 1, "description": "Interval between server pings. A connection that is silent for two intervals is closed."},
         "max_in_flight": {"type": "integer", "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX},
         "acks": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per ack in the hello, in order."},
+        "dismissals": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per dismissal in the hello, in order."},
+        "features": {"type": "array", "items": {"type": "string"}, "description": "Unless this lists `dismissals`, the hello's dismissals were ignored and must be sent as messages."},
     });
     message("welcome", &["user", "device", "connection", "node", "window", "server_time", "heartbeat_ms", "max_in_flight", "acks"], fields)
 }
@@ -227,10 +223,12 @@ fn confirm() -> Value {
         "steps": steps(),
         "state": reference("State"),
         "yours": {"type": "boolean", "description": "Whether this device's ack settled the delivery."},
+        "settled": {"type": "boolean", "description": "Whether `state` is final."},
+        "stored": {"type": "boolean", "description": "Whether the delivery now has the message's `data`. Present only if the message had data."},
         "at": time(),
         "ref": number_of_client(),
     });
-    message("confirm", &["id", "window", "step", "steps", "state", "yours", "at"], fields)
+    message("confirm", &["id", "window", "step", "steps", "state", "yours", "settled", "at"], fields)
 }
 
 fn error() -> Value {

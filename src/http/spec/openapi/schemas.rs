@@ -62,6 +62,8 @@ pub struct Publish {
     /// Records an `unseen` outcome if the engagement has not been shown this long after it became eligible.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("5m"))]
     unseen_after: Option<String>,
+    #[schema(schema_with = words::show_on_option)]
+    show_on: Option<String>,
 }
 
 /// Campaign settings.

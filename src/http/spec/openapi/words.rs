@@ -155,6 +155,14 @@ pub fn condition_option() -> OneOfBuilder {
     or_null("Condition", "A test of the event's properties.")
 }
 
+/// Schema of an engagement's optional condition on devices.
+pub fn show_on_option() -> OneOfBuilder {
+    or_null(
+        "Condition",
+        "A test of the `context` in a device's hello, up to 1 KiB. Only matching devices are offered the engagement. A campaign whose payload is a tour defaults to `{\"platform\":\"web\"}`.",
+    )
+}
+
 /// Schema of the reason why a campaign is or is not shown.
 pub fn explain_reason() -> Ref {
     Ref::from_schema_name("ExplainReason")

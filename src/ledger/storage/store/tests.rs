@@ -40,6 +40,7 @@ fn settled_user(number: u64) -> User {
         steps: 1,
         is_of_campaign: true,
         turn: None,
+        data: None,
     };
     user.settled.insert(&record, CARRY);
     user

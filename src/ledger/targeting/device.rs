@@ -1,0 +1,90 @@
+//! Device conditions: an engagement's `show_on` selects devices by the context in their hello.
+
+use std::sync::LazyLock;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
+
+use super::attributes::Attributes;
+use super::condition::{Condition, Inputs};
+use crate::ledger::model::time::LedgerTime;
+use crate::ledger::storage::content::Content;
+use crate::ledger::user::context::Context;
+use crate::ledger::user::device::{Device, Devices};
+
+/// Maximum number of keys in a device's context.
+pub const CONTEXT_KEYS_MAX: usize = 8;
+/// Maximum size of a device's context, as compact JSON.
+pub const CONTEXT_MAX_BYTES: usize = 256;
+/// Maximum size of a `show_on` condition. It is small because that of a direct publish is parsed for every evaluation.
+pub const SHOW_ON_MAX_BYTES: usize = 1024;
+
+/// The default context. As a condition, it is the default `show_on` of a tour.
+const WEB: &str = r#"{"platform":"web"}"#;
+static WEB_CONTEXT: LazyLock<Attributes> =
+    LazyLock::new(|| Attributes::from_properties(&serde_json::from_str(WEB).expect("the default context is an object")));
+
+/// The properties of a device, such as its platform. The default context is stored as empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct DeviceContext(Attributes);
+
+impl DeviceContext {
+    /// Reads a JSON object. `platform` defaults to `web`.
+    #[must_use]
+    pub fn from_json(object: &Map<String, Json>) -> DeviceContext {
+        let values = Attributes::from_properties(object).with_defaults(&WEB_CONTEXT);
+        if values == *WEB_CONTEXT { DeviceContext::default() } else { DeviceContext(values) }
+    }
+
+    /// Returns whether this is the default context.
+    #[must_use]
+    pub fn is_default(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns the approximate memory use.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.0.bytes()
+    }
+
+    pub(crate) fn inputs(&self, at: LedgerTime) -> Inputs {
+        Inputs::new(None, Some(if self.is_default() { &WEB_CONTEXT } else { &self.0 }), at)
+    }
+}
+
+/// Returns the default `show_on` of a campaign whose payload is a tour.
+pub(crate) fn web_only() -> Condition {
+    Condition::parse(WEB).expect("the default context is a valid condition")
+}
+
+/// Selects the devices that may be offered an engagement.
+pub(crate) struct DeviceFilter {
+    /// `None` selects all devices.
+    pub show_on: Option<Condition>,
+    pub at: LedgerTime,
+}
+
+impl DeviceFilter {
+    pub fn of(content: &Content, context: &Context<'_>) -> DeviceFilter {
+        match content.campaign() {
+            Some(_) => context.campaigns.device_filter(&content.id(), context.at),
+            None => DeviceFilter { show_on: content.show_on(), at: context.at },
+        }
+    }
+
+    pub fn accepts(&self, device: &DeviceContext) -> bool {
+        mutant!(ShowOnIgnored) || self.show_on.as_ref().is_none_or(|show_on| show_on.matches(&device.inputs(self.at)))
+    }
+
+    /// Returns whether any attached device matches.
+    pub fn accepts_any(&self, devices: &Devices) -> bool {
+        devices.iter().any(|device| device.is_attached() && self.accepts(&device.context))
+    }
+
+    /// Returns the matching device that is attached and became visible last.
+    pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
+        devices.iter().filter(|device| device.is_in_sight() && self.accepts(&device.context)).max_by_key(|device| device.visible_order)
+    }
+}

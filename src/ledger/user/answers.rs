@@ -1,0 +1,141 @@
+//! Decides whose data a delivery keeps when a device answers while it is offline.
+//!
+//! - While the delivery is open, stale data does not replace newer data.
+//! - After it has settled, a late answer is still stored (G12).
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::context::{Context, OutcomeSubject};
+use super::delivery::Delivery;
+use super::settled::{Settled, Turn};
+use super::state::User;
+use crate::ledger::campaign::registry::Campaigns;
+use crate::ledger::model::command::Ack;
+use crate::ledger::model::engagement::Payload;
+use crate::ledger::model::ids::DeviceId;
+use crate::ledger::model::reply::State;
+use crate::ledger::model::version::Version;
+use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+
+/// The origin of an open delivery's data.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DataSource {
+    /// The device that last changed the data or advanced the step.
+    device: DeviceId,
+    /// Higher than the delivery's step if the data came with a dismiss whose earlier acks never arrived.
+    step: u8,
+    /// The revision that the user answered.
+    revision: u64,
+}
+
+/// The facts about a settled delivery's data that a late answer is compared with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SettledData {
+    /// A hash of the data, which recognizes a retry. 0 if there is no data.
+    pub hash: u32,
+    pub step: u8,
+    /// The revision that was last sent to a holder.
+    pub sent_revision: u64,
+}
+
+impl Delivery {
+    /// Returns the step that the data belongs to.
+    pub fn data_step(&self) -> u8 {
+        self.step.max(self.source.as_ref().map_or(0, |source| source.step))
+    }
+
+    /// Returns the revision that the data belongs to.
+    pub fn data_revision(&self) -> u64 {
+        self.source.as_ref().map_or_else(|| self.sent_revision(), |source| source.revision)
+    }
+
+    /// Stores the data of an ack or dismiss, unless it is stale. Returns whether the data was accepted. Call this before
+    /// advancing the step.
+    pub fn accept_data(&mut self, version: Version, device: &DeviceId, ack: &Ack, step: u8) -> bool {
+        if !version.keeps_offline_answers() {
+            return ack.data.as_ref().map(|data| self.answer(data)).is_some();
+        }
+        let is_further = step > self.data_step();
+        let is_source = self.source.as_ref().map_or_else(|| !self.is_brought_on_by_another(device), |source| source.device == *device);
+        let is_current = is_further || is_source || self.is_held_by(device) || self.data().is_none() || mutant!(StaleDataWins);
+        let accepted = ack.data.as_ref().filter(|_| is_current);
+        let revision = match accepted {
+            Some(data) if is_further || self.data() != Some(data) => {
+                self.answer(data);
+                answered_revision(ack, self.sent_revision(), self.content.revision())
+            }
+            None if is_further && !ack.is_dismiss && self.data().is_some() => self.data_revision(),
+            _ => return accepted.is_some(),
+        };
+        self.source = Some(Box::new(DataSource { device: device.clone(), step: step.max(self.step), revision }));
+        accepted.is_some()
+    }
+
+    /// Describes the data for the delivery's settled record.
+    pub fn settled_data(&self) -> SettledData {
+        SettledData { hash: self.data().map_or(0, hash_of), step: self.data_step(), sent_revision: self.sent_revision() }
+    }
+}
+
+impl Settled {
+    /// Returns whether this is the delivery's data.
+    pub fn has_data(&self, data: &Payload) -> bool {
+        self.data.is_some_and(|own| own.hash == hash_of(data))
+    }
+
+    /// Returns the step of the delivery's data, or `None` if it has none. A record from before rule version 8 is assumed
+    /// to have data.
+    fn data_step(&self) -> Option<u8> {
+        self.data.map_or(Some(self.step), |data| (data.hash != 0).then_some(data.step))
+    }
+
+    /// Takes over the data of the copy that a merge replaces with this record, if both copies share one response.
+    pub fn inherit_data(&mut self, replaced: &Settled) {
+        if replaced.window == self.window && replaced.data_step() > self.data_step() && self.data.is_some() {
+            self.data = replaced.data;
+        }
+    }
+
+    /// Returns whether late answers apply: the delivery was not completed or reset, and its campaign still exists.
+    fn takes_late_answers(&self, campaigns: &Campaigns) -> bool {
+        let campaign = campaigns.get(&self.id).filter(|campaign| !campaign.is_taken_back());
+        let has_campaign = campaign.is_some_and(|campaign| self.turn.is_none_or(|turn| turn.campaign == campaign.number));
+        self.state != State::Completed && self.reason != Some(Reason::Reset) && (has_campaign || !self.is_of_campaign)
+    }
+}
+
+impl User {
+    /// Stores the data of an ack or dismiss for a settled delivery, if the delivery has no data or only data of a lower
+    /// step. Returns the record, which is updated in that case.
+    pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
+        let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
+        let is_kept = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
+        if !is_kept || step > record.steps || Some(step) <= record.data_step() || !record.takes_late_answers(context.campaigns) {
+            return record;
+        }
+        let sent_revision = record.data.map_or(0, |data| data.sent_revision);
+        let newest_revision = context.campaigns.get(&record.id).map_or(0, |campaign| campaign.content_revision).max(sent_revision);
+        self.record_late(context, &record, ack, answered_revision(ack, sent_revision, newest_revision));
+        let subject = OutcomeSubject::engagement(record.id.clone(), Some(record.window));
+        context.report(
+            OutcomeKind::Late,
+            OutcomeSubject { device: Some(device.clone()), step: ack.step, data: Some(data.clone()), ..subject },
+        );
+        self.remove_record(context, &record);
+        // The answer proves that the user saw the delivery, so a postponed or triggered campaign must not repeat it.
+        let turn = record.turn.map(|turn| Turn { was_seen: true, ..turn });
+        let record = Settled { data: Some(SettledData { hash: hash_of(data), step, sent_revision }), turn, ..record };
+        self.remember(&record, context);
+        record
+    }
+}
+
+/// Returns the revision that the client reports. Falls back to `sent` if it reports none, or one that does not exist.
+fn answered_revision(ack: &Ack, sent: u64, newest: u64) -> u64 {
+    if (1..=newest).contains(&ack.revision) { ack.revision } else { sent }
+}
+
+fn hash_of(data: &Payload) -> u32 {
+    (xxh3_64(&data.0) as u32).max(1)
+}
