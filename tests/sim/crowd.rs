@@ -13,6 +13,7 @@ use rand::rngs::StdRng;
 use serde_json::Value;
 
 use crate::outside::Outside;
+use crate::plan::Plan;
 use crate::population::Population;
 
 /// What time of the run it is.
@@ -37,6 +38,7 @@ struct Inner {
     outside: Outside,
     history: Recorder,
     population: Population,
+    not_before_lead_ms: i64,
     phase: Cell<Phase>,
     /// The latest ledger time that anybody was told with something of a user. Each shard has a time of its own, and they may be hours apart.
     ledger_ms: RefCell<BTreeMap<String, u64>>,
@@ -46,11 +48,12 @@ struct Inner {
 }
 
 impl Crowd {
-    pub fn new(outside: Outside, history: Recorder, population: Population) -> Crowd {
+    pub fn new(outside: Outside, history: Recorder, plan: &Plan) -> Crowd {
         Crowd(Rc::new(Inner {
             outside,
             history,
-            population,
+            population: plan.population.clone(),
+            not_before_lead_ms: plan.not_before_lead_ms(),
             phase: Cell::new(Phase::Lively),
             ledger_ms: RefCell::default(),
             fails_from_us: Cell::new(u64::MAX),
@@ -101,9 +104,8 @@ impl Crowd {
     /// Returns the last known time of a user's ledger, as the basis for a `not_before`. After a clock jump the ledger can
     /// be far ahead of the clock, by which `not_before` is measured, so the result is capped.
     pub fn ledger_ms(&self, user: &str) -> Option<u64> {
-        const AHEAD_MAX_MS: u64 = 30_000;
-        let wall_ms = crate::places::WALL_MS.cast_unsigned() + self.now_us() / 1_000;
-        self.0.ledger_ms.borrow().get(user).map(|ledger_ms| (wall_ms + AHEAD_MAX_MS).min(*ledger_ms))
+        let latest_ms = (crate::places::WALL_MS + self.0.not_before_lead_ms).cast_unsigned() + self.now_us() / 1_000;
+        self.0.ledger_ms.borrow().get(user).map(|ledger_ms| latest_ms.min(*ledger_ms))
     }
 
     /// From then on, a publisher gives up what it tries in vain.

@@ -17,7 +17,7 @@ use serde::Serialize;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use cluster::ClusterPlan;
-use fault::{Kind, Timed};
+use fault::{Fault, Kind, Timed};
 use responses::ResponsePlan;
 use triggers::TriggerPlan;
 
@@ -59,6 +59,15 @@ impl Plan {
             panic!("invariant: a plan keeps the rules: seed {seed}: {broken}");
         }
         plan
+    }
+
+    /// Returns how far a `not_before` may be ahead of the true time. Nodes measure it by their own clocks, which stay
+    /// wrong after a jump, so it must be due within the run even on a clock that makes every backward jump.
+    #[must_use]
+    pub fn not_before_lead_ms(&self) -> i64 {
+        const LEAD_MS: i64 = 30_000;
+        let backward_ms = |timed: &Timed| if let Fault::ClockJump { by_ms, .. } = timed.fault { by_ms.min(0) } else { 0 };
+        LEAD_MS + self.faults.iter().map(backward_ms).sum::<i64>()
     }
 
     /// The plan with some kinds of faults only. All else stays as it is, which is what makes it of use in finding out which fault it takes.

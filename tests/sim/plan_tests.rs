@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::plan::Plan;
 use crate::plan::cluster::Storage;
-use crate::plan::fault::{Fault, Kind};
+use crate::plan::fault::{Fault, Kind, Timed};
 
 const SEEDS: u64 = 10_000;
 
@@ -124,4 +124,14 @@ fn a_plan_without_some_kinds_is_otherwise_the_same() {
         assert!(tame.faults.iter().all(|timed| timed.fault.places().iter().all(|place| *place < places)), "{seed}");
         assert_eq!(Plan { faults: Vec::new(), ..whole }, Plan { faults: Vec::new(), ..tame });
     }
+}
+
+#[test]
+fn not_before_is_due_soon_on_a_clock_that_was_set_back() {
+    let lead_ms = |jumps: &[i64]| {
+        let faults = jumps.iter().map(|&by_ms| Timed { at_ms: 9_000, fault: Fault::ClockJump { node: 0, by_ms } }).collect();
+        Plan { faults, ..Plan::of(1) }.not_before_lead_ms()
+    };
+    assert_eq!(lead_ms(&[40_000]), lead_ms(&[]));
+    assert_eq!(lead_ms(&[40_000, -3_000_000, -500]), lead_ms(&[]) - 3_000_500);
 }

@@ -127,7 +127,7 @@ impl World {
             ..Run::default()
         };
         let history = Recorder::begin_at(run, crate::post::now_us);
-        let crowd = Crowd::new(outside.clone(), history.clone(), plan.population.clone());
+        let crowd = Crowd::new(outside.clone(), history.clone(), &plan);
         let signals = Rc::new(Signals::default());
         let people = {
             let (outside, signals, plan) = (outside.clone(), Rc::clone(&signals), plan.clone());
