@@ -63,6 +63,10 @@ test("times match the shared cases", () => {
 
 test("lists match the shared cases", () => assertCases(CASES.lists, readList));
 
+test("IDs with decimals need a decision", () => {
+  assert.equal(listProblem(pasted("100234.0\n100235.0")).field, "doubt.decimal");
+});
+
 test("a time without a zone is in the user's zone", () => {
   const read = (text, zone = "Europe/Berlin") => parseTime(text, { zone, now: NOW }).at;
   assert.equal(read("2027-07-15T09:00"), Date.UTC(2027, 6, 15, 7));

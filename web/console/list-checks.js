@@ -16,6 +16,7 @@ export const DOUBTS = {
   wide: "More cells than the header, so the columns may be shifted",
   error: "May be an error value or damaged text",
   rounded: "Rounded by a spreadsheet",
+  decimal: "Has decimals, which an export may have added",
   unlike: "Unlike the other IDs",
 };
 
@@ -109,6 +110,7 @@ export function skipReason(id, row, usual) {
  */
 export function doubtReason(id, row, { usual, count, width, isFirst, isLast }) {
   if (ROUNDED.test(id)) return "rounded";
+  if (/^\d+[.,]0+$/.test(id)) return "decimal";
   if (ERROR_VALUE.test(id)) return "error";
   if (row.length > width && row.slice(width).some(Boolean)) return "wide";
   if (count === 1) return null;

@@ -15,6 +15,8 @@ const DECIMAL_COMMA = /(?<=\b\d),(?=\d+E\+\d)/g;
 /** Exports write `="007"` to keep leading zeros. */
 const TEXT_FORMULA = /^="(.*)"$/;
 const OTHER_FORMAT = /^\s*(<(\?xml|!doctype|html|table)|\{\\rtf|\[\s*("|\{|\d+\s*,)|\{\s*")/i;
+/** The start or the end of a Markdown code block. */
+const FENCE = /^ *(```|~~~).*/gm;
 const SAMPLE_CHARS = 10_000;
 
 /**
@@ -23,7 +25,7 @@ const SAMPLE_CHARS = 10_000;
  * @returns {Table}
  */
 export function readTable(input, isHeader) {
-  const whole = input.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
+  const whole = input.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n").replace(FENCE, "");
   if (OTHER_FORMAT.test(whole)) {
     return { rows: [], numbers: [], broken: "this is JSON, XML, HTML or RTF; use CSV, or one ID per line" };
   }

@@ -64,6 +64,19 @@ pub(super) fn is_shortened(name: &str) -> bool {
     whole.len() == 1 && [whole, rest, power].iter().all(|part| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
+/// Whether the ID is a whole number that was formatted with decimals or thousands separators, such as `100234.0`.
+pub(super) fn is_formatted_number(id: &str) -> bool {
+    let whole = id.trim_end_matches('0').strip_suffix(['.', ',']).filter(|_| id.ends_with('0')).unwrap_or(id);
+    let groups: Vec<&str> = whole.split(['.', ',', ' ', '\'', '\u{a0}', '\u{202f}']).collect();
+    let is_grouped = groups.len() > 1 && groups[0].len() <= 3 && groups[1..].iter().all(|group| group.len() == 3);
+    groups.iter().all(|group| shape(group) == Shape::Number) && (is_grouped || (groups.len() == 1 && whole != id))
+}
+
+/// Whether the cell starts or ends a Markdown code block.
+pub(super) fn is_fence(cell: &str) -> bool {
+    cell.starts_with("```") || cell.starts_with("~~~")
+}
+
 /// Whether the cell is like `Total`, `Total: 3`, `Total users` or `(3 rows)`.
 pub(super) fn is_total(cell: &str) -> bool {
     let cell = cell.to_lowercase();
@@ -119,6 +132,11 @@ pub(super) fn shape(cell: &str) -> Shape {
 /// Whether the cell is a number, an email address or a code such as `u1`.
 pub(super) fn looks_like_id(cell: &str) -> bool {
     matches!(shape(cell), Shape::Number | Shape::Email | Shape::Code)
+}
+
+/// Whether the cell is a word like `ann` or `svc_backup`. Names and titles start with a capital letter.
+pub(super) fn looks_like_login(cell: &str) -> bool {
+    shape(cell) == Shape::Word && cell.starts_with(char::is_lowercase)
 }
 
 /// Whether the cell is like `2027-01-15`, `2027-01-15T09:00Z` or `15.01.2027`.

@@ -120,7 +120,9 @@ impl Body<'_> {
         let (row, profile) = (&self.rows[index], &self.profile);
         let id = row.cell(self.column);
         let middle = &self.rows[self.rows.len() / 2];
-        let lacks_code = |column: usize| !cells::is_coded(row.cell(column)) && cells::is_coded(middle.cell(column));
+        // A user such as `admin` may precede numeric IDs. The report has a warning instead of a question.
+        let is_login = |column: usize| column == self.column && cells::looks_like_login(id);
+        let lacks_code = |column: usize| !cells::is_coded(row.cell(column)) && !is_login(column) && cells::is_coded(middle.cell(column));
         if self.width > 1 {
             let is_title = row.filled().count() == 1;
             let has_id = cells::looks_like_id(id) && cells::shape(id) == cells::shape(middle.cell(self.column));
@@ -129,8 +131,7 @@ impl Body<'_> {
         let is_long_phrase = id.split(' ').count() > 2 || id.ends_with(':');
         let is_set_off = self.rows.get(index + 1).is_some_and(|next| next.line > row.line + 1);
         let is_title = cells::is_phrase(id) && !profile.has_phrases && (profile.is_coded || is_long_phrase || is_set_off);
-        let is_styled = id.starts_with(char::is_uppercase) || id.contains('_');
-        let is_header = !cells::is_coded(id) && profile.is_coded && (is_styled || profile.is_uniform);
+        let is_header = lacks_code(self.column) && profile.is_coded && (id.starts_with(char::is_uppercase) || profile.is_uniform);
         let is_caption = is_set_off && id.starts_with(char::is_uppercase) && !middle.cell(self.column).starts_with(char::is_uppercase);
         is_title || is_caption || is_header || cells::has_label_word(id) || cells::is_rule(id)
     }

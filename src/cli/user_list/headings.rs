@@ -96,6 +96,11 @@ pub(super) fn rank(cell: &str) -> Option<usize> {
     HEADINGS.iter().position(|heading| *heading == plain)
 }
 
+/// Whether the cell is the header `user_id` or a translation of it.
+pub(super) fn is_user_id(cell: &str) -> bool {
+    rank(cell).is_some() && rank(cell) < rank("externalid")
+}
+
 /// Whether the cell is a known header like `email` or `login`, which holds the IDs only if no other column does.
 pub(super) fn is_weak(cell: &str) -> bool {
     rank(cell) > rank("ids")

@@ -26,7 +26,10 @@ pub(super) fn find(rows: &[Row], choice: Option<&str>) -> Result<Layout, ListErr
                 let best = if is_own { headings::rank("user") } else { row.trimmed().filter_map(headings::rank).min() };
                 let is_best = |cell: &str| headings::rank(cell) == best;
                 let is_weak = row.trimmed().any(|cell| is_best(cell) && headings::is_weak(cell));
-                let columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
+                let mut columns = columns_where(row, |cell| is_best(cell) || (is_weak && headings::has_id_suffix(cell)));
+                if !is_own && !columns.contains(&0) && first_column_competes(row, &rows[index + 1..]) {
+                    columns.insert(0, 0);
+                }
                 // In our own exports, the user comes before the questions, which can have any name.
                 only_column(rows, index, if is_own { &columns[..1] } else { &columns })
             }
@@ -64,9 +67,22 @@ pub(super) fn first_column_note(rows: &[Row]) -> Option<String> {
     })
 }
 
-/// Whether the first column looks like IDs. It may repeat a value, unless another column has distinct IDs.
+/// Whether the first column may hold the IDs, although another column has a likelier header. Scripts for version 0.1.0
+/// expect the first column, so the other one must not be chosen silently.
+fn first_column_competes(header: &Row, body: &[Row]) -> bool {
+    let Some(value) = values(body, 0).next() else { return false };
+    if header.trimmed().any(headings::is_user_id) {
+        // `user_id` wins over email addresses and over unknown headers such as `order_id`.
+        return is_known(header.cell(0)) && !value.contains('@');
+    }
+    is_known(header.cell(0)) || starts_with_ids(body)
+}
+
+/// Whether the first column has distinct IDs or logins. IDs may repeat, unless another column has distinct IDs.
 fn starts_with_ids(rows: &[Row]) -> bool {
-    values(rows, 0).all(cells::looks_like_id) && (has_distinct_ids(rows, 0) || other_id_column(rows).is_none())
+    let mut seen = HashSet::new();
+    values(rows, 0).all(|cell| (cells::looks_like_id(cell) || cells::looks_like_login(cell)) && seen.insert(cell))
+        || (values(rows, 0).all(cells::looks_like_id) && other_id_column(rows).is_none())
 }
 
 fn other_id_column(rows: &[Row]) -> Option<usize> {

@@ -22,7 +22,7 @@ pub(super) struct UserList {
 
 /// Reads a list. `column` and `unclear` are the user's answers to [`ListError::Column`] and [`ListError::Rows`].
 pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows>) -> Result<UserList, ListError> {
-    let mut rows = rows::parse(text)?;
+    let (fences, mut rows): (Vec<Row>, Vec<Row>) = rows::parse(text)?.into_iter().partition(|row| cells::is_fence(row.cell(0)));
     let is_one_line = rows.len() == 1 && column.is_none() && layout::known_header(&rows).is_none() && is_uniform(&rows[0]);
     if is_one_line {
         rows = rows[0].filled().map(|cell| Row { line: rows[0].line, cells: vec![cell.to_owned()] }).collect();
@@ -60,6 +60,7 @@ pub(super) fn read(text: &str, column: Option<&str>, unclear: Option<UnclearRows
     if users.len() > ids.len() {
         report.push(format!("ignored {}", count(users.len() - ids.len(), "duplicate")));
     }
+    skipped.extend(fences.iter().map(|row| (row, "Markdown fence")));
     if !skipped.is_empty() {
         report.push(format!("skipped {}:\n{}", count(skipped.len(), "row"), listed(&skipped)));
     }
@@ -109,6 +110,11 @@ fn warnings(ids: &[String], layout: Layout) -> Vec<String> {
     if let Some(id) = ids.iter().find(|id| cells::is_shortened(id)) {
         warnings.push(format!(
             "warning: a spreadsheet has rounded some IDs, such as {id}; hint: format the column as text and export the original IDs again"
+        ));
+    }
+    if let Some(id) = ids.iter().find(|id| cells::is_formatted_number(id)) {
+        warnings.push(format!(
+            "warning: some IDs look like formatted numbers, such as {id:?}, and are added as written; hint: export the column as text"
         ));
     }
     warnings

@@ -45,8 +45,44 @@ fn header_is_found_below_titles() {
 
 #[test]
 fn doubtful_lists_raise_a_question() {
-    for text in ["Ann,member\nBob,admin", "Testers\n\nann\nbob\ncy", "user_id,seats\nann,1\nbo,2\ntotal,3", "u1\nu2\nTotal:2"] {
+    for text in [
+        "Ann,member\nBob,admin",
+        "pro,ann\nfree,bob\npro,cy",
+        "Testers\n\nann\nbob\ncy",
+        "user_id,seats\nann,1\nbo,2\ntotal,3",
+        "u1\nu2\nTotal:2",
+    ] {
         assert!(matches!(list::read(text, None, None), Err(ListError::Column(_) | ListError::Rows(_))), "{text}");
+    }
+}
+
+#[test]
+fn two_plausible_columns_are_ambiguous() {
+    for (text, first, other) in [
+        ("username,id\nAnn,1\nBob,2", "username", "id"),
+        ("login,customer_id\nann,17\nbob,17", "login", "customer_id"),
+        ("email,plan,id\nann@acme.example,pro,1", "email", "id"),
+        ("id,user_id\n1,u1\n2,u2", "id", "user_id"),
+        ("handle,id\nann,1\nbob,2", "handle", "id"),
+        ("account;email\n1001;ann@acme.example", "account", "email"),
+    ] {
+        let Err(ListError::Column(columns)) = list::read(text, None, None) else { panic!("{text} was not ambiguous") };
+        assert!(columns.contains(&format!("1: {first:?}")) && columns.contains(&format!(": {other:?}")), "{columns}");
+        assert!(list::read(text, Some(first), None).is_ok(), "{text}");
+    }
+}
+
+#[test]
+fn logins_without_a_header_are_users() {
+    for text in [
+        "admin\n1001\n1002\n1003",
+        "root\nann@acme.example\nbob@acme.example",
+        "admin\nsvc_backup\nu1\nu2\nu3",
+        "ann,pro\nbob,free\ncarol,pro",
+        "admin,pro\n1001,free\n1002,pro",
+        "ann,17\nbob,18",
+    ] {
+        assert_eq!(ids(text), text.lines().filter_map(|line| line.split(',').next()).collect::<Vec<_>>());
     }
 }
 
@@ -77,6 +113,15 @@ fn rounded_numbers_get_a_warning() {
         assert!(list.ids[0] == "1.23457E+12" && list.report.last().unwrap().contains("rounded"), "{text}: {list:?}");
     }
     assert!(!["17", "ann", "E+1", "4.E+12", "12.3E+4", "4.9E+", "annE+1"].into_iter().any(cells::is_shortened));
+}
+
+#[test]
+fn formatted_numbers_get_a_warning() {
+    for id in ["100234.0", "100234,00", "100,234", "100,000", "1 100 234", "100.234,00"] {
+        let list = list::read(&format!("user_id;plan\n{id};pro"), None, None).unwrap();
+        assert!(list.ids == [id] && list.report.last().unwrap().contains("formatted numbers"), "{list:?}");
+    }
+    assert!(!["100230", "0", "17.", "1.2.0", "v1.0", "123456.1700000000"].into_iter().any(cells::is_formatted_number));
 }
 
 #[test]
