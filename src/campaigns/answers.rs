@@ -135,5 +135,6 @@ fn answer(Response { key, record }: Response) -> Answer {
         State::Dropped => OutcomeKind::Dropped,
         State::Queued | State::Offered | State::Shown | State::InProgress => OutcomeKind::Step,
     };
-    Answer { user: key.user, step: record.step, what, data: record.data, at: record.changed_at }
+    let at = if record.state.is_settled() { record.changed_at } else { record.at };
+    Answer { user: key.user, step: record.step, what, data: record.data, at }
 }

@@ -570,6 +570,9 @@ impl Ledger {
         let (version_before, version) = (own.version, known.version.max(own.version));
         let is_new_key = own.hash_key == HashKey::default() && known.version.hashes_erased_sign_outs();
         self.settings = Settings { version, hash_key: if is_new_key { known.hash_key } else { own.hash_key }, ..known };
+        if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
+            self.outcomes.history_since = self.now;
+        }
         if version.stores_responses() && !version_before.stores_responses() {
             self.import_responses();
         }
@@ -733,7 +736,7 @@ impl Ledger {
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
         let Some(user) = self.seen(user) else { return Vec::new() };
-        let mut views = user.delivery_views(at.max(self.now));
+        let mut views = self.decodable(user.delivery_views(at.max(self.now)));
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
             views.retain(|view| view.sequence <= last);
@@ -745,8 +748,16 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries = self.seen(user)?.engagement_views(id, self.now);
+        let deliveries = self.decodable(self.seen(user)?.engagement_views(id, self.now));
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
+    }
+
+    /// Clears the fields that some node may be unable to decode under the current rule version.
+    fn decodable(&self, mut views: Vec<DeliveryView>) -> Vec<DeliveryView> {
+        if self.settings.version.hides_waits() {
+            views.iter_mut().for_each(|view| view.waits = None);
+        }
+        views
     }
 
     /// Returns the outcome log.

@@ -24,4 +24,5 @@ mod edges;
 mod owner;
 mod failover;
 mod travel;
+mod upgrades;
 mod public_api;

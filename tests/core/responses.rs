@@ -22,8 +22,8 @@ use crate::snapshots::{bytes_of, restored};
 
 const DAY: u64 = 24 * HOUR;
 
-/// Applies all emitted changes to an empty store, and returns its records as `user state data`.
-fn stored(person: &Person) -> Vec<String> {
+/// Applies all emitted changes to an empty store.
+fn store_of(person: &Person) -> BTreeMap<ResponseKey, ResponseRecord> {
     fn upsert(store: &mut BTreeMap<ResponseKey, ResponseRecord>, Response { key, record }: Response, cause: Cause) {
         let record = match store.remove(&key) {
             Some(stored) => record.after(stored, cause),
@@ -42,7 +42,12 @@ fn stored(person: &Person) -> Vec<String> {
         }
     }
     assert_eq!(person.ledger.response_sequence(), person.response_changes.len() as u64);
-    store.iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
+    store
+}
+
+/// Returns the stored records as `user state data`.
+fn stored(person: &Person) -> Vec<String> {
+    store_of(person).iter().map(|(key, record)| format!("{} {:?} {}", key.user, record.state, text(record.data.as_ref()))).collect()
 }
 
 fn text(data: Option<&Payload>) -> String {
@@ -239,6 +244,29 @@ fn upgrade_imports_a_merged_response_once() {
     answer(&mut person, 3, "9");
     person.apply(Command::Upgrade { settings: Settings { version: Version::NEWEST, ..Settings::default() } });
     assert_eq!(stored(&person), ["ann Completed 9"]);
+}
+
+#[test]
+fn upgrade_keeps_the_time_of_unfinished_answers() {
+    for version in [Version::SEVENTH, Version::NEWEST] {
+        let mut person = respondent(Version::SIXTH);
+        person.pass(HOUR);
+        let answered_at = person.now;
+        answer(&mut person, 1, "4");
+        person.pass(HOUR);
+        // The outcomes of a merged answer stay under the old ID, so the import does not find them.
+        let published_at = person.now;
+        person.user = user("anon");
+        person.attach("phone");
+        answer(&mut person, 1, "8");
+        merge(&mut person);
+        person.pass(HOUR);
+
+        person.apply(Command::Upgrade { settings: Settings { version, ..Settings::default() } });
+        let times: Vec<_> = store_of(&person).values().map(|record| (record.started_at.0, record.at.0)).collect();
+        let merged_at = if version == Version::SEVENTH { person.now } else { published_at };
+        assert_eq!(times, [(merged_at, merged_at), (answered_at, answered_at)], "{version:?}");
+    }
 }
 
 #[test]

@@ -63,6 +63,11 @@ impl Version {
     pub(crate) fn hides_past_outcomes(self) -> bool {
         self == Version::RELEASED
     }
+
+    /// Delivery views omit `waits`, because a node that forwarded the read may be unable to decode it.
+    pub(crate) fn hides_waits(self) -> bool {
+        self == Version::RELEASED
+    }
 }
 
 // Rule version 2 only.
@@ -428,6 +433,19 @@ impl Version {
     /// The sign-out of an erased user is stored under a hash of the ID.
     pub(crate) fn hashes_erased_sign_outs(self) -> bool {
         self >= Version::SEVENTH
+    }
+}
+
+// Rule version 8 and later: upgrades from older rules.
+impl Version {
+    /// An imported response without outcomes is dated at its delivery's publish instead of at the upgrade.
+    pub(crate) fn import_dates_from_publish(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
+    /// History queries still ignore the outcomes of rule version 1 after the upgrade.
+    pub(crate) fn keeps_past_outcomes_hidden(self) -> bool {
+        self >= Version::EIGHTH
     }
 }
 

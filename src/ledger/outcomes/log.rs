@@ -47,6 +47,9 @@ pub struct OutcomeLog {
     /// The number of outcomes ever appended of each kind, indexed like [`OutcomeKind::ALL`].
     totals: [u64; OutcomeKind::ALL.len()],
     pub(crate) readers: Readers,
+    /// When the ledger went from rule version 1 directly to 8 or later, or 0. Earlier outcomes may name erased users,
+    /// so history queries ignore them.
+    pub(crate) history_since: LedgerTime,
     /// The number of outcomes that the current command evicted before their retention ended. 0 between commands.
     pub(crate) evicted: u64,
 }

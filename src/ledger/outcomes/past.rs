@@ -25,7 +25,9 @@ impl PastView {
     /// Fills in the timeline from the outcome log.
     #[must_use]
     pub fn with_timeline(self, outcomes: &OutcomeLog, user: &UserId, id: &EngagementId) -> PastView {
-        PastView { timeline: outcomes.of(user, id), ..self }
+        let mut timeline = outcomes.of(user, id);
+        timeline.retain(|outcome| outcome.at >= outcomes.history_since);
+        PastView { timeline, ..self }
     }
 }
 

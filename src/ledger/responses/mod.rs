@@ -76,7 +76,8 @@ pub struct ResponseRecord {
     pub started_at: LedgerTime,
     /// The time of the user's last answer.
     pub at: LedgerTime,
-    /// The time of the last change, which is later than `at` if the delivery expired or was withdrawn.
+    /// The time of the last change, which is later than `at` if the delivery expired or was withdrawn. Use it only for
+    /// a settled record, because an import overwrites it in an open one.
     pub changed_at: LedgerTime,
     /// Whether a merge discarded this delivery in favour of the other ID's copy.
     pub is_superseded: bool,

@@ -142,7 +142,12 @@ impl Ledger {
         // The outcomes of an open delivery may have been evicted, and a snooze has none.
         for (id, user) in answering {
             self.with_context(&id, &mut Vec::new(), |context| {
-                user.replay.iter().for_each(|delivery| user.record_progress(context, delivery, Cause::Server));
+                for delivery in user.replay.iter() {
+                    if context.settings.version.import_dates_from_publish() {
+                        context.at = delivery.published_at;
+                    }
+                    user.record_progress(context, delivery, Cause::Server);
+                }
             });
         }
     }

@@ -124,6 +124,7 @@ impl View {
                 collection: self.campaigns.collection.clone(),
                 sign_out_count: self.erased_sign_outs.iter().len() as u64,
                 audit_count: self.audit.iter().len() as u64,
+                history_since: self.outcomes.history_since,
             }));
         }
         let head = std::iter::once(head);
@@ -157,8 +158,10 @@ struct HeadExtension {
     collection: Collection,
     sign_out_count: u64,
     audit_count: u64,
+    #[serde(default)]
+    history_since: LedgerTime,
 }
-impl_extensible!(HeadExtension);
+impl_extensible!(HeadExtension, released: 0, first: u64, as_released: |_| false, until 4: |head| head.history_since == LedgerTime(0));
 
 /// Serializes a user with its ID, in the format of the given rule version.
 struct OneUser<'a>(KnownUser<'a>, Version);
@@ -386,6 +389,7 @@ impl Restore {
                 collection: self.ledger.campaigns.collection,
                 sign_out_count: self.sign_outs_left,
                 audit_count: self.audit_left,
+                history_since: self.ledger.outcomes.history_since,
             } = extension;
         }
         self.has_head = true;

@@ -17,7 +17,7 @@ async fn answers_of_f9d87e2_become_responses() {
     let answers = async || {
         let mut answers = survey.get("/answers").await.lines();
         answers.sort_by_key(|answer| answer["user"].to_string());
-        columns(&answers, &["user", "state", "step", "data"])
+        columns(&answers, &["user", "state", "step", "data", "at"])
     };
     let answers_before = answers().await;
 
