@@ -44,6 +44,8 @@ class Publisher:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.published: dict[str, dict[str, Engagement]] = {}
+        # Further paths whose responses are recorded.
+        self.reads: list[str] = []
 
     def publish(self, user: str, id: str, **more: Any) -> None:
         engagement = {"id": id, "payload": {"title": f"{id} für {user}", "questions": [1, 2.5, None]}, **more}
@@ -385,6 +387,34 @@ def devices(node: Node) -> Publisher:
     return to
 
 
+def targeting(node: Node) -> Publisher:
+    """Rule version 7: responses, attributes, a condition, a trigger, a draft, an erasure and the audit log."""
+    node.start()
+    to = Publisher(node)
+    questions = [{"id": "nps", "type": "rating", "score": "nps", "title": "Recommend?"}, {"id": "why", "type": "text", "title": "Why?"}]
+    survey = {"kind": "survey", "questions": questions}
+    put_campaign(node, "nps", name="NPS", engagement={"payload": survey}, audience={"match": {"seats": {"$gt": 5}}}, record=["seats"])
+    put_campaign(node, "csat", trigger={"event": "checkout", "count": 3})
+    put_campaign(node, "draft", draft=True, percent=10)
+
+    def respond(user: str, step: int) -> None:
+        assert node.call("PATCH", f"/v1/users/{user}/attributes", {"seats": 8}).status == 200
+        assert node.call("POST", f"/v1/users/{user}/events", {"event": "checkout", "id": "order-1"}).status == 200
+        phone = Screen(node, user, "phone")
+        phone.ack("nps", step, data={"nps": 8 + step})
+        phone.close()
+
+    respond("lea", 2)
+    respond("erased", 2)
+    assert node.call("POST", "/v1/users/erased/sign-out", {}).status == 200
+    assert node.call("DELETE", "/v1/users/erased").status == 204
+    take_snapshots(node)
+    respond("max", 1)
+    to.published = {"lea": {}, "max": {}}
+    to.reads = ["/v1/campaigns/nps/responses?limit=10", "/v1/campaigns/nps/summary", "/v1/users/lea/attributes", "/v1/audit"]
+    return to
+
+
 class Sample:
     """What is made of one sample: its folder here, and one for the nodes that make it."""
 
@@ -411,9 +441,12 @@ class Sample:
     def expect(self, to: Publisher, made_until: int) -> None:
         """Writes down what the sample holds, as the nodes say that have opened it again."""
         key, secret = to.node.secrets()
+        reads = {path: to.node.call("GET", path).lines() for path in to.reads}
         users = [one_user(to, user, made_until) for user in to.published]
         settings = {key: value for key, value in to.node.settings.items() if key not in SECRETS}
         found = {"made_by": self.version, "stands_until": self.stands_until, "settings": settings, "admin_key": key, "token_secret": secret, "users": users}
+        if reads:
+            found["reads"] = reads
         if self.version != VERSION:
             found["campaigns"] = to.node.call("GET", "/v1/campaigns").json()["campaigns"]
             readers = to.node.call("GET", "/v1/outcomes/readers").json()["readers"]
@@ -494,6 +527,7 @@ LATER: dict[str, tuple[str, Callable[[Sample], None]]] = {
     "corrected": ("55aaf27", lambda sample: one_node(sample, sample.node(FEW_SHARDS), corrected)),
     "rounds": ("f5c8ffa", lambda sample: one_node(sample, sample.node(FEW_SHARDS), rounds)),
     "devices": ("1b6cc53", lambda sample: one_node(sample, sample.node(FEW_SHARDS), devices)),
+    "targeting": ("3bbb3be", lambda sample: one_node(sample, sample.node(FEW_SHARDS), targeting)),
 }
 
 SAMPLES: dict[str, Callable[[Sample], None]] = {

@@ -16,6 +16,11 @@ async fn cursors_of_f9d87e2_survive_an_upgrade() {
     cursors_survive_an_upgrade("f9d87e2").await;
 }
 
+#[tokio::test]
+async fn cursors_of_3bbb3be_survive_an_upgrade() {
+    cursors_survive_an_upgrade("3bbb3be").await;
+}
+
 async fn cursors_survive_an_upgrade(commit: &str) {
     let Some(released) = binary::released(commit) else { return };
     let mut node = UpgradableNode::start(&released).await;

@@ -35,6 +35,16 @@ async fn rollover_recorded_from_f9d87e2_gets_the_same_messages() {
     replay("f9d87e2/recording/rollover.jsonl").await;
 }
 
+#[tokio::test]
+async fn requests_recorded_from_3bbb3be_get_the_same_responses() {
+    replay("3bbb3be/recording/program.jsonl").await;
+}
+
+#[tokio::test]
+async fn rollover_recorded_from_3bbb3be_gets_the_same_messages() {
+    replay("3bbb3be/recording/rollover.jsonl").await;
+}
+
 async fn replay(name: &str) {
     let lines = std::fs::read_to_string(kept(name)).expect("it was recorded");
     let (first, lines) = lines.split_once('\n').expect("a recording has lines");

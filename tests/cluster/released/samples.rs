@@ -74,6 +74,13 @@ async fn data_directories_of_f9d87e2_open() {
     }
 }
 
+#[tokio::test]
+async fn data_directories_of_3bbb3be_open() {
+    for name in ["log-only", "log-and-snapshot", "states", "campaigns", "targeting"] {
+        Sample::of(&format!("3bbb3be/{name}")).opens().await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_released_nodes_go_on_as_one_cluster() {
     resume_cluster(Sample::of("three-nodes")).await;
@@ -82,6 +89,11 @@ async fn three_released_nodes_go_on_as_one_cluster() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cluster_of_f9d87e2_resumes() {
     resume_cluster(Sample::of("f9d87e2/three-nodes")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cluster_of_3bbb3be_resumes() {
+    resume_cluster(Sample::of("3bbb3be/three-nodes")).await;
 }
 
 async fn resume_cluster(sample: Sample) {
@@ -111,6 +123,11 @@ async fn a_released_backup_is_restored_whole() {
 #[tokio::test]
 async fn backup_of_f9d87e2_is_restored() {
     restore_backup(Sample::of("f9d87e2/backup")).await;
+}
+
+#[tokio::test]
+async fn backup_of_3bbb3be_is_restored() {
+    restore_backup(Sample::of("3bbb3be/backup")).await;
 }
 
 async fn restore_backup(sample: Sample) {
@@ -164,6 +181,9 @@ impl Sample {
     async fn is_whole_at(&self, address: &Address) {
         let api = Api::at(address, Some(text(&self.expected, "admin_key")));
         let stands = self.expected["stands_until"].as_u64().is_some_and(|until| clock::wall_ms() < until);
+        for (path, lines) in self.expected["reads"].as_object().filter(|_| stands).into_iter().flatten() {
+            assert_eq!(Names::default().difference(&json!(api.get(path).await.lines()), lines), None, "{path}");
+        }
         for user in list(&self.expected, "users") {
             if stands {
                 is_as_it_was(&api, user).await;
