@@ -26,4 +26,5 @@ mod edges;
 mod owner;
 mod failover;
 mod travel;
+mod upgrades;
 mod public_api;

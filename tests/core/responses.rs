@@ -247,6 +247,29 @@ fn upgrade_imports_a_merged_response_once() {
 }
 
 #[test]
+fn upgrade_keeps_the_time_of_unfinished_answers() {
+    for version in [Version::SEVENTH, Version::NEWEST] {
+        let mut person = respondent(Version::SIXTH);
+        person.pass(HOUR);
+        let answered_at = person.now;
+        answer(&mut person, 1, "4");
+        person.pass(HOUR);
+        // The outcomes of a merged answer stay under the old ID, so the import does not find them.
+        let published_at = person.now;
+        person.user = user("anon");
+        person.attach("phone");
+        answer(&mut person, 1, "8");
+        merge(&mut person);
+        person.pass(HOUR);
+
+        person.apply(Command::Upgrade { settings: Settings { version, ..Settings::default() } });
+        let times: Vec<_> = store_of(&person).values().map(|record| (record.started_at.0, record.at.0)).collect();
+        let merged_at = if version == Version::SEVENTH { person.now } else { published_at };
+        assert_eq!(times, [(merged_at, merged_at), (answered_at, answered_at)], "{version:?}");
+    }
+}
+
+#[test]
 fn merge_keeps_both_responses_if_two_shards_issued_the_same_window() {
     let [mut here, mut there] = [("ann", 3, "9"), ("anon", 1, "2")].map(|(name, step, data)| {
         let mut person = Person::new();

@@ -63,6 +63,11 @@ impl Version {
     pub(crate) fn hides_past_outcomes(self) -> bool {
         self == Version::RELEASED
     }
+
+    /// Delivery views omit `waits`, because a node that forwarded the read may be unable to decode it.
+    pub(crate) fn hides_waits(self) -> bool {
+        self == Version::RELEASED
+    }
 }
 
 // Rule version 2 only.
@@ -446,6 +451,16 @@ impl Version {
 
     /// The edge pings a holder when the owner asks it to.
     pub(crate) fn edge_probes_holders(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
+    /// An imported response without outcomes is dated at its delivery's publish instead of at the upgrade.
+    pub(crate) fn import_dates_from_publish(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
+    /// History queries still ignore the outcomes of rule version 1 after the upgrade.
+    pub(crate) fn keeps_past_outcomes_hidden(self) -> bool {
         self >= Version::EIGHTH
     }
 }
