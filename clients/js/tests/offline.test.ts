@@ -300,7 +300,7 @@ describe("a late answer is stored", () => {
       const confirm = outcome(delivery.complete(ANSWERS));
       await world.until(() => confirm.isSettled);
       assert.deepEqual([confirm.value?.settled, confirm.value?.stored], [true, true]);
-      assert.deepEqual([stored()?.data, stored()?.step, stored()?.answeredLate], [ANSWERS, 3, true]);
+      assert.deepEqual([stored()?.data, stored()?.step, stored()?.lateStep], [ANSWERS, 0, 3]);
     });
   }
 

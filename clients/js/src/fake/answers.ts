@@ -15,7 +15,7 @@ export interface AnswerFields {
 export function storeAnswer(delivery: Stored, device: string, { step = 0, data, revision }: AnswerFields, isDismissal: boolean): boolean {
   if (data === undefined) return false;
   const isLate = isSettled(delivery.state);
-  const isNewer = delivery.data === null || step > delivery.step;
+  const isNewer = delivery.data === null || step > (delivery.lateStep ?? delivery.step);
   const mayCorrect = delivery.holders.has(device) || delivery.steppedBy === device;
   const isAccepted = isLate
     ? isNewer && delivery.state !== "completed"
@@ -23,10 +23,7 @@ export function storeAnswer(delivery: Stored, device: string, { step = 0, data, 
   if (isAccepted) {
     delivery.data = data;
     delivery.answeredRevision = revision ?? delivery.revision;
-    if (isLate) {
-      delivery.answeredLate = true;
-      delivery.step = Math.max(delivery.step, step);
-    }
+    if (isLate) delivery.lateStep = step;
   }
   return JSON.stringify(delivery.data) === JSON.stringify(data);
 }

@@ -52,8 +52,8 @@ export interface Stored extends Key {
   data: unknown;
   /** The payload revision that `data` answers. */
   answeredRevision?: number;
-  /** Whether `data` arrived after the delivery was dismissed, expired or withdrawn. */
-  answeredLate?: boolean;
+  /** The step of `data`, if it arrived after the delivery was dismissed, expired or withdrawn. */
+  lateStep?: number;
   /** The device that reached `step`. */
   steppedBy?: string;
   offers: number;
