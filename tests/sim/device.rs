@@ -20,7 +20,7 @@ const BACK_OFF_FIRST_MS: u64 = 250;
 const BACK_OFF_MOST_MS: u64 = 4_000;
 /// After a close that a client must not answer by connecting again, its person does something, sooner or later.
 const TURN_TO_IT_MS: std::ops::Range<u64> = 1_000..8_000;
-/// The chance that a device with something on its screen goes offline, and for how long. Most leases expire meanwhile.
+/// The chance that a device with something on its screen goes offline, and for how long. This outlasts most leases.
 const GOES_OFFLINE: f64 = 0.3;
 const OFFLINE_MS: std::ops::Range<u64> = 2_000..20_000;
 /// Nobody's first hello comes at once.
