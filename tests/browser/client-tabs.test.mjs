@@ -5,7 +5,7 @@ import { after, afterEach, before, test } from "node:test";
 import { openBrowser } from "./lib/browser.mjs";
 import { Protocol, fetchDocument } from "./lib/documents.mjs";
 import { startNode } from "./lib/node.mjs";
-import { startProxy } from "./lib/proxy.mjs";
+import { startFaultProxy } from "./lib/fault-proxy.mjs";
 import { openTab, startApp } from "./lib/tab.mjs";
 import { token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
@@ -132,7 +132,8 @@ test("a page whose site data is blocked connects", async () => {
 });
 
 test("seven tabs on streams leave room for the app, and the one that is looked at shows what comes", async () => {
-  const proxy = await startProxy(node);
+  const proxy = await startFaultProxy(node.url);
+  proxy.set("no-websocket");
   try {
     const user = person();
     const context = await newContext();

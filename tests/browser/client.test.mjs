@@ -6,7 +6,7 @@ import { openBrowser, sleep } from "./lib/browser.mjs";
 import { startCluster } from "./lib/cluster.mjs";
 import { Protocol, fetchDocument } from "./lib/documents.mjs";
 import { startNode } from "./lib/node.mjs";
-import { startProxy } from "./lib/proxy.mjs";
+import { startFaultProxy } from "./lib/fault-proxy.mjs";
 import { openTab, startApp } from "./lib/tab.mjs";
 import { token } from "./lib/tokens.mjs";
 import { until } from "./lib/wait.mjs";
@@ -199,7 +199,8 @@ test("when its node dies it goes on at another one, and what is on the screen st
 });
 
 test("where WebSockets are blocked it takes the stream, and remembers it", async () => {
-  const proxy = await startProxy(node);
+  const proxy = await startFaultProxy(node.url);
+  proxy.set("no-websocket");
   try {
     const { user, tab } = await person({ options: { url: proxy.url }, deadline: 30_000 });
     assert.equal((await tab.opened()).transport, "stream");

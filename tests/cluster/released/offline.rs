@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::binary::{self, Installation};
 use super::targeting::{needs_upgrade, send};
+use crate::support::api::Api;
 use crate::support::cluster::{Cluster, Plan};
 use crate::support::hello::Hello;
 use crate::support::token::token;
@@ -32,7 +33,7 @@ async fn new_client_fields_are_downgraded_for_an_older_node() {
         assert_eq!((&phone.welcome["acks"][0]["step"], &phone.welcome["features"]), (&json!(1), &json!([])), "{}", phone.welcome);
         phone.offers_until_caught_up().await;
         let posted = json!({"token": token(&user), "device": "phone", "messages": [message("ack", 2)]});
-        assert_eq!(send(&api, Method::POST, "/v1/messages", &posted).await.json()[0]["step"], 2);
+        assert_eq!(send(&Api::at(&address, None), Method::POST, "/v1/messages", &posted).await.ok(200)[0]["step"], 2);
         assert_eq!(phone.ask(message("dismiss", 2), "confirm").await["state"], "dismissed");
     }
 }
