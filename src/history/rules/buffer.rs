@@ -39,8 +39,8 @@ fn too_many(facts: &Facts<'_>) -> Vec<Violation> {
     let mut found = Vec::new();
     for Entry { t, what, .. } in facts.entries {
         let Event::Outcome { key, outcome, state, cursor, .. } = what else { continue };
-        // Campaign deliveries do not count towards the limit.
-        if facts.campaigns.contains_key(key.id.as_str()) {
+        // Campaign deliveries do not count towards the limit, and a late answer reopens nothing.
+        if facts.campaigns.contains_key(key.id.as_str()) || outcome == "late" {
             continue;
         }
         let held = users.entry(&key.user).or_default();

@@ -147,6 +147,7 @@ fn settling() -> Vec<Odd> {
         ),
         ("late ack of a settled delivery", late_ack()),
         ("late ack of an expired delivery", ends("window_closed").ack(1, 1).confirm(1, 0, "expired")),
+        ("late answer while the buffer is full", late_answer_with_full_buffer()),
         ("feed repeats an outcome", Sample::whole().outcome(Some("completed"), "c2")),
         ("open at the end", open(Sample::held().outcome(None, "c1"))),
         ("expired after max_offers", ends("max_offers")),
@@ -294,6 +295,14 @@ fn one_for_each_device() -> Sample {
     let sample = sample.then(confirm).with(|run| run.buffer_max = Some(2)).feed(key(), "published", None);
     let sample = sample.feed(phone.clone(), "offered", None).feed(laptop.clone(), "offered", None).feed(phone, "completed", None);
     sample.feed(laptop, "expired", Some("window_closed"))
+}
+
+fn late_answer_with_full_buffer() -> Sample {
+    let [y, z] = ["y", "z"].map(|id| Key { id: id.to_owned(), ..key() });
+    let sample = one_for_each_device().publish_other(2, "y").created(2, y.clone(), 9_999_999);
+    let sample = sample.publish_other(3, "z").created(3, z.clone(), 9_999_999);
+    let full = sample.feed(y.clone(), "published", None).feed(z.clone(), "published", None);
+    full.feed(key().on("laptop"), "late", None).feed(y, "expired", Some("ttl")).feed(z, "expired", Some("ttl"))
 }
 
 fn refused_in_hello() -> Sample {
