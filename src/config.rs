@@ -33,7 +33,7 @@ pub use proxy::ProxyUrl;
 pub use ranges::{COMMIT_DELAY_MAX_MS, PAYLOAD_MAX_BYTES};
 pub use secret::{ApiKey, Role, Secret, shown_address};
 pub use sections::{
-    AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Webhooks, Window,
+    AccessLog, Auth, Buffer, Cluster, Http, Limits, Log, Node, Outcomes, Privacy, Responses, Storage, Traces, Views, Webhooks, Window,
 };
 pub use units::{Size, Span, UnitError};
 
@@ -54,6 +54,7 @@ pub struct Config {
     pub privacy: Privacy,
     pub backup: Backup,
     pub webhooks: Webhooks,
+    pub views: Views,
     pub buffer: Buffer,
     pub limits: Limits,
     pub log: Log,

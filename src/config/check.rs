@@ -12,6 +12,7 @@ use super::ranges::RANGES;
 use super::secret::{Secret, shown_address};
 use super::units::Span;
 use super::{Auth, Cluster, Config, relations};
+use crate::protocol::links;
 use crate::protocol::origin::Origin;
 
 /// The token secret signs for every user, so it must be at least as long as the HS256 hash.
@@ -71,6 +72,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
             problems.push(Problem::of("http.allowed_origins", format!("contains {origin:?}, which is not an origin; hint: use the scheme and host as a browser sends them, like https://app.example.com or capacitor://localhost, without a path or wildcard; use file:// for pages whose origin is null")));
         }
     }
+    problems.extend(links::problem_with_schemes(&config.views.link_schemes).map(|problem| Problem::of("views.link_schemes", problem)));
     if let Some(advertise) = &config.cluster.advertise
         && let Some(problem) = advertise_problem(advertise)
     {

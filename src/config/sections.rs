@@ -256,6 +256,13 @@ pub struct Webhooks {
     pub proxy: Option<Secret>,
 }
 
+/// `[views]`
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Views {
+    pub link_schemes: Vec<String>,
+}
+
 /// `[traces]`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

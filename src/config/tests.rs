@@ -207,6 +207,9 @@ fn value_error_names_key_source_and_range() {
     assert_says("[http]\naccess_log = \"yes\"", &NONE, &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"]);
     assert_says("[cluster]\nadvertise = \"n1\"", &NONE, &["cluster.advertise (engage.toml) = \"n1\" is not host:port"]);
     assert_says("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "other nodes reach this node"]);
+    assert_says("[views]\nlink_schemes = [\"acme://\"]", &NONE, &["views.link_schemes (engage.toml)", "omit \"://\""]);
+    assert_says("", &[("ENGAGE_VIEWS__LINK_SCHEMES", "acme,javascript")], &["\"javascript\", which is never allowed"]);
+    assert_says("", &[("ENGAGE_VIEWS__LINK_SCHEMES", &["a"; 17].join(","))], &["has 17 entries, but the limit is 16"]);
     assert_says("[log]\nlevel = \"loud=very\"", &NONE, &["log.level (engage.toml)", "debug"]);
     assert_says("[log]\nlevel = \"loud\"", &NONE, &["log.level (engage.toml) = \"loud\" is not a level", "debug"]);
     assert_says(

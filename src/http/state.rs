@@ -36,6 +36,8 @@ pub struct ApiParts {
     pub request_timeout: Duration,
     /// `window.length`: the length of a session window opened by a publish.
     pub window_length: Millis,
+    /// `views.link_schemes`: the URL schemes that links may have, in addition to the standard ones.
+    pub link_schemes: Vec<String>,
 }
 
 /// State of the API, shared by all workers. Handlers receive it as `web::Data<Api>`.
@@ -48,6 +50,7 @@ pub struct Api {
     pub limits: Limits,
     request_timeout: Duration,
     pub(super) window_length: Millis,
+    pub(super) link_schemes: Vec<String>,
     feeds_open: watch::Sender<bool>,
 }
 
@@ -65,6 +68,7 @@ impl Api {
             limits,
             request_timeout: parts.request_timeout,
             window_length: parts.window_length,
+            link_schemes: parts.link_schemes,
             feeds_open: watch::Sender::new(true),
         }
     }

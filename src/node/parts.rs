@@ -187,6 +187,7 @@ pub(super) fn actor_limits(config: &Config) -> owner::limits::Limits {
         request_timeout_ms: config.http.request_timeout.ms(),
         lease_ms: config.cluster.lease.ms(),
         send_buffer_bytes: limits.send_buffer.as_usize(),
+        link_schemes: config.views.link_schemes.clone(),
     }
 }
 
@@ -214,6 +215,7 @@ pub(super) fn api(config: &Config, clustered: &Clustered) -> ApiParts {
         },
         request_timeout,
         window_length: Millis(config.window.length.ms()),
+        link_schemes: config.views.link_schemes.clone(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Limits for the edge and the owner, as plain numbers. The `config` module names and validates them.
+//! Limits for the edge and the owner, as plain values. The `config` module names and validates them.
 
 /// Limits on connections and user actors.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +37,8 @@ pub struct Limits {
     pub request_timeout_ms: u64,
     /// How long a device keeps its deliveries while it has no owner.
     pub lease_ms: u64,
+    /// The URL schemes that clients may open, in addition to the standard ones.
+    pub link_schemes: Vec<String>,
     /// Kernel send buffer per connection. Kept small so that a client that stops reading is detected early.
     pub send_buffer_bytes: usize,
 }
@@ -60,6 +62,7 @@ impl Default for Limits {
             write_timeout_ms: 10_000,
             request_timeout_ms: 5_000,
             lease_ms: 10_000,
+            link_schemes: Vec::new(),
             send_buffer_bytes: 64 * 1024,
         }
     }

@@ -20,6 +20,7 @@ pub mod batch;
 pub mod token;
 pub mod percent;
 pub mod origin;
+pub(crate) mod links;
 pub mod kinds;
 pub mod api;
 #[cfg(test)]

@@ -46,6 +46,8 @@ pub struct Welcome<'a> {
     pub acks: &'a [(Answer, Option<i64>)],
     /// The same for its dismissals. `None` if they were ignored, because the shard has not been upgraded yet.
     pub dismissals: Option<&'a [(Answer, Option<i64>)]>,
+    /// `views.link_schemes`. The configuration admits no character that needs escaping.
+    pub link_schemes: &'a [String],
 }
 
 /// The response to an ack.
@@ -191,6 +193,9 @@ fn write_welcome(object: &mut Object<'_>, welcome: &Welcome<'_>) {
     object.number("server_time", welcome.server_time.0);
     object.number("heartbeat_ms", welcome.heartbeat_ms);
     object.number("max_in_flight", welcome.max_in_flight);
+    if !welcome.link_schemes.is_empty() {
+        object.list("link_schemes", welcome.link_schemes, |scheme, out| out.extend(["\"", scheme, "\""]));
+    }
     let write = |(answer, reference): &(Answer, Option<i64>), out: &mut String| answer.message(*reference).write(out);
     object.list("features", welcome.dismissals.map(|_| r#""dismissals""#).as_slice(), |feature, out| out.push_str(feature));
     object.list("dismissals", welcome.dismissals.unwrap_or_default(), write);

@@ -3,7 +3,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
@@ -52,18 +52,21 @@ const others = (suffix) => ({
 });
 
 /** The React entry, for either kind of modules. Frameworks that render on a server leave it to the browser. */
-const reactEntry = (format, suffix) =>
-  bundled("react.ts", { format, external: ["react"], plugins: [others(suffix)], banner: { js: '"use client";' }, supported: { "dynamic-import": format === "esm" } });
+const reactEntry = (name, format, suffix) =>
+  bundled(`${name}.ts`, { format, external: ["react"], plugins: [others(suffix)], banner: { js: '"use client";' }, supported: { "dynamic-import": format === "esm" } });
 
 async function buildAll() {
   rmSync(`${root}dist`, { recursive: true, force: true });
   mkdirSync(`${root}dist`, { recursive: true });
+  copyFileSync(`${root}../../LICENSE`, `${root}LICENSE`);
   // Both take long, on a processor each.
   const [, main] = await Promise.all([declare(), mainEntry()]);
   writeFileSync(`${root}dist/index.js`, main);
   writeFileSync(`${root}dist/index.cjs`, (await transform(main, { format: "cjs", target: "es2020", minify: true })).code);
-  writeFileSync(`${root}dist/react.js`, await reactEntry("esm", "js"));
-  writeFileSync(`${root}dist/react.cjs`, await reactEntry("cjs", "cjs"));
+  for (const name of ["react", "hooks"]) {
+    writeFileSync(`${root}dist/${name}.js`, await reactEntry(name, "esm", "js"));
+    writeFileSync(`${root}dist/${name}.cjs`, await reactEntry(name, "cjs", "cjs"));
+  }
   writeFileSync(`${root}dist/testing.js`, await bundled("testing.ts", { format: "esm" }));
   writeFileSync(`${root}dist/testing.cjs`, await bundled("testing.ts", { format: "cjs" }));
   const isDistOnly = process.argv.includes("--dist");

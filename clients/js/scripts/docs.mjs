@@ -9,7 +9,7 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const TARGET = `${root}docs/api.md`;
 const ENTRIES = [
   { title: "@engage/client", files: ["types.ts"] },
-  { title: "@engage/client/react", files: ["react.ts"] },
+  { title: "@engage/client/react", files: ["react.ts", "hooks.ts"] },
   { title: "@engage/client/testing", files: ["fake/server.ts", "fake/node.ts", "fake/records.ts", "fake/events.ts"] },
 ];
 /** Of the testing entry these are shown; the rest of its files is nobody's business. */

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build, transform } from "esbuild";
 import { minify } from "terser";
+import { rendererHtml } from "./webview.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const BUNDLE = `${root}../../web/generated/engage-ui.js`;
@@ -61,6 +62,9 @@ export async function buildUi({ isDistOnly = false } = {}) {
   if (!existsSync(`${root}dist/index.js`)) throw new Error("dist/index.js is missing; hint: npm run build");
   writeFileSync(`${root}dist/ui.js`, await bundled("esm", "./index.js"));
   writeFileSync(`${root}dist/ui.cjs`, await bundled("cjs", "./index.cjs"));
+  const renderer = await rendererHtml(styles);
+  writeFileSync(`${root}dist/engage-webview.html`, renderer);
+  if (!isDistOnly) writeFileSync(`${root}../webview/engage-webview.html`, renderer);
   const whole = `${HEADER}"use strict";var engageUi={};${await bundled("iife")}${START}`;
   writeFileSync(`${root}dist/engage-ui.js`, whole);
   if (!isDistOnly) writeFileSync(BUNDLE, whole);

@@ -285,6 +285,7 @@ export const connect: Connect = (options) => {
       looked();
     },
     isVisible,
+    disconnect: () => tabs?.disconnect(),
     reconnect: () => void (isClosed || tabs?.post({ type: "reconnect" })),
     async close() {
       isClosed = true;

@@ -201,7 +201,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
     heard() {
       heardAt = now();
     },
-    welcome({ user, device, node, connection, window, server_time: serverTime, heartbeat_ms }) {
+    welcome({ user, device, node, connection, window, server_time: serverTime, heartbeat_ms, link_schemes }) {
       if (phase !== "opening") return;
       if (current !== transports[0]) host.prefer(current);
       phase = "open";
@@ -215,7 +215,7 @@ export function createMachine(host: Host, { urls, transports, canRenew }: Settin
       clear();
       timer("beat", beatMs * 2);
       plan();
-      welcomed = { name: "open", user, device, node, connection, url: url(), transport: current, window: windowOf(window), serverTime };
+      welcomed = { name: "open", user, device, node, connection, url: url(), transport: current, window: windowOf(window), serverTime, ...(link_schemes && { linkSchemes: link_schemes }) };
     },
     caughtUp: () => host.state(welcomed),
     bye(afterMs) {

@@ -21,6 +21,7 @@ export interface Tabs {
   submit(event: QueuedEvent): void;
   /** Sends all unconfirmed messages by beacon, because the page might not run again. */
   flush(): void;
+  disconnect(): void;
   /** The page goes, perhaps to come back. */
   leave(): void;
   back(): void;
@@ -128,6 +129,11 @@ export function createTabs(given: Options, environment: Found, { told, presence 
       if (!isLed()) device.submit(event);
     },
     flush,
+    disconnect() {
+      if (isShared) return;
+      flush();
+      device.line.pause();
+    },
     leave() {
       flush();
       part();

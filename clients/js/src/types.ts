@@ -94,6 +94,11 @@ export interface Engage {
   isVisible(): boolean;
   /** Checks all waiting deliveries against `when` again. Call it after navigation, for example. */
   look(): void;
+  /**
+   * Posts all unconfirmed messages and stays offline until {@link Engage.reconnect}, for an app that goes to the
+   * background. Deliveries stay on screen. Has no effect if the tabs of a browser share the connection.
+   */
+  disconnect(): void;
   /** Drops the current connection and reconnects immediately, even if the server has closed the client. */
   reconnect(): void;
   /**
@@ -139,7 +144,7 @@ export type State =
       readonly name: "waiting";
       /** Human-readable explanation. */
       readonly reason: string;
-      /** A protocol code, `lost`, `timeout`, `no_token`, or `hidden` (page unloading or in the back-forward cache). */
+      /** A protocol code, `lost`, `timeout`, `no_token`, or `hidden` (page unloading or cached, or `disconnect`). */
       readonly code: string;
       /** Time of the next attempt, in ms since the epoch (local clock). Undefined while waiting for an event. */
       readonly retryAt: number | undefined;
@@ -326,6 +331,8 @@ export interface Welcome {
   readonly window: Window;
   /** Server time at the time of connecting, in ms since the epoch. */
   readonly serverTime: number;
+  /** The URL schemes that the operator allows in links, in addition to the standard ones. */
+  readonly linkSchemes?: readonly string[] | undefined;
 }
 
 /** An error with a stable `code`. */

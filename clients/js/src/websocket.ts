@@ -37,14 +37,16 @@ export function openSocket({ WebSocket }: Found, url: string, events: WireEvents
     }
   };
   socket.onclose = ({ code, reason }) => events.closed(closeName(code), reason || "lost");
-  // A close event follows; for some implementations an error that nobody listens to is an uncaught one.
-  socket.onerror = () => {};
+  // Node 22 fires no close event after a failed handshake.
+  socket.onerror = () => events.closed("lost", "lost");
   return {
     send(messages) {
       if (messages[0]) socket.send(JSON.stringify(messages[1] ? messages : messages[0]));
     },
     close() {
       socket.onopen = socket.onmessage = socket.onclose = null;
+      // Closing a socket that is still connecting fires an error, which some implementations throw if it has no listener.
+      socket.onerror = () => {};
       socket.close(1000);
     },
   };

@@ -98,6 +98,7 @@ export interface WelcomeMessage {
   /** Absent if the server ignored the hello's dismissals. */
   readonly dismissals?: readonly (ConfirmMessage | ErrorMessage)[];
   readonly features?: readonly string[];
+  readonly link_schemes?: readonly string[];
 }
 
 export interface ProgressMessage extends Key {

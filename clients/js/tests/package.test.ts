@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
@@ -131,7 +132,7 @@ test("every example has right types, also by the strictest flags", () => {
   assert.ok(examples.length >= 8);
   const others = `
     declare module "@/lib/session" { export function currentUser(): Promise<{ id: string } | null> }
-    declare module "react-native" { export const Platform: { OS: string }; export const Text: (props: { children: string }) => null; export const Button: (props: { title: string; onPress: () => void }) => null; export const AppState: { currentState: "active" | "background"; addEventListener(name: "change", listener: (state: "active" | "background") => void): { remove(): void } } }
+    declare module "react-native" { export const Platform: { OS: string }; export const AppState: { currentState: "active" | "background"; addEventListener(name: "change", listener: (state: "active" | "background") => void): { remove(): void } } }
     declare module "@react-native-async-storage/async-storage" { const AsyncStorage: { getItem(key: string): Promise<string | null>; setItem(key: string, value: string): Promise<void> }; export default AsyncStorage }`;
   const files = Object.fromEntries(examples.map(({ kind, text }, n) => [text.includes("function engageToken") ? "token.ts" : `example${n}.${kind}`, text]));
   assert.equal(typecheck("readme", { ...files, "others.d.ts": others }, { ...STRICTEST, module: "esnext", moduleResolution: "bundler", lib: ["ES2022", "DOM"], types: ["node", "react"] }), "");
@@ -191,7 +192,7 @@ test("the package.json of an install from git says what this one does", () => {
 function freshCheckout(name: string): string {
   const folder = `${root}/build/${name}`;
   rmSync(folder, { recursive: true, force: true });
-  const list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard", "package.json", ".gitignore", "README.md", "Cargo.toml", "src/main.rs", "clients/js"];
+  const list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard", "package.json", ".gitignore", "LICENSE", "README.md", "Cargo.toml", "src/main.rs", "clients/js"];
   const paths = execFileSync("git", list, { cwd: `${root}/../..`, encoding: "utf8" }).split("\0").filter((path) => path && existsSync(`${root}/../../${path}`));
   for (const path of paths) cpSync(`${root}/../../${path}`, `${folder}/${path}`);
   return folder;
@@ -203,7 +204,26 @@ test("npm pack in a fresh checkout includes every exported file", () => {
   const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
   const exported = read("package.json").match(/dist\/[\w.]+/g) ?? [];
   assert.ok(exported.length >= 16);
-  assert.deepEqual(exported.filter((wanted) => !files.some(({ path }) => path === wanted)), []);
+  assert.deepEqual([...exported, "LICENSE"].filter((wanted) => !files.some(({ path }) => path === wanted)), []);
+});
+
+test("the README and the docs link only to files in the package", () => {
+  for (const page of ["README.md", "docs/api.md", "docs/recipes.md"]) {
+    const links = [...read(page).matchAll(/\]\((?!https:)([^)#]+)/g)].map(([, path]) => join(dirname(page), String(path)));
+    assert.deepEqual(links.filter((path) => !/^(README|docs\/\w+)\.md$/.test(path) || !existsSync(path)), [], page);
+  }
+});
+
+test("React Native gets the hooks without the DOM views, which Hermes cannot compile", () => {
+  const script = 'console.log(Object.keys(await import("@engage/client/react")).join(" "))';
+  const names = execFileSync(process.execPath, ["--conditions=react-native", "--input-type=module", "-e", script], { encoding: "utf8" });
+  assert.match(names, /\buseDelivery\b/);
+  assert.doesNotMatch(names, /\bEngage\b/);
+  assert.doesNotMatch(read("dist/hooks.js"), /import\.meta|import\(|\/ui\b/);
+});
+
+test("the committed WebView renderer is up to date", () => {
+  assert.ok(read("../webview/engage-webview.html") === read("dist/engage-webview.html"), "hint: npm run build, and commit clients/webview");
 });
 
 test("it can be installed from the git repository, and is all there", () => {
@@ -220,7 +240,7 @@ test("it can be installed from the git repository, and is all there", () => {
 
   const installed = `${app}/node_modules/@engage/client`;
   assert.deepEqual(readdirSync(`${installed}/clients/js`).sort(), ["README.md", "dist", "docs"]);
-  assert.deepEqual(readdirSync(installed).sort(), ["README.md", "clients", "package.json"]);
+  assert.deepEqual(readdirSync(installed).sort(), ["LICENSE", "README.md", "clients", "package.json"]);
   const entries = ["", "/react", "/testing", "/ui"].map((entry) => `@engage/client${entry}`);
   const modules = `for (const entry of ${JSON.stringify(entries)}) console.log(Object.keys(await import(entry)).length > 0, Object.keys(require(entry)).length > 0);`;
   const script = `import { createRequire } from "node:module"; const require = createRequire("${app}/app.js"); ${modules}`;

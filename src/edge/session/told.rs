@@ -128,6 +128,7 @@ impl Session {
             max_in_flight: self.max_in_flight,
             acks: &acks,
             dismissals: dismissals.as_deref(),
+            link_schemes: &told.limits.link_schemes,
         };
         output.tell(&ServerMessage::Welcome(welcome));
     }

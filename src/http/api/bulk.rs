@@ -45,7 +45,7 @@ pub async fn publish_many(
     let bounds = &api.limits.bounds;
     let bound = body::Bound { max_bytes: bounds.batch_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
-    let mut many = Many::read(&body, api.window_length)?;
+    let mut many = Many::read_with_schemes(&body, api.window_length, &api.link_schemes)?;
     warnings::warn(&request, many.take_warnings().iter().map(ToString::to_string).collect());
     let publisher = &Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let results = stream::iter(many.items()).map(|item| publish_item(publisher, item)).buffered(IN_FLIGHT_MAX).collect().await;

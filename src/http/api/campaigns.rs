@@ -95,7 +95,7 @@ pub async fn put(
 ) -> Result<HttpResponse, Problem> {
     let id = input::campaign(&request)?;
     let body = read(&api, &request, payload, Size::One).await?;
-    let (spec, mut warnings) = campaign::read(&body, &id)?;
+    let (spec, mut warnings) = campaign::read_with_schemes(&body, &id, &api.link_schemes)?;
     let mut is_launch = false;
     match campaigns.get(&id).await {
         Ok(before) if before.campaign.is_taken_back() => {

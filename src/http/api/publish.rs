@@ -53,7 +53,8 @@ pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, 
     let bound = body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
     let publisher = Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
-    let mut published = publisher.publish(Publish::read(&body, api.window_length).map(|publish| (user, publish))).await?;
+    let publish = Publish::read_with_schemes(&body, api.window_length, &api.link_schemes);
+    let mut published = publisher.publish(publish.map(|publish| (user, publish))).await?;
     warnings::warn(&request, std::mem::take(&mut published.warnings));
     let status = match published.status {
         "queued" => StatusCode::CREATED,

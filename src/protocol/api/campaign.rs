@@ -51,6 +51,11 @@ const GOAL: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 /// # Errors
 /// [`BodyError`], which names the field.
 pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
+    read_with_schemes(body, id, &[])
+}
+
+/// Like [`read`], and also accepts links with one of `link_schemes`.
+pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[String]) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
     let fields = Fields::read(body, FIELDS)?;
     let of_it = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is required"))?;
     let engagement = Fields::read(of_it.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|of_it| {
@@ -60,7 +65,7 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
         if of_it.word("scope", &[("user", Scope::User), ("device", Scope::Device)])? == Some(Scope::Device) {
             return Err(BodyError::bad("scope", "must be \"user\", because a campaign reaches each user once; hint: omit it"));
         }
-        Ok((engagement_of(&of_it, id.clone(), Purpose::Campaign)?, not_before(&of_it)?))
+        Ok((engagement_of(&of_it, id.clone(), Purpose::Campaign, link_schemes)?, not_before(&of_it)?))
     });
     let (starts_at, ends_at) = (start(&fields)?, time(&fields, "ends_at")?);
     if let (Some(starts_at), Some(ends_at)) = (starts_at, ends_at)

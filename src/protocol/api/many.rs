@@ -12,7 +12,7 @@ use crate::protocol::kinds::Fault;
 
 use super::fields::new_id;
 use super::fields::{BodyError, Fields, text_of};
-use super::publish::{FIELDS, ITEM_FIELDS, Publish};
+use super::publish::{ITEM_FIELDS, Publish};
 
 /// Maximum number of users or items per body.
 pub const ITEMS_MAX: usize = 10_000;
@@ -25,7 +25,7 @@ pub enum Many<'a> {
     /// One engagement for all users, with its warnings.
     Users { users: Vec<&'a RawValue>, publish: Publish, warnings: Vec<Fault> },
     /// A separate engagement per item. `window_length` is the default window.
-    Items { items: Vec<&'a RawValue>, window_length: Millis },
+    Items { items: Vec<&'a RawValue>, window_length: Millis, link_schemes: &'a [String] },
 }
 
 /// One parsed item.
@@ -43,20 +43,24 @@ impl<'a> Many<'a> {
     /// # Errors
     /// [`BodyError`], which names the field.
     pub fn read(text: &'a [u8], window_length: Millis) -> Result<Many<'a>, BodyError> {
+        Many::read_with_schemes(text, window_length, &[])
+    }
+
+    /// Like [`Many::read`], and also accepts links with one of `link_schemes`.
+    pub(crate) fn read_with_schemes(text: &'a [u8], window_length: Millis, link_schemes: &'a [String]) -> Result<Many<'a>, BodyError> {
         let fields = Fields::read(text, MANY_FIELDS)?;
         let users = fields.list("users", ITEMS_MAX)?;
         let items = fields.list("items", ITEMS_MAX)?;
         match (users, fields.raw("engagement"), items) {
             (Some(users), Some(engagement), None) => {
-                let read =
-                    Fields::read(engagement.get().as_bytes(), FIELDS).and_then(|fields| Publish::from_fields(&fields, window_length));
+                let read = Publish::read_with_schemes(engagement.get().as_bytes(), window_length, link_schemes);
                 let mut publish = read.map_err(|error| error.under("engagement"))?.under(|| "engagement".to_owned());
                 let warnings = publish.take_warnings();
                 Ok(Many::Users { users, publish, warnings })
             }
             (Some(_), None, None) => Err(BodyError::bad("engagement", "is required with `users`")),
             (None, Some(_), None) => Err(BodyError::bad("users", "is required with `engagement`")),
-            (None, None, Some(items)) => Ok(Many::Items { items, window_length }),
+            (None, None, Some(items)) => Ok(Many::Items { items, window_length, link_schemes }),
             (None, None, None) => Err(BodyError::Malformed("the body requires either `users` and `engagement`, or `items`".to_owned())),
             (_, _, Some(_)) => Err(BodyError::bad("items", "cannot be combined with `users` or `engagement`")),
         }
@@ -74,8 +78,8 @@ impl<'a> Many<'a> {
     pub fn items(&self) -> Box<dyn ExactSizeIterator<Item = Item> + Send + '_> {
         match self {
             Many::Users { users, publish, .. } => Box::new(users.iter().enumerate().map(|(index, user)| item_for(index, user, publish))),
-            Many::Items { items, window_length } => {
-                Box::new(items.iter().enumerate().map(|(index, item)| item_of(index, item, *window_length)))
+            Many::Items { items, window_length, link_schemes } => {
+                Box::new(items.iter().enumerate().map(|(index, item)| item_of(index, item, *window_length, link_schemes)))
             }
         }
     }
@@ -99,7 +103,7 @@ struct Named<'a> {
     id: Option<&'a RawValue>,
 }
 
-fn item_of(index: usize, item: &RawValue, window_length: Millis) -> Item {
+fn item_of(index: usize, item: &RawValue, window_length: Millis, link_schemes: &[String]) -> Item {
     let fields = match Fields::read(item.get().as_bytes(), ITEM_FIELDS) {
         Ok(fields) => fields,
         Err(error) => {
@@ -112,6 +116,8 @@ fn item_of(index: usize, item: &RawValue, window_length: Millis) -> Item {
     let user = fields.id("user", UserId::parse);
     let id = fields.id("id", EngagementId::parse);
     let (known_user, known_id) = (user.as_ref().ok().cloned(), id.ok());
-    let publish = user.and_then(|user| Ok((user, Publish::from_fields(&fields, window_length)?.under(|| format!("items[{index}]")))));
+    let publish = user.and_then(|user| {
+        Ok((user, Publish::from_fields_with_schemes(&fields, window_length, link_schemes)?.under(|| format!("items[{index}]"))))
+    });
     Item { user: known_user, id: known_id, publish: publish.map_err(|error| error.under(&format!("items[{index}]"))) }
 }

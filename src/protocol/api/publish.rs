@@ -99,7 +99,12 @@ impl Publish {
     /// # Errors
     /// [`BodyError`], which names the field.
     pub fn read(text: &[u8], window_length: Millis) -> Result<Publish, BodyError> {
-        Publish::from_fields(&Fields::read(text, FIELDS)?, window_length)
+        Publish::read_with_schemes(text, window_length, &[])
+    }
+
+    /// Like [`Publish::read`], and also accepts links with one of `link_schemes`.
+    pub(crate) fn read_with_schemes(text: &[u8], window_length: Millis, link_schemes: &[String]) -> Result<Publish, BodyError> {
+        Publish::from_fields_with_schemes(&Fields::read(text, FIELDS)?, window_length, link_schemes)
     }
 
     /// Builds a publish from an object's fields.
@@ -107,12 +112,21 @@ impl Publish {
     /// # Errors
     /// [`BodyError`], which names the field.
     pub fn from_fields(fields: &Fields<'_>, window_length: Millis) -> Result<Publish, BodyError> {
+        Publish::from_fields_with_schemes(fields, window_length, &[])
+    }
+
+    /// Like [`Publish::from_fields`], and also accepts links with one of `link_schemes`.
+    pub(crate) fn from_fields_with_schemes(
+        fields: &Fields<'_>,
+        window_length: Millis,
+        link_schemes: &[String],
+    ) -> Result<Publish, BodyError> {
         let mode = fields.word("mode", &[("standard", Mode::Standard), ("fire_and_forget", Mode::FireAndForget)])?;
         if mode == Some(Mode::FireAndForget) {
             notice(fields).map(Publish::FireAndForget)
         } else {
             let id = fields.id("id", EngagementId::parse)?;
-            let (engagement, warnings) = engagement_of(fields, id, Purpose::Publish { window_length })?;
+            let (engagement, warnings) = engagement_of(fields, id, Purpose::Publish { window_length }, link_schemes)?;
             Ok(Publish::Standard(Arc::new(engagement), warnings))
         }
     }
@@ -154,11 +168,16 @@ pub(super) enum Purpose {
 }
 
 /// Builds an engagement from `id` and the other fields, with warnings about likely mistakes.
-pub(super) fn engagement_of(fields: &Fields<'_>, id: EngagementId, purpose: Purpose) -> Result<(Engagement, Vec<Fault>), BodyError> {
+pub(super) fn engagement_of(
+    fields: &Fields<'_>,
+    id: EngagementId,
+    purpose: Purpose,
+    link_schemes: &[String],
+) -> Result<(Engagement, Vec<Fault>), BodyError> {
     let (payload, meaning) = payload(fields.raw("payload"))?;
     let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
     let settle_on = fields.word("settle_on", &[("shown", SettleOn::Shown), ("completed", SettleOn::Completed)])?;
-    let kind = kinds::read(&meaning);
+    let kind = kinds::read_with_schemes(&meaning, link_schemes);
     let drawn = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
     let derived = drawn.filter(|_| purpose == Purpose::Campaign);
     let steps = steps.or(derived.map(|drawn| drawn.steps)).unwrap_or(1);

@@ -6,7 +6,7 @@ use crate::ledger::model::engagement::SettleOn;
 
 pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "buttons", "push"];
 
-pub(super) fn read(message: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
+pub(super) fn read(message: &PlacedObject<'_>, link_schemes: &[String], faults: &mut Faults) -> Drawn {
     message.looks(faults);
     message.is("closable", Flag::On, faults);
     if message.is("push", Flag::Off, faults) && !is_at_top(message) {
@@ -20,7 +20,7 @@ pub(super) fn read(message: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
         let Some(button) = PlacedObject::read(button, path, &["text", "href", "does"], faults) else { continue };
         button.needs(&["text"], faults);
         button.texts("text", Length::Label, faults);
-        button.href(faults);
+        button.href(link_schemes, faults);
         button.word("does", &["complete", "dismiss"], faults);
     }
     // Clicks are recorded only if showing the message does not settle it.

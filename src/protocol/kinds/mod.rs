@@ -138,15 +138,20 @@ pub fn answer_names(payload: &Value) -> Vec<String> {
 /// All problems found, up to a limit.
 #[must_use]
 pub fn read(payload: &Value) -> Option<Result<Drawn, Vec<Fault>>> {
-    type Read = fn(&PlacedObject<'_>, &mut Faults) -> Drawn;
+    read_with_schemes(payload, &[])
+}
+
+/// Like [`read`], and also accepts links with one of `link_schemes`.
+pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Option<Result<Drawn, Vec<Fault>>> {
+    type Read = fn(&PlacedObject<'_>, &[String], &mut Faults) -> Drawn;
     let (known, read): (&[&str], Read) = match payload.get("kind")?.as_str()? {
         "banner" | "toast" | "modal" => (message::FIELDS, message::read),
         "survey" => (survey::FIELDS, survey::read),
-        "tour" => (tour::FIELDS, tour::read),
+        "tour" => (tour::FIELDS, |tour, _, faults| tour::read(tour, faults)),
         _ => return None,
     };
     let mut faults = Faults::default();
-    let drawn = PlacedObject::read(payload, "payload", known, &mut faults).map(|object| read(&object, &mut faults));
+    let drawn = PlacedObject::read(payload, "payload", known, &mut faults).map(|object| read(&object, link_schemes, &mut faults));
     let faults: Vec<Fault> = faults.into();
     Some(drawn.filter(|_| faults.is_empty()).ok_or(faults))
 }

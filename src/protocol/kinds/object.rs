@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::{Map, Value};
 
 use super::Fault;
+use crate::protocol::links;
 
 /// Maximum number of problems reported per payload.
 const FAULTS_MAX: usize = 10;
@@ -12,7 +13,6 @@ const FAULTS_MAX: usize = 10;
 const NAME_SHOWN_MAX: usize = 64;
 const LANGUAGES_MAX: usize = 50;
 const TARGET_MAX: usize = 500;
-const HREF_MAX: usize = 2_000;
 
 /// The problems found so far.
 #[derive(Debug, Default)]
@@ -200,9 +200,10 @@ impl<'a> PlacedObject<'a> {
     }
 
     /// Validates `href`.
-    pub(super) fn href(&self, faults: &mut Faults) {
-        if self.string("href", faults).is_some_and(|href| !is_link(href)) {
-            self.refuse("href", "must be a relative link or start with https:, http:, mailto: or tel:", faults);
+    pub(super) fn href(&self, link_schemes: &[String], faults: &mut Faults) {
+        if self.string("href", faults).is_some_and(|href| !links::is_allowed(href, link_schemes)) {
+            let must = "must be a relative link or start with https:, http:, mailto: or tel:, without spaces; hint: an operator can allow an app's own scheme in `views.link_schemes`";
+            self.refuse("href", must, faults);
         }
     }
 }
@@ -236,12 +237,4 @@ fn is_language(tag: &str) -> bool {
     is_first
         && tag.split('-').count() <= 5
         && parts.all(|part| matches!(part.len(), 1..=8) && part.bytes().all(|byte| byte.is_ascii_alphanumeric()))
-}
-
-/// Whether `href` is a link that cannot run code. Whitespace and control characters are rejected, because browsers
-/// strip them from links.
-fn is_link(href: &str) -> bool {
-    let is_plain = !href.chars().any(|char| char.is_whitespace() || char.is_control()) && href.chars().count() <= HREF_MAX;
-    let scheme = href.find([':', '/', '?', '#']).filter(|at| href.as_bytes()[*at] == b':').map(|at| href[..at].to_ascii_lowercase());
-    !href.is_empty() && is_plain && scheme.is_none_or(|scheme| matches!(scheme.as_str(), "https" | "http" | "mailto" | "tel"))
 }

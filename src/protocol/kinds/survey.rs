@@ -24,7 +24,7 @@ const TYPES: [(&str, &[&str]); 5] = [
     ("info", &["href", "button"]),
 ];
 
-pub(super) fn read(survey: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
+pub(super) fn read(survey: &PlacedObject<'_>, link_schemes: &[String], faults: &mut Faults) -> Drawn {
     survey.looks(faults);
     survey.is("closable", Flag::On, faults);
     survey.texts("thanks", Length::Text, faults);
@@ -35,7 +35,7 @@ pub(super) fn read(survey: &PlacedObject<'_>, faults: &mut Faults) -> Drawn {
         if ids[index].is_some() && ids[..index].contains(&ids[index]) {
             faults.add(format!("{path}.id"), "duplicates the ID of an earlier question");
         }
-        read_question(question, path, &ids[index + 1..], faults);
+        read_question(question, path, &ids[index + 1..], link_schemes, faults);
     }
     Drawn::steps(questions.len())
 }
@@ -67,7 +67,7 @@ enum Answers<'a> {
     Others,
 }
 
-fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], faults: &mut Faults) {
+fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], link_schemes: &[String], faults: &mut Faults) {
     let own = question.get("type").and_then(|type_| TYPES.iter().find(|(name, _)| *type_ == *name));
     let Some((type_, fields)) = own else {
         let must = if question.get("type").is_some() { "must be one of rating, one, some, text, info" } else { "is required" };
@@ -91,7 +91,7 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], fa
             Answers::Others
         }
         _ => {
-            question.href(faults);
+            question.href(link_schemes, faults);
             question.texts("button", Length::Label, faults);
             Answers::Others
         }

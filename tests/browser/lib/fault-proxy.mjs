@@ -28,6 +28,8 @@ class FaultProxy {
   fault = "none";
   /** The number of requests that got a 403. */
   refused = 0;
+  /** The number of connections that clients have opened. */
+  accepted = 0;
   #server;
   #target;
   #connections = new Set();
@@ -59,6 +61,21 @@ class FaultProxy {
     this.#endStall?.();
   }
 
+  /** Sends new connections to the server at another URL, as a load balancer does. */
+  retarget(target) {
+    this.#target = new URL(target);
+  }
+
+  /** Sends a text frame to the client on each WebSocket. The server must not be in the middle of a frame. */
+  inject(text) {
+    const payload = Buffer.from(text);
+    const { length } = payload;
+    const header = length < 126 ? [0x81, length] : [0x81, 126, length >> 8, length & 0xff];
+    for (const { client, isWebSocket } of this.#connections) {
+      if (isWebSocket && client.writable) client.write(Buffer.concat([Buffer.from(header), payload]));
+    }
+  }
+
   async close() {
     this.set("kill");
     await once(this.#server.close(), "close");
@@ -67,6 +84,7 @@ class FaultProxy {
   async #serve(client) {
     const connection = { client, upstream: undefined, isHalfOpen: false };
     client.on("error", () => {});
+    this.accepted += 1;
     if (this.fault === "kill") return this.#reset(connection);
     this.#connections.add(connection);
     await this.#relay(connection, client, (chunk) => {
@@ -82,7 +100,8 @@ class FaultProxy {
   /** Rejects a connection or connects it to the server, depending on its first chunk. */
   async #route(connection, head) {
     const { client } = connection;
-    if (this.fault === "portal" || (this.fault === "no-websocket" && /^upgrade: websocket/im.test(head))) {
+    connection.isWebSocket = /^upgrade: websocket/im.test(head);
+    if (this.fault === "portal" || (this.fault === "no-websocket" && connection.isWebSocket)) {
       this.refused += 1;
       client.end(FORBIDDEN);
       return;

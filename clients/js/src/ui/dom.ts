@@ -41,11 +41,14 @@ export function icon(path: string): SVGSVGElement {
   return svg;
 }
 
-/** An address that is safe to follow: of the web, of a mail or a phone, or relative to the page. */
+/** The URL schemes that links may have. The server's `views.link_schemes` are added to them. */
+export const linkSchemes = new Set(["https", "http", "mailto", "tel"]);
+
+/** Returns `href` if it is relative or has an allowed scheme. */
 export function safe(href: unknown): string | undefined {
   try {
     const { protocol } = new URL(href as string, document.baseURI);
-    return typeof href === "string" && /^(https?|mailto|tel):$/.test(protocol) ? href : undefined;
+    return typeof href === "string" && linkSchemes.has(protocol.slice(0, -1)) ? href : undefined;
   } catch {
     return undefined;
   }

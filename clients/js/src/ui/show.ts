@@ -3,7 +3,7 @@
  */
 import type { Delivery, Engage, Notice } from "../types.ts";
 import type { Answers } from "./answers.ts";
-import { make } from "./dom.ts";
+import { linkSchemes, make } from "./dom.ts";
 import { isolateViews } from "./events.ts";
 import { containerFor, mustYield } from "./overlays.ts";
 import { createHost, createPanel, type Panel } from "./panel.ts";
@@ -199,6 +199,7 @@ export function show(engage: Engage, { lang, path = () => location.pathname, oth
       take(delivery);
     });
     if (!canDraw(payload)) return other?.(delivery);
+    if (engage.state.name === "open") for (const scheme of engage.state.linkSchemes ?? []) linkSchemes.add(scheme);
     const speech = (of: Payload) => createSpeech(of, languages(lang));
     const panel = createPanel(payload.kind === "tour" ? "tour" : slotOf(payload), speech(payload), false, () => view.close(), look);
     const draft = kept?.key === keyOf(delivery) ? kept.draft : undefined;

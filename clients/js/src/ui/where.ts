@@ -41,7 +41,7 @@ function matchesRoute(pattern: string, route: string): boolean {
 }
 
 /** Ignores a trailing slash in the path, so `/reports/*` matches `/reports` and everything below it. */
-function matchesPath(pattern: string, path: string): boolean {
+export function matchesPath(pattern: string, path: string): boolean {
   const [wanted, bare] = [decode(pattern), decode(path).replace(/\/+$/, "")];
   return matches(wanted, bare) || matches(wanted, `${bare}/`);
 }

@@ -187,6 +187,7 @@ fn welcome() -> Value {
         "acks": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per ack in the hello, in order."},
         "dismissals": {"type": "array", "items": answer(&["Confirm", "Error"]), "description": "One result per dismissal in the hello, in order."},
         "features": {"type": "array", "items": {"type": "string"}, "description": "Unless this lists `dismissals`, the hello's dismissals were ignored and must be sent as messages."},
+        "link_schemes": {"type": "array", "items": {"type": "string"}, "description": "URL schemes that a payload's links may have, in addition to https, http, mailto and tel. Missing if there are none."},
     });
     message("welcome", &["user", "device", "connection", "node", "window", "server_time", "heartbeat_ms", "max_in_flight", "acks"], fields)
 }

@@ -1,0 +1,62 @@
+/**
+ * The messages between the WebView renderer and the app that hosts it, as described in docs/reference/webview-bridge.md.
+ * Both sides ignore unknown types and fields, so the version changes only if a message changes its meaning.
+ */
+import type { Answers } from "../ui/answers.ts";
+import { canDraw, type Message, type Slot, type Survey } from "../ui/payload.ts";
+import type { Key, OfferMessage, ProgressMessage, Revised, UpdateMessage } from "../wire.ts";
+
+export const BRIDGE_VERSION = 1;
+
+/** A payload that the renderer can show. */
+export type RenderablePayload = Message | Survey;
+
+/** Returns whether the renderer can show a payload. Tours need the app's own page, so they are web only. */
+export const isRenderable = (payload: unknown): payload is RenderablePayload => canDraw(payload) && payload.kind !== "tour";
+
+/** A survey's state, including input that the server does not have. The host treats it as opaque. */
+export interface Draft {
+  /** The next step to show. */
+  readonly step: number;
+  readonly data: unknown;
+  /** The unsent input of the current question. */
+  readonly input: Answers;
+}
+
+/** Replaces the settings that it includes. */
+export interface Configure {
+  readonly type: "configure";
+  readonly language?: string | undefined;
+  readonly color_scheme?: "light" | "dark" | undefined;
+  readonly insets?: Readonly<Partial<Record<"top" | "right" | "bottom" | "left", number>>> | undefined;
+  readonly link_schemes?: readonly string[] | undefined;
+  /** CSS custom properties, such as `--engage-accent`. */
+  readonly style?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The server's offer, and the last draft if the view was open before. */
+export interface Offer extends Pick<OfferMessage, "type" | "step" | "steps" | "settle_on" | "data" | "payload">, Revised {
+  readonly draft?: Draft | undefined;
+}
+
+export type HostMessage =
+  | Configure
+  | Offer
+  | UpdateMessage
+  | ProgressMessage
+  | (Key & { readonly type: "withdraw" })
+  | { readonly type: "back" };
+
+/** A message about the open view. The renderer adds the delivery's key and the revision on screen. */
+export type ViewEvent =
+  | { readonly type: "size"; readonly slot: Slot; readonly height: number; readonly closable: boolean }
+  | { readonly type: "shown"; readonly step?: 0 | undefined; readonly title: string }
+  | { readonly type: "step" | "complete" | "dismiss"; readonly step: number; readonly data?: unknown }
+  | { readonly type: "draft"; readonly draft: Draft }
+  | { readonly type: "open_url"; readonly url: string }
+  | { readonly type: "closed" };
+
+export type RendererMessage =
+  | (ViewEvent & Revised)
+  | { readonly type: "ready"; readonly version: number }
+  | { readonly type: "error"; readonly code: "bad_message" | "unsupported_payload" | "internal"; readonly message: string };

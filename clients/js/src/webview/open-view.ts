@@ -1,0 +1,163 @@
+/**
+ * Shows one banner, toast, modal or survey, and reports the user's actions and the view's size to the host.
+ */
+import { heading, listen } from "../ui/dom.ts";
+import { createMessage } from "../ui/message.ts";
+import { createPanel } from "../ui/panel.ts";
+import { type Payload, slotOf } from "../ui/payload.ts";
+import { createSpeech, languages, type Speech } from "../ui/speech.ts";
+import { createSurvey } from "../ui/survey.ts";
+import type { Subject } from "../ui/view.ts";
+import type { ProgressMessage, UpdateMessage } from "../wire.ts";
+import type { Draft, Offer, RenderablePayload, RendererMessage, ViewEvent } from "./bridge.ts";
+import { naturalHeight } from "./styles.ts";
+
+export interface OpenView {
+  /** Returns the offer with all later updates and steps. */
+  offer(): Offer;
+  draft(): Draft;
+  /** Whether the user has finished. A thank-you message may still be on screen. */
+  isFinished(): boolean;
+  update(message: UpdateMessage): void;
+  progress(message: ProgressMessage): void;
+  redraw(): void;
+  /** Sends `size` if it has changed. */
+  measure(): void;
+  /** Acts like the close button, if the view has one. */
+  dismiss(): void;
+  remove(sendsClosed: boolean): void;
+}
+
+/** Opens a view. The offer's payload must be renderable. */
+export function openView(
+  initial: Offer,
+  language: () => string | undefined,
+  post: (message: RendererMessage) => void,
+  onRemoved: () => void,
+): OpenView {
+  // A draft is outdated if another device has completed a step since.
+  const saved = initial.draft && initial.draft.step >= initial.step ? initial.draft : undefined;
+  let offer: Offer = saved ? { ...initial, step: saved.step, data: saved.data } : initial;
+  const payload = (): RenderablePayload => offer.payload as RenderablePayload;
+  const slot = slotOf(payload());
+  const isSurvey = payload().kind === "survey";
+  const lifetime = new AbortController();
+  const { signal } = lifetime;
+  let lastSize = "";
+  let isShown = false;
+
+  const send = (event: ViewEvent): void => post({ ...event, id: offer.id, window: offer.window, revision: offer.revision });
+  const draft = (): Draft => ({ step: offer.step, data: offer.data, input: view.draft?.() ?? {} });
+  const sendDraft = (): void => {
+    if (isSurvey && !view.isDone && !signal.aborted) send({ type: "draft", draft: draft() });
+  };
+
+  /** The views ignore the results of their calls, which only the host gets. */
+  const action = (event: ViewEvent | undefined): Promise<never> => {
+    if (event) send(event);
+    return new Promise(() => {});
+  };
+
+  const subject: Subject = {
+    get payload() {
+      return offer.payload;
+    },
+    get data() {
+      return offer.data;
+    },
+    get nextStep() {
+      return offer.step;
+    },
+    // The survey then reports every answer, so that the draft has it even if the engagement has no step for it.
+    steps: Infinity,
+    settleOn: "completed",
+    step(step, data) {
+      offer = { ...offer, step: step + 1, data };
+      const canAck = offer.settle_on === "completed" && offer.steps > 1;
+      return action(canAck ? { type: "step", step: Math.min(step, offer.steps - 1), data } : undefined);
+    },
+    complete: (data) => action({ type: "complete", step: offer.steps, data }),
+    dismiss: (data) => action({ type: "dismiss", step: Math.min(offer.step, offer.steps) - 1, data }),
+  };
+
+  const remove = (sendsClosed: boolean): void => {
+    if (signal.aborted) return;
+    lifetime.abort();
+    mutations.disconnect();
+    panel.close();
+    onRemoved();
+    // A click on a link closes the view first, but `closed` must be the last message.
+    if (sendsClosed) setTimeout(() => send({ type: "closed" }));
+  };
+
+  const panel = createPanel(slot, createSpeech(payload(), languages(language())), false, () => view.close());
+  const { element } = panel;
+  const speech = (of: Payload): Speech => {
+    const found = createSpeech(of, languages(language()));
+    Object.assign(element, { lang: found.lang, dir: found.dir });
+    return found;
+  };
+  const stage = { subject, panel, isPreview: false, draft: saved?.input, speech, over: () => remove(true), look() {}, announce() {} };
+  const view = (isSurvey ? createSurvey : createMessage)(stage);
+
+  const measure = (): void => {
+    if (signal.aborted) return;
+    const size = { type: "size", slot, height: naturalHeight(element, slot), closable: !!element.querySelector(".close") } as const;
+    if (JSON.stringify(size) !== lastSize) send(size);
+    lastSize = JSON.stringify(size);
+    // The keyboard may have shrunk the view.
+    element.querySelector(".field:focus")?.scrollIntoView({ block: "nearest" });
+  };
+
+  const reportShown = (): void => {
+    if (isShown || signal.aborted || document.hidden || !innerHeight) return;
+    isShown = true;
+    // An ack would settle such a survey before it has any answers.
+    const mustNotAck = isSurvey && offer.settle_on === "shown";
+    send({ type: "shown", step: mustNotAck ? undefined : 0, title: heading(element)?.textContent ?? "" });
+  };
+
+  const refresh = (): void => {
+    measure();
+    requestAnimationFrame(reportShown);
+  };
+
+  const mutations = new MutationObserver(() => {
+    sendDraft();
+    measure();
+  });
+
+  listen<MouseEvent>(element, "click", (event) => {
+    const url = (event.composedPath()[0] as Element).closest("a")?.getAttribute("href");
+    if (!url) return;
+    event.preventDefault();
+    send({ type: "open_url", url });
+  });
+  element.addEventListener("input", sendDraft);
+  view.draw();
+  panel.open(document.body);
+  mutations.observe(element, { subtree: true, childList: true, attributeFilter: ["hidden"] });
+  for (const target of [window, visualViewport]) target?.addEventListener("resize", refresh, { signal });
+  document.addEventListener("visibilitychange", refresh, { signal });
+  refresh();
+
+  return {
+    offer: () => offer,
+    draft,
+    isFinished: () => !!view.isDone,
+    update({ payload, revision }) {
+      offer = { ...offer, payload, revision };
+      view.draw();
+      panel.guard();
+    },
+    progress({ step, data }) {
+      if (step < offer.step - 1) return;
+      offer = { ...offer, step: step + 1, data: data ?? offer.data };
+      view.progress?.();
+    },
+    redraw: () => view.draw(),
+    measure,
+    dismiss: () => view.close(),
+    remove,
+  };
+}

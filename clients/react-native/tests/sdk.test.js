@@ -1,0 +1,357 @@
+// The built SDK on React Native's own components, with the renderer in Chromium and a real node.
+
+import NetInfo from "@react-native-community/netinfo";
+import { AppState, BackHandler, DeviceEventEmitter, Linking, StyleSheet } from "react-native";
+import { SafeAreaInsetsContext } from "react-native-safe-area-context";
+import { create } from "react-test-renderer";
+import { EngageProvider, EngageViews, useDeliveries, useEngage } from "../dist/index.js";
+import { chromium } from "./chromium-webview.js";
+
+jest.mock("@react-native-community/netinfo", () => ({ listeners: new Set(), addEventListener: jest.fn() }));
+jest.mock("react-native-safe-area-context", () => ({ SafeAreaInsetsContext: require("react").createContext(null) }));
+
+// Jest's loader cannot load the harness, which consists of ES modules.
+const load = process.getBuiltinModule("node:module").createRequire(__filename);
+const { startFaultProxy } = load("../../../tests/browser/lib/fault-proxy.mjs");
+const { startNode } = load("../../../tests/browser/lib/node.mjs");
+const { token } = load("../../../tests/browser/lib/tokens.mjs");
+const { until } = load("../../../tests/browser/lib/wait.mjs");
+
+const SURVEY = {
+  kind: "survey",
+  thanks: "Thank you!",
+  questions: [
+    { id: "score", type: "rating", score: "nps", title: "Would you recommend us?" },
+    { id: "reason", type: "text", title: { en: "Why?", de: "Warum?" } },
+  ],
+};
+const banner = (title, fields) => ({ kind: "banner", title, ...fields });
+
+let node;
+let proxy;
+let app;
+let userCount = 0;
+const appStateListeners = new Set();
+
+beforeAll(async () => {
+  // Updates come from sockets and pages, as in an app.
+  globalThis.IS_REACT_ACT_ENVIRONMENT = false;
+  // React Native's WebSocket sends the server's own origin. The package `ws` is one of React Native's dependencies.
+  globalThis.WebSocket = class extends load("ws") {
+    constructor(url, protocols) {
+      super(url, protocols, { origin: new URL(url.replace("ws", "http")).origin });
+    }
+  };
+  const subscribe = (listeners, listener) => listeners.add(listener) && (() => listeners.delete(listener));
+  AppState.addEventListener.mockImplementation((_, listener) => ({ remove: subscribe(appStateListeners, listener) }));
+  NetInfo.addEventListener.mockImplementation((listener) => {
+    listener({ type: "wifi", isConnected: true });
+    return subscribe(NetInfo.listeners, listener);
+  });
+  node = await startNode({ settings: { "views.link_schemes": "acme", "limits.heartbeat": "5m" } });
+  chromium.browser = await load("playwright-core").chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium" });
+});
+
+afterAll(async () => {
+  await chromium.browser?.close();
+  await node?.remove();
+});
+
+beforeEach(async () => {
+  AppState.currentState = "active";
+  chromium.isCrashing = false;
+  proxy = await startFaultProxy(node.url);
+  app = new App(`user-${++userCount}`);
+});
+
+afterEach(async () => {
+  const webViews = [...chromium.mounted];
+  await app.stop();
+  await Promise.all(webViews.map(({ pending }) => pending));
+  await proxy.close();
+  expect(app.errors).toEqual([]);
+});
+
+function setAppState(state) {
+  AppState.currentState = state;
+  for (const listener of appStateListeners) listener(state);
+}
+
+/** Returns whether the SDK handled the button. */
+function pressBack() {
+  const exit = jest.spyOn(BackHandler, "exitApp").mockClear().mockImplementation(() => {});
+  DeviceEventEmitter.emit("hardwareBackPress");
+  return exit.mock.calls.length === 0;
+}
+
+class App {
+  errors = [];
+  /** An MMKV instance. */
+  stored = new Map();
+  storage = { getString: (key) => this.stored.get(key), set: (key, value) => void this.stored.set(key, value) };
+  props = {};
+
+  constructor(user) {
+    this.user = user;
+  }
+
+  /** Renders the app with these props in addition to the earlier ones. */
+  render(props) {
+    this.props = { user: this.user, ...this.props, ...props };
+    const { views, ...provider } = this.props;
+    const tree = (
+      <SafeAreaInsetsContext.Provider value={{ top: 47, right: 0, bottom: 34, left: 0 }}>
+        <EngageProvider
+          url={proxy.url}
+          getToken={() => token(provider.user, { tags: { user: this.user } })}
+          storage={this.storage}
+          onError={(error) => this.errors.push(error.code)}
+          {...provider}
+        >
+          <this.Probe />
+          {views !== false && <EngageViews {...views} />}
+        </EngageProvider>
+      </SafeAreaInsetsContext.Provider>
+    );
+    if (this.root) this.root.update(tree);
+    else this.root = create(tree);
+  }
+
+  Probe = () => {
+    this.engage = useEngage();
+    this.deliveries = useDeliveries();
+    return null;
+  };
+
+  async stop() {
+    this.root?.unmount();
+    this.root = undefined;
+    await until("the SDK has stopped", () => appStateListeners.size + NetInfo.listeners.size + chromium.mounted.size === 0);
+  }
+
+  /** Waits until a WebView shows this text, and returns its page. */
+  showing(text) {
+    return until(`a view with "${text}"`, async () => {
+      const [{ page } = {}, second] = chromium.mounted;
+      expect(second).toBeUndefined();
+      // The page closes if its WebView is replaced meanwhile.
+      return (await page?.getByText(text).isVisible().catch(() => false)) && page;
+    });
+  }
+
+  showingNothing() {
+    return until("no WebView is mounted", () => chromium.mounted.size === 0);
+  }
+
+  /** The style of the WebView's container. */
+  frame() {
+    return StyleSheet.flatten(this.root.root.findByProps({ testID: "engage-view" }).props.style);
+  }
+
+  /** Creates a campaign for this app's user, with the user's ID. */
+  async putCampaign(engagement, fields) {
+    const body = { engagement, audience: { tags: { user: [this.user] } }, ...fields };
+    expect(await node.api.call("PUT", `/v1/campaigns/${this.user}`, { body })).toMatchObject({ body: { id: this.user } });
+  }
+
+  publish(id, payload, fields) {
+    return node.api.publish(this.user, { id, payload, ...fields });
+  }
+
+  waitForDelivery(state, id = this.user) {
+    return until(`${id} is ${state}`, async () => {
+      const delivery = await node.api.delivery(this.user, id);
+      return delivery?.state === state && delivery;
+    });
+  }
+
+  waitForState(name) {
+    return until(`the client is ${name}`, () => this.engage?.state.name === name);
+  }
+}
+
+const tap = (page, name) => page.getByRole("button", { name }).or(page.getByRole("link", { name })).last().tap();
+
+async function answerScore() {
+  const page = await app.showing("Would you recommend us?");
+  await page.locator('input[value="9"]').tap();
+  await tap(page, /Next|Weiter/);
+  return page;
+}
+
+test("a survey is answered, and the WebView is mounted only while it is open", async () => {
+  app.render({ views: { language: "de" } });
+  await app.waitForState("open");
+  expect(chromium.mounted.size).toBe(0);
+  await app.putCampaign({ payload: { ...SURVEY, lang: "en" } });
+  const page = await answerScore();
+  await app.waitForDelivery("in_progress");
+  await page.getByRole("textbox", { name: "Warum?" }).fill('"); alert(1) // </script>');
+  const panel = await page.locator(".panel").boundingBox();
+  expect(app.frame().height).toBeGreaterThan(panel.height + 34);
+  expect(app.frame().height).toBeLessThan(panel.height + 60);
+  await tap(page, "Senden");
+  const { data } = await app.waitForDelivery("completed");
+  expect(data).toEqual({ score: 9, reason: '"); alert(1) // </script>', $lang: "de" });
+  await app.showing("Thank you!");
+  await tap(page, "Schließen");
+  await app.showingNothing();
+});
+
+test("a survey resumes with its typed text after the WebView's process ends, and follows an edit", async () => {
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  const first = await answerScore();
+  await first.getByRole("textbox").fill("Half a sent");
+  await first.evaluate("toHost('{}')");
+  [...chromium.mounted][0].props.onContentProcessDidTerminate();
+  await until("the old WebView is gone", () => first.isClosed());
+  await app.showing("Why?");
+  await app.putCampaign({ payload: { ...SURVEY, questions: [SURVEY.questions[0], { ...SURVEY.questions[1], title: "Why that?" }] } });
+  await tap(await app.showing("Why that?"), "Send");
+  expect((await app.waitForDelivery("completed")).data).toMatchObject({ score: 9, reason: "Half a sent" });
+});
+
+test("a WebView that keeps failing is reported, and its delivery is not acked", async () => {
+  chromium.isCrashing = true;
+  await app.publish("hello", banner("Hello"));
+  app.render();
+  await until("the error", () => app.errors.length > 0);
+  expect(app.errors.splice(0)).toEqual(["renderer"]);
+  await app.showingNothing();
+  expect((await node.api.delivery(app.user, "hello")).state).toBe("offered");
+  chromium.isCrashing = false;
+  app.render({ screen: "Next" });
+  await app.waitForDelivery("completed", "hello");
+});
+
+test("offline answers are stored for their user before they are sent, and arrive after a restart", async () => {
+  await app.putCampaign({ payload: SURVEY });
+  app.render();
+  const page = await answerScore();
+  await app.waitForDelivery("in_progress");
+  proxy.set("kill");
+  await app.waitForState("waiting");
+  await page.getByRole("textbox").fill("In a tunnel");
+  await tap(page, "Send");
+  await until("the stored answer", () => [...app.stored].some(([key, text]) => key.includes(app.user) && text.includes("In a tunnel")));
+
+  app.render({ user: `${app.user}-colleague` });
+  await app.showingNothing();
+  proxy.set("none");
+  await app.showing("Would you recommend us?");
+  await app.stop();
+  app.render({ user: app.user });
+  expect((await app.waitForDelivery("completed")).data.reason).toBe("In a tunnel");
+});
+
+test("views follow the screen, one at a time, and tours are never shown", async () => {
+  await app.publish("tour", { kind: "tour", stops: [{ title: "A stop" }] }, { priority: 9, group: "prompts" });
+  await app.publish("anywhere", banner("Anywhere"), { group: "prompts" });
+  await app.putCampaign({ payload: { ...SURVEY, where: "/Settings/*" }, priority: 5 });
+  app.render({ screen: "Home" });
+  await tap(await app.showing("Anywhere"), "Close");
+  await app.showingNothing();
+
+  app.render({ screen: "Settings" });
+  await (await answerScore()).getByRole("textbox").fill("Kept");
+  await [...chromium.mounted][0].page.evaluate("toHost('{}')");
+  app.render({ screen: "Home" });
+  await app.showingNothing();
+  app.render({ screen: "/Settings/Privacy" });
+  expect(await (await app.showing("Why?")).getByRole("textbox").inputValue()).toBe("Kept");
+  await node.api.withdraw(app.user, app.user);
+  await app.showingNothing();
+  expect((await node.api.delivery(app.user, "tour")).state).toBe("offered");
+});
+
+test("the back button dismisses only a closable view", async () => {
+  const modal = (title, closable) => ({ kind: "modal", title, closable, buttons: [{ text: "OK" }] });
+  await app.publish("terms", modal("Terms", false), { settle_on: "completed", priority: 1 });
+  await app.publish("news", modal("News", true), { settle_on: "completed" });
+  app.render();
+  await app.waitForDelivery("shown", "terms");
+  expect(app.frame()).toEqual({ flex: 1 });
+  expect(pressBack()).toBe(false);
+  await tap(await app.showing("Terms"), "OK");
+  await app.waitForDelivery("shown", "news");
+  await until("the SDK handles the button", pressBack);
+  await app.waitForDelivery("dismissed", "news");
+  await app.showingNothing();
+  expect(pressBack()).toBe(false);
+});
+
+test("links open with a scheme that the operator allows, and relative links go to the app", async () => {
+  const withLink = (href) => banner(href, { buttons: [{ text: "Go", href }] });
+  const put = await node.api.call("PUT", "/v1/campaigns/other", { body: { engagement: { payload: withLink("other://a") }, audience: "listed" } });
+  expect([put.status, put.body.detail]).toEqual([400, expect.stringContaining("views.link_schemes")]);
+  await app.putCampaign({ payload: withLink("acme://settings") });
+  app.render();
+  await tap(await app.showing("acme://settings"), "Go");
+  await app.waitForDelivery("completed");
+  await app.showingNothing();
+  expect(Linking.openURL.mock.calls).toEqual([["acme://settings"]]);
+
+  const onOpenUrl = jest.fn();
+  app.render({ views: { onOpenUrl } });
+  await app.publish("notice", withLink("/plans"), { mode: "fire_and_forget" });
+  await tap(await app.showing("/plans"), "Go");
+  await app.showingNothing();
+  expect(onOpenUrl.mock.calls).toEqual([["/plans"]]);
+});
+
+test("no view opens while the app's keyboard is open, and a survey's own keyboard removes the bottom inset", async () => {
+  const keyboard = (name) => DeviceEventEmitter.emit(name, { endCoordinates: { screenX: 0, screenY: 500, width: 390, height: 344 } });
+  app.render();
+  await app.waitForState("open");
+  keyboard("keyboardDidShow");
+  await app.putCampaign({ payload: SURVEY });
+  await until("the offer", () => app.deliveries.length === 1);
+  expect(chromium.mounted.size).toBe(0);
+  keyboard("keyboardDidHide");
+  await app.waitForDelivery("shown");
+  const { height } = app.frame();
+  keyboard("keyboardDidShow");
+  await until("the view is shorter by the inset", () => app.frame().height === height - 34);
+  keyboard("keyboardDidHide");
+});
+
+test("the headless API gets custom payloads by context and tracked events", async () => {
+  const show_on = { platform: "android", app_version: { $vgte: "2.1.0" }, plan: "pro" };
+  await app.putCampaign({ payload: { kind: "coach-mark" }, show_on }, { trigger: { event: "checkout" } });
+  app.render({ views: false, appVersion: "2.10.0", context: { plan: "pro" } });
+  await app.waitForState("open");
+  await app.engage.track("checkout", { total: 80 });
+  const [delivery] = await until("the offer", () => app.deliveries.length > 0 && app.deliveries);
+  expect(delivery.payload).toEqual({ kind: "coach-mark" });
+  expect(await delivery.shown()).toMatchObject({ state: "completed", yours: true });
+});
+
+test("a new network replaces the connection, and an app that starts in the background disconnects", async () => {
+  AppState.currentState = "background";
+  app.render();
+  await until("the client has disconnected", () => app.engage?.state.code === "hidden");
+  const changeNetwork = (type) => {
+    for (const listener of NetInfo.listeners) listener({ type, isConnected: true });
+  };
+  changeNetwork("cellular");
+  expect(app.engage.state.code).toBe("hidden");
+  setAppState("active");
+  await app.waitForState("open");
+
+  const { connection } = app.engage.state;
+  setAppState("inactive");
+  setAppState("active");
+  changeNetwork("cellular");
+  expect(app.engage.state.connection).toBe(connection);
+  changeNetwork("wifi");
+  expect(app.engage.state.name).toBe("connecting");
+  await app.waitForState("open");
+});
+
+test("a missing store is an error, and a rejected token is reported", async () => {
+  expect(() => EngageProvider({ url: proxy.url, user: "ann" })).toThrow("pass AsyncStorage or an MMKV instance");
+  app.render({ token: token(app.user, { seconds: -3600 }) });
+  await app.waitForState("closed");
+  expect(app.errors.splice(0)).toContain("token_expired");
+});

@@ -1,0 +1,247 @@
+// The WebView renderer at phone sizes, with a host that records its messages. The tests in clients/react-native run it
+// with the real SDK and a real node.
+
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, afterEach, before, test } from "node:test";
+import { complaints, openBrowser, shot } from "./lib/browser.mjs";
+import { until } from "./lib/wait.mjs";
+
+const HTML = await readFile(new URL("../../clients/webview/engage-webview.html", import.meta.url), "utf8");
+const KEY = { id: "nps", window: "w1" };
+const SCORE = { id: "score", type: "rating", score: "nps", title: "Would you recommend Acme?", low: "Not likely", high: "Very likely" };
+const REASON = { id: "reason", type: "text", title: { en: "What could we do better?", de: "Was können wir besser machen?" }, optional: true };
+const CHOICES = ["Speed", "Charts", "Exports", "Price", "Support"].map((text) => ({ id: text.toLowerCase(), text }));
+const MISSING = { id: "missing", type: "some", title: "What is missing?", other: true, choices: CHOICES };
+const SURVEY = { kind: "survey", questions: [SCORE, REASON], thanks: "Thank you!" };
+const BUTTONS = [{ text: "OK", href: "acme://settings" }, { text: "Later", does: "dismiss" }];
+const BANNER = { kind: "banner", title: "Maintenance on Sunday", text: "Reports are read-only from 6 to 8 am.", buttons: BUTTONS };
+
+let browser;
+let problems = [];
+
+before(async () => {
+  browser = await openBrowser();
+});
+after(() => browser?.close());
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close();
+  assert.deepEqual(problems.flat(), []);
+  problems = [];
+});
+
+/** Loads the renderer. Like a real host, it makes the viewport as tall as the view, unless that is a modal. */
+async function load({ width = 360, height = 740, channel = "EngageHost" } = {}) {
+  const context = await browser.newContext({ viewport: { width, height }, isMobile: true, hasTouch: true, reducedMotion: "reduce" });
+  const page = await context.newPage();
+  const [messages, requests] = [[], []];
+  problems.push(complaints(page), requests);
+  page.on("request", (request) => requests.push(`request to ${request.url()}`));
+  await page.exposeFunction("toHost", (text) => messages.push(JSON.parse(text)));
+  await page.evaluate((path) => {
+    const parent = path.slice(0, -1).reduce((object, name) => Object.assign(object, { [name]: {} })[name], window);
+    parent[path.at(-1)] = { postMessage: (text) => window.toHost(text) };
+  }, channel.split("."));
+  await page.setContent(HTML);
+  const host = {
+    page,
+    messages,
+    send: (message) => page.evaluate((text) => engageRenderer.receive(text), typeof message === "string" ? message : JSON.stringify(message)),
+    last: (type) => until(`the message ${type}`, () => messages.findLast((message) => message.type === type)),
+    async offer(payload, fields) {
+      const steps = payload.questions?.length ?? 1;
+      messages.length = 0;
+      await host.send({ type: "offer", ...KEY, step: 1, steps, settle_on: "completed", data: null, payload, ...fields });
+      await host.last("shown");
+      await host.fit();
+      await page.locator(".panel:not(.arriving)").waitFor();
+    },
+    async fit(available = height) {
+      // Messages arrive in order, so the latest size has arrived after this one.
+      await page.evaluate(() => window.toHost("{}"));
+      const size = await host.last("size");
+      const fitted = size.slot === "center" ? available : Math.min(size.height, available);
+      await page.setViewportSize({ width, height: fitted });
+      await page.waitForFunction((pixels) => innerHeight === pixels, fitted);
+      await page.evaluate(() => new Promise(requestAnimationFrame));
+    },
+    tap: (name) => page.getByRole("button", { name }).or(page.getByRole("link", { name })).last().tap(),
+    async rate(score) {
+      await page.locator(`input[value="${score}"]`).tap();
+      await host.tap("Next");
+      await host.fit();
+    },
+    /** The messages that need an ack or an action, without their key. */
+    actions: () => messages.filter(({ type }) => type && !/^(size|draft)$/.test(type)).map(({ id, window, ...rest }) => rest),
+  };
+  await host.last("ready");
+  return host;
+}
+
+/** Whether an element is inside the viewport, and not clipped or covered at any edge. */
+const isFullyVisible = (locator) =>
+  locator.evaluate((element) => {
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    const [x, y] = [(left + right) / 2, (top + bottom) / 2];
+    const points = [[x, top + 1], [x, bottom - 1], [left + 1, y], [right - 1, y]];
+    return points.every((point) => element.contains(element.getRootNode().elementFromPoint(...point)));
+  });
+
+test("the renderer finds the channel of each kind of host, and has no network or storage code", async () => {
+  for (const channel of ["EngageHost", "ReactNativeWebView", "webkit.messageHandlers.EngageHost"]) {
+    assert.deepEqual((await load({ channel })).messages, [{ type: "ready", version: 1 }]);
+  }
+  assert.match(HTML, /default-src 'none'/);
+  assert.doesNotMatch(HTML, /\b(fetch|WebSocket|XMLHttpRequest|sendBeacon|localStorage|sessionStorage|indexedDB|cookie)\b/);
+});
+
+test("a survey reports each step, and its thank-you message outlives a withdraw", async () => {
+  const host = await load();
+  await host.offer(SURVEY, { revision: 2 });
+  await host.rate(7);
+  await host.page.getByRole("textbox").fill("Speed");
+  await host.tap("Send");
+  await host.send({ type: "withdraw", ...KEY });
+  await host.page.getByText("Thank you!").waitFor();
+  await host.send({ type: "back" });
+  await host.last("closed");
+  assert.deepEqual(host.actions(), [
+    { type: "shown", step: 0, title: SCORE.title, revision: 2 },
+    { type: "step", step: 1, data: { score: 7, $lang: "en" }, revision: 2 },
+    { type: "complete", step: 2, data: { score: 7, reason: "Speed", $lang: "en" }, revision: 2 },
+    { type: "closed", revision: 2 },
+  ]);
+});
+
+test("a draft restores a survey in a new WebView, even if the engagement has no steps to ack", async () => {
+  const options = { steps: 1, settle_on: "shown" };
+  const first = await load();
+  await first.offer(SURVEY, options);
+  await first.rate(7);
+  await first.page.getByRole("textbox").fill("Half a sent");
+  const { draft } = await until("the typed text", () => first.messages.find((message) => message.draft?.input.reason));
+  assert.deepEqual(first.actions(), [{ type: "shown", title: SCORE.title }]);
+
+  const second = await load();
+  await second.offer(SURVEY, { ...options, draft });
+  await second.tap("Send");
+  const { step, data } = await second.last("complete");
+  assert.deepEqual({ step, data }, { step: 1, data: { score: 7, reason: "Half a sent", $lang: "en" } });
+});
+
+test("edits, progress, language and colour scheme change the open view and keep typed text", async () => {
+  const host = await load();
+  const { page } = host;
+  await host.offer(SURVEY);
+  await host.send({ type: "progress", ...KEY, step: 1, data: { score: 3 } });
+  await page.getByRole("textbox").fill("Typed");
+  await host.send({ type: "configure", language: "de-AT", color_scheme: "dark", style: { "--engage-accent": "rgb(0, 120, 80)" } });
+  await page.getByRole("heading", { name: REASON.title.de }).waitFor();
+  const background = (selector) => page.locator(selector).evaluate((element) => getComputedStyle(element).backgroundColor);
+  assert.deepEqual([await background(".panel"), await background("[name=next]")], ["rgb(28, 30, 38)", "rgb(0, 120, 80)"]);
+
+  for (const [revision, slot] of [[2, "corner"], [3, "center"]]) {
+    await host.send({ type: "update", ...KEY, revision, payload: { ...SURVEY, slot, questions: [SCORE, { ...REASON, title: `Edit ${revision}` }] } });
+    await page.getByRole("heading", { name: `Edit ${revision}` }).waitFor();
+    assert.equal(await page.getByRole("textbox").inputValue(), "Typed");
+  }
+  await host.send({ type: "back" });
+  await host.last("closed");
+  assert.deepEqual(host.actions().slice(-2).map(({ type, step, data, revision }) => [type, step, data?.score, revision]), [
+    ["dismiss", 1, 3, 3],
+    ["closed", undefined, undefined, 3],
+  ]);
+  assert.equal(host.actions().filter(({ type }) => type === "closed").length, 1);
+});
+
+test("a link goes to the host only if its scheme is allowed, and never navigates", async () => {
+  const host = await load();
+  await host.send({ type: "configure", link_schemes: ["acme"] });
+  const links = { "acme://settings": true, "/settings": true, "https://acme.example/a": true, "mailto:a@acme.example": true, "other://a": false, "javascript:alert(1)": false };
+  for (const [href, isAllowed] of Object.entries(links)) {
+    await host.offer({ ...BANNER, buttons: [{ text: "Go", href }] });
+    await host.tap("Go");
+    await host.last("closed");
+    const expected = [{ type: "complete", step: 1, data: { button: 1 } }, ...(isAllowed ? [{ type: "open_url", url: href }] : []), { type: "closed" }];
+    assert.deepEqual(host.actions().slice(1), expected);
+    assert.deepEqual([host.page.url(), host.page.context().pages().length], ["about:blank", 1]);
+  }
+});
+
+test("bad input gets an error, and a view that is not closable ignores the back button", async () => {
+  const host = await load();
+  const tour = { type: "offer", ...KEY, step: 1, steps: 1, payload: { kind: "tour", stops: [{ title: "A" }] } };
+  for (const message of ["{", "null", { type: "offer" }, { type: "from_the_future" }, tour]) await host.send(message);
+  await host.last("closed");
+  assert.deepEqual(host.messages.map(({ type, code }) => code ?? type), ["ready", "bad_message", "bad_message", "bad_message", "unsupported_payload", "closed"]);
+
+  await host.offer({ ...BANNER, title: "<img src=x onerror=alert(1)>", closable: false });
+  await host.send({ type: "back" });
+  await host.send({ type: "withdraw", id: "other", window: "w1" });
+  await host.page.getByText("<img src=x").waitFor();
+  assert.equal((await host.last("size")).closable, false);
+  await host.send({ type: "withdraw", ...KEY });
+  await host.last("closed");
+  assert.deepEqual(host.actions().map(({ type }) => type), ["shown", "closed"]);
+});
+
+const VIEWS = {
+  banner: BANNER,
+  bottom: { kind: "banner", slot: "bottom", text: "Saved" },
+  toast: { ...BANNER, kind: "toast" },
+  modal: { ...BANNER, kind: "modal" },
+  nps: SURVEY,
+  ces: { kind: "survey", slot: "center", questions: [{ ...SCORE, score: "ces" }] },
+  stars: { kind: "survey", slot: "bottom", questions: [{ id: "stars", type: "rating", look: "stars", to: 10, title: "How was it?" }] },
+  choices: { kind: "survey", questions: [MISSING] },
+};
+const SCREENS = {
+  small: [{ width: 320, height: 568 }, { top: 20, right: 0, bottom: 0, left: 0 }],
+  notch: [{ width: 390, height: 844 }, { top: 47, right: 0, bottom: 34, left: 0 }],
+  landscape: [{ width: 932, height: 600 }, { top: 0, right: 47, bottom: 21, left: 47 }],
+};
+
+for (const [screen, [viewport, insets]] of Object.entries(SCREENS)) {
+  test(`every control is 44 px, inside the safe area, and visible at the reported size: ${screen}`, async () => {
+    const host = await load(viewport);
+    const { page } = host;
+    await host.send({ type: "configure", insets, link_schemes: ["acme"] });
+    for (const [name, payload] of Object.entries(VIEWS)) {
+      await host.offer(payload);
+      if (screen === "notch") await shot(page, `webview-${name}`);
+      const { slot } = await host.last("size");
+      const { height } = page.viewportSize();
+      const [top, bottom] = [/top|center/.test(slot) ? insets.top : 0, slot === "top" ? 0 : insets.bottom];
+      for (const control of await page.locator("button, a, label").all()) {
+        const box = await control.boundingBox();
+        const where = `${name}: ${await control.innerText()} at ${JSON.stringify(box)}`;
+        assert.ok(box.width >= 44 && box.height >= 44, where);
+        assert.ok(box.x >= insets.left && box.x + box.width <= viewport.width - insets.right, where);
+        assert.ok(box.y >= top && box.y + box.height <= height - bottom, where);
+        assert.ok(await isFullyVisible(control), where);
+      }
+    }
+  });
+}
+
+for (const [screen, width, available] of [["portrait", 320, 260], ["landscape", 740, 150]]) {
+  test(`the field and its button stay visible above the keyboard: ${screen}`, async () => {
+    const host = await load({ width });
+    const { page } = host;
+    for (const slot of ["corner", "center", "bottom", "top"]) {
+      for (const question of [{ ...REASON, text: "Every answer is read by the team that builds the product." }, MISSING]) {
+        await host.offer({ kind: "survey", slot, title: "Feedback", questions: [question] });
+        if (question === MISSING) await page.getByText("Other").tap();
+        await host.fit();
+        const field = page.getByRole("textbox");
+        await field.tap();
+        await host.send({ type: "configure", insets: { bottom: 0 } });
+        await host.fit(available);
+        await page.keyboard.type("abc");
+        assert.equal(await field.inputValue(), "abc");
+        assert.ok(await isFullyVisible(field), `${slot}: the field of ${question.id}`);
+        assert.ok(await isFullyVisible(page.getByRole("button", { name: "Send" })), `${slot}: the button of ${question.id}`);
+      }
+    }
+  });
+}

@@ -1,0 +1,52 @@
+// The adapter's side for clients that are built on the JavaScript core.
+
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+const STATES = { open: "open", closed: "closed", connecting: "offline", waiting: "offline" };
+const deliveries = new Map();
+
+const emit = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
+
+/** An asynchronous store with one file per key. */
+function fileStore(folder) {
+  const path = (key) => join(folder, encodeURIComponent(key));
+  return {
+    getItem: async (key) => (existsSync(path(key)) ? readFileSync(path(key), "utf8") : null),
+    async setItem(key, value) {
+      writeFileSync(`${path(key)}.new`, value);
+      renameSync(`${path(key)}.new`, path(key));
+    },
+  };
+}
+
+/** Reports a client's events. */
+export function observe(engage) {
+  const describe = ({ id, nextStep, data, payload }) => ({ id, step: nextStep, data, payload });
+  engage.on("state", ({ name }) => emit("state", { state: STATES[name] }));
+  engage.on("offer", (delivery) => {
+    deliveries.set(delivery.id, delivery);
+    emit("show", describe(delivery));
+  });
+  for (const name of ["update", "progress"]) engage.on(name, (delivery) => emit("update", describe(delivery)));
+  engage.on("withdraw", ({ delivery }) => emit("hide", { id: delivery.id }));
+}
+
+/** Carries out commands until stdin closes. `app` has the methods `signIn`, `background` and `foreground`. */
+export async function serve(app) {
+  for await (const line of createInterface(process.stdin)) {
+    const { command, id, step, data, url, user, token_file, storage } = JSON.parse(line);
+    const delivery = deliveries.get(id);
+    if (command === "sign_in") await app.signIn({ url, user, getToken: () => readFileSync(token_file, "utf8"), storage: fileStore(storage) });
+    else if (command === "ack") delivery.step(step, data);
+    else if (command === "dismiss") delivery.dismiss(data);
+    else if (command === "close_view") delivery.close();
+    else await app[command]();
+    // The store finishes its writes within microtasks.
+    await nextTurn();
+    emit("done");
+  }
+  process.exit(0);
+}
