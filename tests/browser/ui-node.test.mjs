@@ -27,7 +27,7 @@ let users = 0;
 before(async () => {
   const nodes = [];
   [browser, site] = await Promise.all([openBrowser(), startPages({ nodes })]);
-  node = await startNode({ origins: [site.origin] });
+  node = await startNode({ origins: [site.origin], settings: { "views.link_schemes": "acme" } });
   nodes.push(node.url, node.url.replace("http", "ws"));
 });
 
@@ -40,6 +40,15 @@ afterEach(async () => {
 
 after(async () => {
   await Promise.all([browser?.close(), node?.remove(), site?.close()]);
+});
+
+test("a link can have an app's scheme only if the operator allows it", async () => {
+  const user = `ann-${++users}`;
+  const buttons = [{ text: "Allowed", href: "acme://settings" }, { text: "Other", href: "other://settings" }];
+  await node.api.publish(user, { id: "links", payload: { kind: "banner", title: "Links", buttons } });
+  const page = await open({ user });
+  assert.equal(await page.getByRole("link", { name: "Allowed" }).getAttribute("href"), "acme://settings");
+  assert.equal(await page.getByRole("link", { name: "Other" }).count(), 0);
 });
 
 test("a survey that is begun on one device is finished on another, and its answers come out of the outcomes", async () => {
