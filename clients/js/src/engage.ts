@@ -295,6 +295,5 @@ export const connect: Connect = (options) => {
       await saved;
     },
   };
-
   return engage;
 };

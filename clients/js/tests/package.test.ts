@@ -202,7 +202,7 @@ test("npm pack in a fresh checkout includes every exported file", () => {
   const cwd = `${freshCheckout("packed")}/clients/js`;
   const output = execFileSync("npm", ["pack", "--dry-run", "--json", "--prefer-offline"], { cwd, encoding: "utf8", stdio: "pipe" });
   const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
-  const exported = read("package.json").match(/dist\/[\w.]+/g) ?? [];
+  const exported = read("package.json").match(/dist\/[\w.-]+/g) ?? [];
   assert.ok(exported.length >= 16);
   assert.deepEqual([...exported, "LICENSE"].filter((wanted) => !files.some(({ path }) => path === wanted)), []);
 });
