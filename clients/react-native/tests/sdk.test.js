@@ -277,8 +277,9 @@ test("the back button dismisses only a closable view", async () => {
   await app.waitForDelivery("shown", "news");
   await until("the SDK handles the button", pressBack);
   await app.waitForDelivery("dismissed", "news");
+  // React removes the handler in an effect, which can run after the WebView has unmounted.
+  await until("the app handles the button", () => !pressBack());
   await app.showingNothing();
-  expect(pressBack()).toBe(false);
 });
 
 test("links open with a scheme that the operator allows, and relative links go to the app", async () => {
