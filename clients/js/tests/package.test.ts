@@ -204,7 +204,7 @@ test("npm pack in a fresh checkout includes every exported file", () => {
   const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
   const exported = read("package.json").match(/dist\/[\w.-]+/g) ?? [];
   assert.ok(exported.length >= 16);
-  assert.deepEqual([...exported, "LICENSE"].filter((wanted) => !files.some(({ path }) => path === wanted)), []);
+  assert.deepEqual([...exported, "LICENSE"].filter((expected) => !files.some(({ path }) => path === expected)), []);
 });
 
 test("the README and the docs link only to files in the package", () => {
