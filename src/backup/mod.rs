@@ -15,5 +15,5 @@ pub use catalog::{BackupName, Origin};
 pub use draft::{Draft, Published};
 pub use error::BackupError;
 pub use location::Location;
-pub use schedule::Schedule;
+pub use schedule::{BackupProblem, Schedule};
 pub use transfer::{Exports, Fetcher};

@@ -11,7 +11,6 @@ use super::catalog::Catalog;
 use super::{BackupError, BackupName, Draft, Fetcher, Location, Origin, Published};
 use crate::clock;
 use crate::config::BackupUrl;
-use crate::ledger::model::ids::ShardId;
 use crate::shard::backup::file::BackupHeader;
 use crate::telemetry::names;
 
@@ -20,7 +19,20 @@ const POLL_INTERVAL_MIN: Duration = Duration::from_millis(250);
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// The delay after a failure doubles up to this limit or the interval, because each attempt may upload a whole backup.
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(30 * 60);
-const GAUGE_INTERVAL: Duration = Duration::from_millis(500);
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+/// A backup is overdue after two intervals and this margin, which covers a slow backup at a very short interval.
+const OVERDUE_MARGIN: Duration = Duration::from_secs(10);
+
+/// A reason why scheduled backups need attention. The text contains no credentials.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BackupProblem {
+    /// The error of this node's last attempt to list the destination or to take a backup.
+    #[error("scheduled backups are failing: {0}")]
+    Failing(String),
+    /// The age of the newest backup in whole seconds, or this node's uptime if it knows of no backup.
+    #[error("no scheduled backup has succeeded for {}", humantime::format_duration(*.0))]
+    Overdue(Duration),
+}
 
 /// The settings and dependencies of scheduled backups.
 pub struct Schedule {
@@ -32,6 +44,8 @@ pub struct Schedule {
     pub fetcher: Fetcher,
     /// `Some` while this node leads the metadata group.
     pub leading: watch::Receiver<Option<u64>>,
+    /// Receives the current problem, or `None` while all is well.
+    pub problem: watch::Sender<Option<BackupProblem>>,
 }
 
 impl Schedule {
@@ -39,9 +53,10 @@ impl Schedule {
     pub async fn run(self) {
         gauge!(names::BACKUP_INTERVAL_SECONDS).set(self.every.as_secs_f64());
         counter!(names::BACKUP_FAILURES_TOTAL).increment(0);
-        let (newest_ms, reported_ms) = watch::channel(None);
-        let scheduler = Scheduler { schedule: self, directory: None, newest_ms, has_warned_of_others: false };
-        tokio::join!(report_age(reported_ms), scheduler.run());
+        let (newest_ms, failure) = (watch::Sender::new(None), watch::Sender::new(None));
+        let reporting = report(self.every, newest_ms.subscribe(), failure.subscribe(), self.problem.clone());
+        let scheduler = Scheduler { schedule: self, directory: None, newest_ms, failure, has_warned_of_others: false };
+        tokio::join!(reporting, scheduler.run());
     }
 
     /// Creates and verifies one backup.
@@ -58,9 +73,7 @@ impl Schedule {
     }
 
     async fn fill(&self, draft: &mut Draft) -> Result<Published, BackupError> {
-        for shard in 0..self.shard_count {
-            self.fetcher.copy(ShardId(shard), draft).await?;
-        }
+        self.fetcher.copy_all(self.shard_count, draft).await?;
         draft.publish().await
     }
 }
@@ -72,6 +85,8 @@ struct Scheduler {
     directory: Option<Location>,
     /// The time of the newest backup that this node knows of. A failed listing does not change it.
     newest_ms: watch::Sender<Option<u64>>,
+    /// The error of the last poll.
+    failure: watch::Sender<Option<String>>,
     has_warned_of_others: bool,
 }
 
@@ -80,7 +95,6 @@ impl Scheduler {
         let mut leading = self.schedule.leading.clone();
         let poll_interval = (self.schedule.every / 4).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
         let mut retry_delay = poll_interval;
-        let mut is_failing = false;
         loop {
             let polled = self.poll().await;
             let delay = match &polled {
@@ -96,13 +110,13 @@ impl Scheduler {
                     delay
                 }
                 Err(error) => {
-                    if !is_failing {
+                    if self.failure.borrow().is_none() {
                         warn!(%error, "cannot check the scheduled backups");
                     }
                     poll_interval
                 }
             };
-            is_failing = polled.is_err();
+            self.failure.send_replace(polled.err().map(|error| error.to_string()));
             tokio::select! {
                 () = tokio::time::sleep(delay) => {}
                 Ok(()) = leading.changed() => {}
@@ -176,13 +190,41 @@ fn age_of(made_at_ms: u64) -> Duration {
     Duration::from_millis(clock::cluster_ms().saturating_sub(made_at_ms))
 }
 
-/// Updates the gauge independently of the requests to the destination, so that it also grows while they hang.
-async fn report_age(newest_ms: watch::Receiver<Option<u64>>) {
+/// Updates the age gauge and the problem independently of the requests to the destination, which may hang.
+async fn report(
+    every: Duration,
+    newest_ms: watch::Receiver<Option<u64>>,
+    failure: watch::Receiver<Option<String>>,
+    problem: watch::Sender<Option<BackupProblem>>,
+) {
     let started = clock::monotonic();
     loop {
         let made_at_ms = *newest_ms.borrow();
         let age = made_at_ms.map_or_else(|| clock::monotonic().saturating_duration_since(started), age_of);
         gauge!(names::BACKUP_AGE_SECONDS).set(age.as_secs_f64());
-        tokio::time::sleep(GAUGE_INTERVAL).await;
+        let current = find_problem(failure.borrow().clone(), age, every);
+        if *problem.borrow() != current {
+            problem.send_replace(current);
+        }
+        tokio::time::sleep(REPORT_INTERVAL).await;
+    }
+}
+
+fn find_problem(failure: Option<String>, age: Duration, every: Duration) -> Option<BackupProblem> {
+    let overdue = (age > 2 * every + OVERDUE_MARGIN).then(|| BackupProblem::Overdue(Duration::from_secs(age.as_secs())));
+    failure.map(BackupProblem::Failing).or(overdue)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backup_is_overdue_after_two_intervals_and_a_failure_comes_first() {
+        let hour = Duration::from_secs(3600);
+        assert_eq!(find_problem(None, 2 * hour, hour), None);
+        let overdue = find_problem(None, 3 * hour + Duration::from_millis(7), hour).unwrap();
+        assert_eq!(overdue.to_string(), "no scheduled backup has succeeded for 3h");
+        assert_eq!(find_problem(Some("full".to_owned()), 3 * hour, hour), Some(BackupProblem::Failing("full".to_owned())));
     }
 }

@@ -186,8 +186,16 @@ enum ShardSource {
 }
 
 impl Fetcher {
+    /// Appends every shard to `draft`.
+    pub(super) async fn copy_all(&self, shard_count: u16, draft: &mut Draft) -> Result<(), BackupError> {
+        for shard in 0..shard_count {
+            self.copy(ShardId(shard), draft).await?;
+        }
+        Ok(())
+    }
+
     /// Appends a shard to `draft`.
-    pub(super) async fn copy(&self, shard: ShardId, draft: &mut Draft) -> Result<(), BackupError> {
+    async fn copy(&self, shard: ShardId, draft: &mut Draft) -> Result<(), BackupError> {
         let source = self.open(shard).await.map_err(|cause| BackupError::Shard { shard, cause })?;
         match source {
             ShardSource::Local(mut export) => {

@@ -295,6 +295,7 @@ fn backup_schedule(config: &Config, components: &ClusterParts, exports: Arc<Expo
         shard_count: config.cluster.shards,
         fetcher: Fetcher { exports, owners: components.directory.clone(), peers: components.links.clone() },
         leading: components.shards.meta().leading(),
+        problem: tokio::sync::watch::Sender::new(None),
     })
 }
 
