@@ -10,6 +10,13 @@ pub(super) const NAME_START: &str = "engage-";
 /// Appended to the name of a backup that has not been verified yet.
 pub(super) const UNFINISHED: &str = ".unfinished";
 const MANUAL: &str = "-manual";
+const CLOCK_SKEW_MAX_MS: u64 = 60_000;
+
+/// Whether a backup is dated so far ahead that a clock must be wrong. The real age of such a backup is unknown.
+#[must_use]
+pub fn is_future(made_at_ms: u64, now_ms: u64) -> bool {
+    made_at_ms > now_ms + CLOCK_SKEW_MAX_MS
+}
 
 /// The creator of a backup. The schedule counts and prunes only its own backups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,9 +69,6 @@ pub(super) struct Catalog {
 }
 
 impl Catalog {
-    /// A backup that is dated further ahead comes from a wrong clock, and must not postpone the next one.
-    const CLOCK_SKEW_MAX_MS: u64 = 60_000;
-
     pub(super) fn new(names: &[String]) -> Catalog {
         let mut backups: Vec<BackupName> = names.iter().filter_map(|name| BackupName::parse(name)).collect();
         backups.sort_by(|a, b| b.cmp(a));
@@ -72,16 +76,19 @@ impl Catalog {
         Catalog { backups, unfinished }
     }
 
-    /// Returns the time of the cluster's newest scheduled backup.
+    /// Returns the time of the cluster's newest scheduled backup. A future-dated one must not postpone the next.
     pub(super) fn newest_ms(&self, cluster_id: &str, now_ms: u64) -> Option<u64> {
         let mut times = self.backups.iter().filter(|name| name.is_scheduled_by(cluster_id)).map(|name| name.made_at_ms);
-        times.find(|made_at_ms| *made_at_ms <= now_ms + Catalog::CLOCK_SKEW_MAX_MS)
+        times.find(|made_at_ms| !is_future(*made_at_ms, now_ms))
     }
 
-    /// Returns the files to delete once `new` is verified, so that `keep` backups remain, including `new`.
+    /// Returns the files to delete once `new` is verified, so that `keep` backups remain, including `new`. The oldest
+    /// comes first, because a retention policy may still protect the newer ones.
     pub(super) fn expired(&self, new: &BackupName, keep: usize) -> Vec<String> {
         let older = self.backups.iter().filter(|name| name.is_scheduled_by(&new.cluster_id) && name.made_at_ms < new.made_at_ms);
-        older.skip(keep.saturating_sub(1)).map(BackupName::to_string).collect()
+        let mut expired: Vec<String> = older.skip(keep.saturating_sub(1)).map(BackupName::to_string).collect();
+        expired.reverse();
+        expired
     }
 
     /// Returns the files that the cluster's interrupted scheduled backups left behind.
@@ -120,8 +127,8 @@ mod tests {
         let mut names = vec![own(4), own(3), own(6), own(5), own(99), foreign.clone(), manual.clone(), "notes.txt".to_owned()];
         names.extend([own(7), foreign, manual].map(|name| name + UNFINISHED));
         let (catalog, new) = (Catalog::new(&names), name(8, "a1", Origin::Schedule));
-        assert_eq!(catalog.expired(&new, 3), [own(4), own(3)]);
-        assert_eq!(catalog.expired(&new, 1), [own(6), own(5), own(4), own(3)]);
+        assert_eq!(catalog.expired(&new, 3), [own(3), own(4)]);
+        assert_eq!(catalog.expired(&new, 1), [own(3), own(4), own(5), own(6)]);
         assert_eq!(catalog.leftovers("a1"), [own(7) + UNFINISHED]);
     }
 

@@ -25,6 +25,8 @@ pub struct Draft {
 pub struct Published {
     pub summary: Summary,
     pub bytes: u64,
+    /// The reason why the temporary file remains, if it does. The backup is usable anyway.
+    pub cleanup_error: Option<BackupError>,
 }
 
 impl Draft {
@@ -62,10 +64,11 @@ impl Draft {
         self.flush().await?;
         self.upload.complete().await?;
         let summary = self.unfinished.read(|input| restore::check_input(input, None, |_| {})).await?;
-        if !self.unfinished.rename(&self.target, self.bytes).await? {
+        if !self.unfinished.promote(&self.target, self.bytes).await? {
             self.copy_to_target().await?;
         }
-        Ok(Published { summary, bytes: self.bytes })
+        let cleanup_error = self.unfinished.delete().await.err();
+        Ok(Published { summary, bytes: self.bytes, cleanup_error })
     }
 
     /// Removes the uploaded parts and the temporary file.
@@ -85,7 +88,7 @@ impl Draft {
         self.upload.write(&encoded).await
     }
 
-    /// Moves an object that is too large for a server-side copy. The target appears only if the data is unchanged.
+    /// Copies an object that is too large for a server-side copy. The target appears only if the data is unchanged.
     async fn copy_to_target(&mut self) -> Result<(), BackupError> {
         let mut download = self.unfinished.download().await?;
         self.upload = self.target.upload().await?;
@@ -97,8 +100,7 @@ impl Draft {
         if checksum.digest() != self.checksum.digest() {
             return Err(self.unfinished.failed("copy", "the data changed after it was verified"));
         }
-        self.upload.complete().await?;
-        self.unfinished.delete().await
+        self.upload.complete().await
     }
 }
 
@@ -143,7 +145,7 @@ mod tests {
         draft.upload.complete().await.unwrap();
         let written = std::fs::read(&unfinished).unwrap();
         draft.copy_to_target().await.unwrap();
-        assert!(std::fs::read(&target).unwrap() == written && !unfinished.exists());
+        assert!(std::fs::read(&target).unwrap() == written);
 
         std::fs::write(&unfinished, &written[1..]).unwrap();
         let error = draft.copy_to_target().await.unwrap_err().to_string();

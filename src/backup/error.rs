@@ -11,6 +11,9 @@ pub enum BackupError {
     Url(BackupUrlError),
     #[error("cannot {action} {location}: {cause}")]
     Storage { action: &'static str, location: String, cause: String },
+    /// A protected destination rejects deletes on purpose, so this alone is not a failed backup.
+    #[error("cannot delete {location}: permission denied; hint: allow deletes, or expire old files with a lifecycle rule")]
+    DeleteDenied { location: String },
     #[error("cannot copy shard {shard}: {cause}")]
     Shard { shard: ShardId, cause: String },
     /// The backup is damaged, or cannot be restored on this node.

@@ -3,6 +3,7 @@
 //! Local files do not go through `object_store`, which would make them readable by every user and would hide the
 //! leftovers of a crash from listings.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -72,11 +73,28 @@ impl Location {
     }
 
     pub(super) async fn catalog(&self) -> Result<Catalog, BackupError> {
-        let names = match self {
-            Location::File(path) => list_directory(path).await.map_err(|error| self.failed("list", error))?,
-            Location::S3(object) => object.join(NAME_START).list().await.map_err(|cause| self.failed("list", cause))?,
-        };
-        Ok(Catalog::new(&names))
+        Ok(Catalog::new(&self.list(NAME_START).await?.into_keys().collect::<Vec<_>>()))
+    }
+
+    /// Returns the name and size of each file in this directory whose name begins with `start`.
+    pub(super) async fn list(&self, start: &str) -> Result<BTreeMap<String, u64>, BackupError> {
+        match self {
+            Location::File(path) => list_directory(path, start).await.map_err(|error| self.failed("list", error)),
+            Location::S3(object) => object.join(start).list().await.map_err(|cause| self.failed("list", cause)),
+        }
+    }
+
+    /// Fails if a local directory is missing, which may mean that its volume is not mounted. An S3 prefix always passes.
+    pub(super) async fn require_directory(&self) -> Result<(), BackupError> {
+        let Location::File(path) = self else { return Ok(()) };
+        match fs::metadata(path).await {
+            Ok(metadata) if metadata.is_dir() => Ok(()),
+            Ok(_) => Err(self.failed("use", "it is not a directory")),
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                Err(self.failed("use", "the directory does not exist; hint: mount its volume, or create it"))
+            }
+            Err(error) => Err(self.failed("use", error)),
+        }
     }
 
     /// Whether a file or object exists here. A prefix or directory does not count.
@@ -104,23 +122,27 @@ impl Location {
 
     /// Deletes the file. A missing file is not an error.
     pub(super) async fn delete(&self) -> Result<(), BackupError> {
+        let denied = || BackupError::DeleteDenied { location: self.to_string() };
         match self {
             Location::File(path) => match fs::remove_file(path).await {
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(denied()),
                 Err(error) if error.kind() != ErrorKind::NotFound => Err(self.failed("delete", error)),
                 _ => Ok(()),
             },
-            Location::S3(object) => object.delete().await.map_err(|cause| self.failed("delete", cause)),
+            Location::S3(object) => object.delete().await.map_err(|error| match error {
+                s3::DeleteError::Denied => denied(),
+                s3::DeleteError::Failed(cause) => self.failed("delete", cause),
+            }),
         }
     }
 
-    /// Gives a file of `bytes` bytes the name `to`, atomically and durably. Returns `false` if the storage cannot do
-    /// that, so that the caller has to copy the data.
-    pub(super) async fn rename(&self, to: &Location, bytes: u64) -> Result<bool, BackupError> {
+    /// Makes a file of `bytes` bytes appear at `to`, atomically and durably. The original may remain. Returns `false`
+    /// if the storage cannot do that, so that the caller has to copy the data.
+    pub(super) async fn promote(&self, to: &Location, bytes: u64) -> Result<bool, BackupError> {
         match (self, to) {
             (Location::File(from), Location::File(path)) => rename_file(from, path).await.map_err(|error| to.failed("create", error))?,
             (Location::S3(from), Location::S3(object)) if bytes <= s3::SERVER_COPY_BYTES_MAX => {
                 from.copy_to(object, bytes).await.map_err(|cause| to.failed("create", cause))?;
-                self.delete().await?;
             }
             _ => return Ok(false),
         }
@@ -268,17 +290,22 @@ impl Read for ChunkReader {
     }
 }
 
-/// Returns the names that might be backups. A path that is no directory has none.
-async fn list_directory(path: &Path) -> io::Result<Vec<String>> {
+/// A path that is no directory has no files.
+async fn list_directory(path: &Path, start: &str) -> io::Result<BTreeMap<String, u64>> {
+    let mut files = BTreeMap::new();
     let mut entries = match fs::read_dir(path).await {
-        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(Vec::new()),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(files),
         entries => entries?,
     };
-    let mut names = Vec::new();
     while let Some(entry) = entries.next_entry().await? {
-        names.extend(entry.file_name().into_string().ok().filter(|name| name.starts_with(NAME_START)));
+        let Some(name) = entry.file_name().into_string().ok().filter(|name| name.starts_with(start)) else { continue };
+        match fs::metadata(entry.path()).await {
+            // Another node has just renamed or pruned the file.
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::StaleNetworkFileHandle) => {}
+            metadata => files.extend([(name, metadata?.len())]),
+        }
     }
-    Ok(names)
+    Ok(files)
 }
 
 async fn read_file_chunk(file: &mut fs::File) -> io::Result<Option<Bytes>> {

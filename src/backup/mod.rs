@@ -6,14 +6,16 @@
 mod catalog;
 mod draft;
 mod error;
+mod inventory;
 mod location;
 mod s3;
 mod schedule;
 mod transfer;
 
-pub use catalog::{BackupName, Origin};
+pub use catalog::{BackupName, Origin, is_future};
 pub use draft::{Draft, Published};
 pub use error::BackupError;
+pub use inventory::{Inventory, StoredBackup};
 pub use location::Location;
 pub use schedule::{BackupProblem, Schedule};
 pub use transfer::{Exports, Fetcher};

@@ -138,6 +138,8 @@ impl Scheduler {
     /// Lists the destination, and takes a backup if one is due.
     async fn poll(&mut self) -> Result<(), BackupError> {
         let directory = self.directory()?;
+        // Creating the directory would hide a missing mount, and put the backups on this node's own disk.
+        directory.require_directory().await?;
         let catalog = directory.catalog().await?;
         self.newest_ms.send_replace(catalog.newest_ms(&self.schedule.cluster_id, clock::cluster_ms()));
         if !self.has_warned_of_others
@@ -160,14 +162,16 @@ impl Scheduler {
 
     async fn back_up(&self, directory: &Location, catalog: &Catalog) -> Result<(), BackupError> {
         let schedule = &self.schedule;
-        directory.prepare_directory().await?;
         // Leftovers go first, because they may take up the space that this backup needs.
         prune(directory, catalog.leftovers(&schedule.cluster_id)).await;
         let name = BackupName { made_at_ms: clock::cluster_ms(), cluster_id: schedule.cluster_id.clone(), origin: Origin::Schedule };
         let target = directory.join(&name.to_string());
-        let Published { summary, bytes } = schedule.create(&target, name.made_at_ms).await?;
+        let Published { summary, bytes, cleanup_error } = schedule.create(&target, name.made_at_ms).await?;
         self.newest_ms.send_replace(Some(name.made_at_ms));
         info!(backup = %target, users = summary.users, bytes, "scheduled backup created");
+        if let Some(error) = cleanup_error {
+            warn!(%error, "the backup's temporary file remains");
+        }
         prune(directory, catalog.expired(&name, schedule.keep)).await;
         Ok(())
     }
@@ -177,12 +181,18 @@ impl Scheduler {
 async fn prune(directory: &Location, files: Vec<String>) {
     for name in files {
         let file = directory.join(&name);
-        if let Err(error) = file.delete().await {
-            counter!(names::BACKUP_FAILURES_TOTAL).increment(1);
-            error!(%error, "cannot prune old backups");
-            return;
+        match file.delete().await {
+            Ok(()) => info!(%file, "old backup file deleted"),
+            Err(error @ BackupError::DeleteDenied { .. }) => {
+                warn!(%error, "old backup files are not pruned");
+                return;
+            }
+            Err(error) => {
+                counter!(names::BACKUP_FAILURES_TOTAL).increment(1);
+                error!(%error, "cannot prune old backups");
+                return;
+            }
         }
-        info!(%file, "old backup file deleted");
     }
 }
 

@@ -39,7 +39,7 @@ enum Verb {
     Rebalance(rebalance::Rebalance),
     /// Permanently remove a dead or drained node
     Remove(remove::Remove),
-    /// Back up the cluster to a file or to S3
+    /// Back up the cluster to a file or to S3, or list and verify backups
     Backup(backup::Backup),
     /// Restore a backup into the data directory of a new cluster
     Restore(restore::Restore),
@@ -118,6 +118,9 @@ pub fn run() -> ExitCode {
         Err(error) if output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
             output::note(format_args!("engage: {error:#}"));
+            if let Some(failed) = error.downcast_ref::<status::CheckFailed>() {
+                return failed.exit_code();
+            }
             // An unreadable history exits with 2, because 1 would mean that a guarantee was violated.
             if error.is::<HistoryError>() || error.is::<UsageError>() { ExitCode::from(2) } else { ExitCode::FAILURE }
         }

@@ -1,16 +1,16 @@
 //! `engage backup`: copies each shard from its owner into one file or S3 object, then reads it back to verify it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
 use serde_json::json;
 
 use super::backup_argument::BackupArgument;
-use super::output;
 use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
 use super::waiting::{WaitLimit, is_transient};
+use super::{backup_inspect, output};
 use crate::backup::{BackupName, Draft, Location, Origin, Published};
 use crate::client::{Api, ApiError, Copied, Pieces};
 use crate::clock;
@@ -25,7 +25,14 @@ const HOPS_MAX: u32 = 10;
 #[derive(Debug, Args)]
 pub(super) struct Backup {
     /// Backup file to create, or an `s3://bucket/prefix` or `file:///directory` URL to create it under
-    file: PathBuf,
+    #[arg(required_unless_present_any = ["list", "verify"])]
+    file: Option<PathBuf>,
+    /// List the cluster, time and size of each backup in a directory or under a URL
+    #[arg(long, value_name = "URL", conflicts_with_all = ["file", "verify"])]
+    list: Option<PathBuf>,
+    /// Check that a backup can be restored; for a directory or prefix, check its newest backup
+    #[arg(long, value_name = "FILE_OR_URL", conflicts_with = "file")]
+    verify: Option<PathBuf>,
     /// Print the summary as JSON
     #[arg(long)]
     json: bool,
@@ -35,9 +42,18 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let argument = BackupArgument::parse(&self.file)?;
+        match (&self.file, &self.list, &self.verify) {
+            (Some(path), _, _) => self.back_up(path).await,
+            (_, Some(url), _) => backup_inspect::list(url, self.json).await,
+            (_, _, Some(path)) => backup_inspect::verify(path, self.json).await,
+            (None, None, None) => unreachable!("clap requires one of the three"),
+        }
+    }
+
+    async fn back_up(&self, path: &Path) -> anyhow::Result<()> {
+        let argument = BackupArgument::parse(path)?;
         if let BackupArgument::Single(file) = &argument
-            && (self.file.exists() || file.is_file().await?)
+            && (path.exists() || file.is_file().await?)
         {
             bail!("{file} already exists; hint: a backup never overwrites a file, choose another name");
         }
@@ -55,7 +71,10 @@ impl Backup {
         let shards = output::count(shard_count.into(), "shard");
         output::note(format_args!("copying {shards} of cluster {cluster_id} to {file}"));
         let header = BackupHeader { cluster_id: cluster_id.clone(), shards: shard_count, made_at_ms };
-        let Published { summary, bytes } = create(&api, &file, &header).await?;
+        let Published { summary, bytes, cleanup_error } = create(&api, &file, &header).await?;
+        if let Some(error) = cleanup_error {
+            output::note(format_args!("warning: {error}"));
+        }
         if self.json {
             output::json(
                 &json!({ "file": file.to_string(), "cluster_id": cluster_id, "shards": summary.header.shards, "users": summary.users,

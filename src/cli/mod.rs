@@ -5,6 +5,7 @@
 //! - Data goes to stdout and everything else to stderr. Commands that print data accept `--json`.
 //! - A command reports what it is about to do and ends with the result.
 //! - The exit code is 0 on success, 1 on failure and 2 on a usage error or an unreadable history.
+//!   `status --check` exits with the cluster's health instead.
 //!
 //! Commands contain no delivery logic. Most call [`crate::client`]. `serve` and `join` start a [`crate::node`], `demo`
 //! runs [`crate::demo`], and `bench` runs [`crate::bench`].
@@ -30,6 +31,7 @@ mod rebalance;
 mod remove;
 mod backup;
 mod backup_argument;
+mod backup_inspect;
 mod restore;
 mod token;
 mod publish;

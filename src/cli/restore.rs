@@ -7,12 +7,14 @@ use anyhow::bail;
 use clap::Args;
 use serde_json::json;
 
-use super::backup_argument::BackupArgument;
+use super::backup_argument::{Source, warn_if_future};
 use super::output;
 use super::progress::ProgressDisplay;
 use crate::backup::{BackupError, BackupName, Location};
 use crate::config::{Config, Storage};
 use crate::node::backup::{self, RestoreError, Summary};
+
+const ERASURE_REMINDER: &str = "users who were erased after that time are back; repeat those erasures once the cluster is running";
 
 #[derive(Debug, Args)]
 pub(super) struct Restore {
@@ -45,6 +47,7 @@ impl Restore {
         output::note(format_args!("restoring {file} into {data_dir}"));
         let summary = restore(&file, config.clone()).await?;
         let from = &summary.header;
+        warn_if_future(&file, from.made_at_ms);
         if self.json {
             output::json(
                 &json!({ "data_dir": config.node.data_dir, "from_cluster_id": from.cluster_id, "made_at": from.made_at_ms, "shards": from.shards,
@@ -52,7 +55,7 @@ impl Restore {
             )?;
         }
         output::note(format_args!(
-            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{}",
+            "{data_dir} now holds {} from cluster {} as of {}, ready to start as a new single-node cluster\n{ERASURE_REMINDER}\n{}",
             output::count(summary.users, "user"),
             from.cluster_id,
             output::time(from.made_at_ms),
@@ -64,16 +67,9 @@ impl Restore {
     /// Returns the backup to restore. With `--set-aside`, it has been verified: if the backup is unusable, the existing
     /// data is the best copy and must stay in place.
     async fn choose(&self, shard_count: u16) -> anyhow::Result<Location> {
-        let file = match BackupArgument::parse(&self.file)? {
-            BackupArgument::Single(file) if !self.file.is_dir() => file,
-            BackupArgument::Single(location) | BackupArgument::Directory(location) => {
-                let names = location.backups().await?;
-                // A URL may also name a single backup whose name does not end in `.backup`.
-                if !names.is_empty() || !location.is_file().await? {
-                    return newest_good(&location, &names, shard_count).await;
-                }
-                location
-            }
+        let file = match Source::find(&self.file).await? {
+            Source::Single(file) => file,
+            Source::Directory { directory, names } => return newest_good(&directory, &names, shard_count).await,
         };
         if self.set_aside {
             check(&file, shard_count).await?;

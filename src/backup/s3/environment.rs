@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::{BackoffConfig, Certificate, ClientOptions, RetryConfig};
 use reqwest::Url;
 
@@ -46,6 +46,10 @@ impl Environment {
         let retry = RetryConfig { backoff: BackoffConfig::default(), max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT };
         // Not every S3-compatible server has the bulk delete request.
         let mut builder = AmazonS3Builder::new().with_client_options(self.options()?).with_retry(retry).with_disable_bulk_delete(true);
+        // A bucket with Object Lock rejects uploads without a checksum, and some S3-compatible servers reject the header.
+        if !self.get("AWS_REQUEST_CHECKSUM_CALCULATION").is_some_and(|value| value.eq_ignore_ascii_case("when_required")) {
+            builder = builder.with_checksum_algorithm(Checksum::SHA256);
+        }
         for (name, value) in &self.0 {
             if let Ok(key) = name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>() {
                 builder = builder.with_config(key, value.as_str());
@@ -143,6 +147,13 @@ mod tests {
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Region).as_deref(), Some("eu-west-1"));
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::Token).as_deref(), Some("t"));
         assert_eq!(builder.get_config_value(&AmazonS3ConfigKey::AccessKeyId), None);
+    }
+
+    #[test]
+    fn checksums_are_sent_unless_turned_off() {
+        let checksum = |variables: &[(&str, &str)]| builder(variables).unwrap().get_config_value(&AmazonS3ConfigKey::Checksum);
+        assert_eq!(checksum(&[]).as_deref(), Some("sha256"));
+        assert_eq!(checksum(&[("AWS_REQUEST_CHECKSUM_CALCULATION", "WHEN_REQUIRED")]), None);
     }
 
     #[test]

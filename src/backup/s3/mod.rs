@@ -3,6 +3,7 @@
 mod environment;
 mod explain;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,6 +52,13 @@ impl Bucket {
     }
 }
 
+/// The reason why an object was not deleted.
+pub(super) enum DeleteError {
+    /// The credentials or a retention policy forbid it.
+    Denied,
+    Failed(String),
+}
+
 /// A key or prefix in a bucket.
 #[derive(Clone)]
 pub struct Object {
@@ -73,20 +81,20 @@ impl Object {
         Object { bucket: Arc::clone(&self.bucket), key: format!("{}{suffix}", self.key) }
     }
 
-    /// Returns the last segment of each key that starts with this key and has no further slash.
-    pub(super) async fn list(&self) -> Result<Vec<String>, String> {
+    /// Returns the last segment and the size of each key that starts with this key and has no further slash.
+    pub(super) async fn list(&self) -> Result<BTreeMap<String, u64>, String> {
         self.bucket.check_credentials().await?;
-        let (mut names, mut page_token) = (Vec::new(), None);
+        let (mut files, mut page_token) = (BTreeMap::new(), None);
         for _ in 0..LIST_PAGES_MAX {
             let options = PaginatedListOptions { delimiter: Some("/".into()), page_token, ..PaginatedListOptions::default() };
             let listed = tokio::time::timeout(SHORT_TIMEOUT, self.bucket.store.list_paginated(Some(self.key.as_str()), options)).await;
             let page = listed.map_err(|_| self.bucket.timed_out())?.map_err(|error| self.bucket.explain(&error))?;
             for object in &page.result.objects {
-                names.extend(object.location.filename().map(str::to_owned));
+                files.extend(object.location.filename().map(|name| (name.to_owned(), object.size)));
             }
             page_token = page.page_token;
             if page_token.is_none() {
-                return Ok(names);
+                return Ok(files);
             }
         }
         Err(format!("the listing has more than {LIST_PAGES_MAX} pages; hint: delete old backups, or use another prefix"))
@@ -96,16 +104,16 @@ impl Object {
     pub(super) async fn exists(&self) -> Result<bool, String> {
         let path = self.path()?;
         let Some(name) = path.filename() else { return Ok(false) };
-        let names = self.list().await?;
-        Ok(names.iter().any(|listed| listed == name))
+        Ok(self.list().await?.contains_key(name))
     }
 
-    pub(super) async fn delete(&self) -> Result<(), String> {
-        let path = self.path()?;
+    pub(super) async fn delete(&self) -> Result<(), DeleteError> {
+        let path = self.path().map_err(DeleteError::Failed)?;
         match tokio::time::timeout(SHORT_TIMEOUT, self.bucket.store.delete(&path)).await {
             Ok(Ok(()) | Err(object_store::Error::NotFound { .. })) => Ok(()),
-            Ok(Err(error)) => Err(self.bucket.explain(&error)),
-            Err(_) => Err(self.bucket.timed_out()),
+            Ok(Err(object_store::Error::PermissionDenied { .. })) => Err(DeleteError::Denied),
+            Ok(Err(error)) => Err(DeleteError::Failed(self.bucket.explain(&error))),
+            Err(_) => Err(DeleteError::Failed(self.bucket.timed_out())),
         }
     }
 
@@ -116,8 +124,8 @@ impl Object {
         // S3 can report a failed copy with status 200.
         let copied = to.size().await?;
         if copied != bytes {
-            to.delete().await?;
-            return Err(format!("the server copied {copied} of {bytes} bytes"));
+            let remains = if to.delete().await.is_ok() { "" } else { ", and the incomplete copy could not be deleted" };
+            return Err(format!("the server copied {copied} of {bytes} bytes{remains}"));
         }
         Ok(())
     }

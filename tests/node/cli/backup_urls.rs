@@ -1,4 +1,5 @@
-//! Backups under a `file://` URL: which one a restore chooses, and how the schedule handles restarts and failures.
+//! Backups under a `file://` URL: listing and verifying them, which one a restore chooses, and how the schedule
+//! handles restarts and failures.
 
 use std::future::ready;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,8 @@ use crate::support::api::Api;
 use crate::support::node::{ADMIN_KEY, Node, Settings};
 use crate::support::runner::{Ran, run};
 use crate::support::wait;
+
+const DAY_MS: u64 = 86_400_000;
 
 fn url(path: &Path) -> String {
     format!("file://{}", path.display())
@@ -36,6 +39,63 @@ fn backups(directory: &Path) -> Vec<PathBuf> {
     paths.filter(|path| path.extension().is_some_and(|extension| extension == "backup")).collect()
 }
 
+/// Changes the time in a backup's name, and returns the new path.
+fn redate(file: &Path, made_at_ms: u64) -> PathBuf {
+    let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(made_at_ms);
+    let mut name = file.file_name().and_then(|name| name.to_str()).expect("a UTF-8 name").to_owned();
+    name.replace_range(7..31, &humantime::format_rfc3339_millis(time).to_string().replace(':', "-"));
+    let renamed = file.with_file_name(name);
+    std::fs::rename(file, &renamed).expect("the backup can be renamed");
+    renamed
+}
+
+#[test]
+fn backups_are_listed_and_verified_without_a_node() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let (directory, named) = (url(folder.path()), folder.path().join("nightly.backup"));
+    let mut node = Node::start(Settings::new());
+    let [_, newest] = [&named, folder.path()].map(|target| back_up(&node, target));
+    node.kill();
+    std::fs::write(folder.path().join("notes.backup"), "not a backup").expect("the file can be written");
+
+    let inspect = |flag: &str, url: &str| run(&["backup", flag, url, "--json"], &[]);
+    let listing = inspect("--list", &directory);
+    assert!(listing.stderr.contains("notes.backup"), "{}", listing.stderr);
+    let listed = summary(&listing)["backups"].as_array().expect("a list").clone();
+    assert_eq!(listed.iter().map(|entry| entry["file"].as_str()).collect::<Vec<_>>(), [Some(newest.as_str()), named.to_str()]);
+    for entry in &listed {
+        let file = entry["file"].as_str().expect("a path");
+        let verified = summary(&inspect("--verify", file));
+        assert_eq!((&entry["cluster_id"], &entry["made_at"]), (&verified["cluster_id"], &verified["made_at"]));
+        assert_eq!(entry["bytes"], std::fs::metadata(file).expect("the backup exists").len());
+    }
+    assert!(run(&["backup", "--list", &directory], &[]).stdout.contains(&newest));
+    assert_eq!(inspect("--list", &format!("{directory}/missing")).code, 1);
+
+    assert_eq!(summary(&inspect("--verify", &directory))["file"], newest);
+    let mut bytes = std::fs::read(&newest).expect("the backup can be read");
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    std::fs::write(&newest, bytes).expect("the backup can be damaged");
+    let damaged = inspect("--verify", &directory);
+    assert!(damaged.code == 1 && damaged.stdout.is_empty() && damaged.stderr.contains("cannot read"), "{}", damaged.stderr);
+}
+
+#[test]
+fn restore_skips_a_future_dated_backup_and_mentions_erasures() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let node = Node::start(Settings::new());
+    let [older, newer] = [(); 2].map(|()| back_up(&node, folder.path()));
+    let future = redate(Path::new(&older), engage::clock::wall_ms() + DAY_MS);
+    let restored = restore(&url(folder.path()));
+    assert_eq!(summary(&restored)["file"], newer);
+    assert!(restored.stderr.contains("dated in the future") && restored.stderr.contains("repeat those erasures"), "{}", restored.stderr);
+
+    std::fs::remove_file(newer).expect("the backup can be removed");
+    assert_eq!(restore(&url(folder.path())).code, 1);
+    restore(&url(&future)).succeeds();
+}
+
 #[test]
 fn restore_chooses_the_newest_good_backup_of_a_single_cluster() {
     let folder = tempfile::tempdir().expect("a temporary directory");
@@ -61,17 +121,13 @@ fn restore_chooses_the_newest_good_backup_of_a_single_cluster() {
 #[tokio::test]
 async fn schedule_takes_the_age_from_the_destination() {
     let folder = tempfile::tempdir().expect("a temporary directory");
-    let directory = folder.path().join("backups");
+    let directory = folder.path().to_owned();
     let mut node = Node::start(Settings::new().with("backup.url", &url(&directory)).with("backup.every", "366d").with("backup.keep", "1"));
     let first = wait::until("the first backup exists", || ready(backups(&directory).pop())).await;
     node.kill();
 
     // Make the backup a day old, which is still within the interval.
-    let yesterday = std::time::UNIX_EPOCH + std::time::Duration::from_millis(engage::clock::wall_ms() - 86_400_000);
-    let mut name = first.file_name().and_then(|name| name.to_str()).expect("a UTF-8 name").to_owned();
-    name.replace_range(7..31, &humantime::format_rfc3339_millis(yesterday).to_string().replace(':', "-"));
-    let aged = directory.join(name);
-    std::fs::rename(&first, &aged).expect("the backup can be renamed");
+    let aged = redate(&first, engage::clock::wall_ms() - DAY_MS);
     node.start_again();
     let api = Api::admin(&node);
     let is_a_day_old = || async { (api.metric("engage_backup_age_seconds").await > 86_000.0).then_some(()) };
@@ -80,15 +136,14 @@ async fn schedule_takes_the_age_from_the_destination() {
 }
 
 #[tokio::test]
-async fn failed_scheduled_backup_is_counted_and_retried() {
+async fn schedule_fails_until_its_directory_exists() {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let directory = folder.path().join("backups");
-    std::fs::write(&directory, "not a directory").expect("the file can be written");
     let node = Node::start(Settings::new().with("backup.url", &url(&directory)).with("backup.every", "1s"));
     let api = Api::admin(&node);
     let has_failed_twice = || async { (api.metric("engage_backup_failures_total").await >= 2.0).then_some(()) };
     wait::until("two backups have failed", has_failed_twice).await;
     wait::until("the failure is logged", || ready(node.log().find("scheduled backup failed"))).await;
-    std::fs::remove_file(&directory).expect("the file can be removed");
+    std::fs::create_dir(&directory).expect("the node has not created the directory");
     wait::until("a backup exists", || ready(backups(&directory).pop())).await;
 }
