@@ -13,6 +13,7 @@ mod disk_notes;
 mod figures;
 pub(crate) mod files;
 mod forming;
+mod health;
 mod heard;
 pub mod inner;
 mod joining;

@@ -7,6 +7,7 @@
 pub mod backup;
 pub mod calls;
 pub mod figures;
+pub mod health;
 pub mod joining;
 pub mod members;
 pub mod owners;

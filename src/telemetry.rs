@@ -128,6 +128,10 @@ pub mod names {
     pub const SHARD_ELECTIONS_TOTAL: &str = "engage_shard_elections_total";
     /// Node ID of the shard's leader. {shard}
     pub const SHARD_LEADER: &str = "engage_shard_leader";
+    /// The cluster's health: 0 if healthy, 1 if degraded, 2 if unavailable.
+    pub const HEALTH: &str = "engage_health";
+    /// 1 for each kind of problem that the cluster has. {code}
+    pub const HEALTH_PROBLEM: &str = "engage_health_problem";
     /// Number of log entries by which a replica lags behind the shard's leader, by node name and node ID. {shard, node,
     /// node_id}
     pub const ZONE_GROUPS_AT_RISK: &str = "engage_zone_groups_at_risk";

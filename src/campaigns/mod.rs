@@ -15,6 +15,7 @@ mod summary;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::future::{join_all, try_join_all};
@@ -114,6 +115,7 @@ pub struct CampaignsParts {
 pub struct Campaigns {
     parts: CampaignsParts,
     tallies: TallyCache,
+    is_store_nearly_full: AtomicBool,
 }
 
 impl Campaigns {
@@ -122,7 +124,13 @@ impl Campaigns {
     pub fn new(parts: CampaignsParts) -> Arc<Campaigns> {
         gauge!(names::RESPONSES_MAX_BYTES).set(parts.responses_max_bytes as f64);
         gauge!(names::RESPONSES_BYTES).set(0.0);
-        Arc::new(Campaigns { parts, tallies: TallyCache::default() })
+        Arc::new(Campaigns { parts, tallies: TallyCache::default(), is_store_nearly_full: AtomicBool::new(false) })
+    }
+
+    /// Whether the response store was full or nearly full at the last check. Only the owner of shard 0 checks it.
+    #[must_use]
+    pub fn is_store_nearly_full(&self) -> bool {
+        self.is_store_nearly_full.load(Ordering::Relaxed)
     }
 
     /// Changes a campaign on all shards. Idempotent: a retry finishes an interrupted change.
@@ -234,6 +242,7 @@ impl Campaigns {
                 (agreed, level, was_used) = (None, Level::default(), true);
                 gauge!(names::RESPONSES_BYTES).set(0.0);
             }
+            self.is_store_nearly_full.store(level != Level::Normal, Ordering::Relaxed);
         }
     }
 

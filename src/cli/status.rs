@@ -1,14 +1,15 @@
 //! `engage status`: shows nodes and shards as the contacted node sees them.
 
+use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::Args;
 use serde::Deserialize;
 
-use super::output;
 use super::target::{Need, Target};
-use crate::client::{Api, Cluster, ClusterNode, ClusterStatus, Reader, Shard, Webhook, Zone};
+use super::{escape, output};
+use crate::client::{Api, Cluster, ClusterNode, ClusterStatus, HealthState, Reader, Shard, Webhook, Zone};
 use crate::config::Span;
 
 /// Poll for up to two seconds so that transient problems are not reported.
@@ -20,15 +21,52 @@ pub(super) struct Status {
     /// Print the status as JSON
     #[arg(long)]
     json: bool,
+    /// Exit with 0 if the cluster is healthy, 1 if it is degraded, and 2 if it is unavailable or its health is unknown
+    #[arg(long)]
+    check: bool,
     #[command(flatten)]
     target: Target,
 }
 
+/// Why `--check` does not exit with 0.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub(super) enum CheckFailed {
+    #[error("the cluster is {}", .0.as_str())]
+    State(HealthState),
+    #[error("cannot check the cluster's health")]
+    Unknown,
+}
+
+impl CheckFailed {
+    pub(super) fn exit_code(self) -> ExitCode {
+        match self {
+            CheckFailed::State(state) => ExitCode::from(state as u8),
+            // Exiting with 1 would claim that the cluster still accepts writes.
+            CheckFailed::Unknown => ExitCode::from(HealthState::Unavailable as u8),
+        }
+    }
+}
+
 impl Status {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
+        let state = self.show().await;
+        if !self.check {
+            return state.map(drop);
+        }
+        let state = state.and_then(|state| state.context("the node's version does not report it; hint: ask an upgraded node"));
+        match state.context(CheckFailed::Unknown)? {
+            HealthState::Healthy => Ok(()),
+            state => Err(CheckFailed::State(state).into()),
+        }
+    }
+
+    /// Prints the status. Returns the health state, unless the node is too old to report it.
+    async fn show(&self) -> anyhow::Result<Option<HealthState>> {
         let api = self.target.api(Need::Admin)?;
         if self.json {
-            return output::json(&api.cluster_json().await?);
+            let json = api.cluster_json().await?;
+            output::ignore_broken_pipe(output::json(&json))?;
+            return Ok(HealthState::deserialize(&json["health"]["state"]).ok());
         }
         let (mut status, mut roles) = read(&api).await?;
         for _ in 0..POLLS_MAX {
@@ -38,21 +76,22 @@ impl Status {
             tokio::time::sleep(POLL_INTERVAL).await;
             (status, roles) = read(&api).await?;
         }
-        let cluster = status.cluster;
-        output::data(nodes(&cluster, &roles))?;
-        output::data("")?;
-        output::data(shards(&cluster))?;
+        let (cluster, state) = (status.cluster, status.health.as_ref().map(|health| health.state));
+        output::ignore_broken_pipe(output::data(format_args!("{}\n\n{}", nodes(&cluster, &roles), shards(&cluster))))?;
         // Listing outcome readers needs a leader on every shard.
-        let has_leaders = cluster.shards.iter().all(|shard| shard.leader.is_some());
+        let has_leaders = state != Some(HealthState::Unavailable) && cluster.shards.iter().all(|shard| shard.leader.is_some());
         let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
-        output::note(format_args!("{}", verdict(&cluster, troubles)));
+        output::note(format_args!("{}", verdict(&cluster, state, troubles)));
+        for problem in status.health.iter().flat_map(|health| &health.problems) {
+            output::note(format_args!("problem {}: {}", problem.code, escape::line(&problem.detail)));
+        }
         for line in zone_verdict(&status.zones, &roles) {
             output::note(format_args!("{line}"));
         }
         for advice in &status.advice {
             output::note(format_args!("advice: {advice}"));
         }
-        Ok(())
+        Ok(state)
     }
 }
 
@@ -126,8 +165,8 @@ fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
 }
 
 /// Summarises the cluster's health in one line.
-fn verdict(cluster: &Cluster, troubles: Vec<String>) -> String {
-    let mut wrong = Vec::new();
+fn verdict(cluster: &Cluster, health: Option<HealthState>, troubles: Vec<String>) -> String {
+    let mut wrong = Vec::from_iter(health.filter(|health| *health != HealthState::Healthy).map(|health| health.as_str().to_owned()));
     for state in ["unreachable", "not_ready", "joining", "draining", "leaving"] {
         let names: Vec<&str> = cluster.nodes.iter().filter(|node| node.state == state).map(|node| node.name.as_str()).collect();
         if !names.is_empty() {
@@ -235,8 +274,12 @@ mod tests {
     #[test]
     fn summary_lists_every_problem() {
         assert_eq!(
-            verdict(&cluster("ready", Some("n1"), 0), Vec::new()),
+            verdict(&cluster("ready", Some("n1"), 0), Some(HealthState::Healthy), Vec::new()),
             "cluster c1: 1 node, 1 shard; all nodes are ready, and every shard has a leader"
+        );
+        assert_eq!(
+            verdict(&cluster("ready", Some("n1"), 0), Some(HealthState::Degraded), Vec::new()),
+            "cluster c1: 1 node, 1 shard; degraded"
         );
         let reader = |name: &str, at_risk| Reader { name: name.to_owned(), behind: 7, at_risk };
         let hook = |name: &str, state: &str, error: Option<&str>| Webhook {
@@ -246,7 +289,7 @@ mod tests {
             error: error.map(str::to_owned),
         };
         let hooks = [hook("crm", "failing", Some("status 500")), hook("well", "active", None), hook("old", "ended", None)];
-        let all = verdict(&cluster("not_ready", None, 5_000), troubles_of(&[reader("etl", true), reader("bi", false)], &hooks));
+        let all = verdict(&cluster("not_ready", None, 5_000), None, troubles_of(&[reader("etl", true), reader("bi", false)], &hooks));
         assert!(!all.contains("well") && !all.contains("bi "), "{all}");
         for part in [
             "not ready: n1",

@@ -177,6 +177,9 @@ pub struct ClusterStatus {
     /// Empty if no node has a zone.
     #[serde(default)]
     pub zones: Vec<Zone>,
+    /// `None` if the responding node is too old to report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<super::ClusterHealth>,
 }
 
 /// A zone, and what its loss would stop.

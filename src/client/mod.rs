@@ -43,6 +43,7 @@ pub mod claims;
 pub mod credential;
 mod address;
 
+pub use crate::ports::health::{ClusterHealth, HealthProblem, HealthState};
 pub use address::AddressError;
 pub use answer::{
     Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook,

@@ -28,6 +28,7 @@ pub mod forward;
 pub mod membership;
 pub mod wall_clocks;
 pub mod status;
+mod health;
 mod zone_risk;
 pub mod metrics;
 pub mod shed;

@@ -7,12 +7,14 @@ use async_trait::async_trait;
 
 use super::directory::Directory;
 use super::directory::heartbeat::Owned;
+use super::health::Observed;
 use super::membership::Membership;
 use super::meta::{Member, MemberStatus, MetaState};
 use super::wall_clocks::WallClocks;
 use super::zone_risk;
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
+use crate::ports::health::ClusterHealth;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::ports::peers::NodeId;
 use crate::ports::{Read, ShardStatus};
@@ -41,6 +43,14 @@ impl ClusterStatus {
                 None => ownerless(shard, state, local.get(&shard)),
             })
             .collect()
+    }
+
+    fn health(&self, state: &MetaState, nodes: &[NodeView], shards: &[ShardView]) -> ClusterHealth {
+        let directory = &self.directory;
+        let reachable = || nodes.iter().filter(|node| directory.is_reachable(node.id));
+        let working = reachable().map(|node| node.id).filter(|node| !directory.is_stalled(*node)).collect();
+        let reported = reachable().flat_map(|node| directory.problems_of(node.id).into_iter().map(|problem| (node.name.as_str(), problem)));
+        Observed { state, nodes, shards, ownerless: directory.ownerless(), working, reported: reported.collect() }.verdict()
     }
 
     fn node(&self, state: &MetaState, (id, member): (NodeId, &Member), shards: &[ShardView]) -> NodeView {
@@ -118,9 +128,10 @@ impl Members for ClusterStatus {
             return ClusterView::default();
         }
         let shards = self.shards(&state);
-        let nodes = state.members().map(|member| self.node(&state, member, &shards)).collect();
+        let nodes: Vec<NodeView> = state.members().map(|member| self.node(&state, member, &shards)).collect();
         let zones = zone_risk::zones(&state, &shards, |node| self.directory.is_reachable(node));
-        ClusterView { cluster_id: self.membership.parts.cluster_id.clone(), nodes, shards, zones }
+        let health = self.health(&state, &nodes, &shards);
+        ClusterView { cluster_id: self.membership.parts.cluster_id.clone(), nodes, shards, zones, health }
     }
 
     fn not_ready(&self) -> Vec<String> {

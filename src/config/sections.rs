@@ -21,6 +21,7 @@ pub struct Node {
     pub zone: Option<String>,
     pub data_dir: PathBuf,
     pub storage: Storage,
+    pub disk_stall: Span,
     /// Set by `engage join --edge`. It is not a key, because the role cannot change after the node has joined.
     #[serde(skip)]
     pub is_edge: bool,
@@ -334,7 +335,14 @@ pub struct Log {
 
 impl Default for Node {
     fn default() -> Self {
-        Node { name: "n1".to_owned(), zone: None, data_dir: PathBuf::from("data"), storage: Storage::Disk, is_edge: false }
+        Node {
+            name: "n1".to_owned(),
+            zone: None,
+            data_dir: PathBuf::from("data"),
+            storage: Storage::Disk,
+            disk_stall: Span::from_ms(20_000),
+            is_edge: false,
+        }
     }
 }
 

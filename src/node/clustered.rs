@@ -15,11 +15,12 @@ use super::figures::Gauges;
 use super::heard::HeardService;
 use super::roster::LinkRoster;
 use super::{NodeError, parts};
-use crate::backup::{Exports, Fetcher, Schedule};
+use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
 use crate::cluster::balancer::ops::{Leaders, ServeSteps};
 use crate::cluster::directory::Directory;
 use crate::cluster::directory::heartbeat::Heartbeats;
+use crate::cluster::directory::problems::ProblemExchange;
 use crate::cluster::forward::serve::ServeCalls;
 use crate::cluster::forward::{Router, RouterParts};
 use crate::cluster::known_disks::KnownDisks;
@@ -81,6 +82,8 @@ pub(super) struct Clustered {
     pub(super) is_misfit: Arc<AtomicBool>,
     /// Limits the concurrent exports of this node's shards, over HTTP and over the links together.
     pub(super) export_permits: Arc<Semaphore>,
+    pub(super) fetcher: Arc<Fetcher>,
+    pub(super) backup_problem: watch::Receiver<Option<BackupProblem>>,
     disks: Arc<KnownDisks>,
     disk_notes: DiskNotes,
     tasks: Vec<JoinHandle<()>>,
@@ -106,6 +109,8 @@ impl Clustered {
         links.serve(Service::Session, Arc::new(sessions(components)));
         links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));
         links.serve(Service::Pulse, heartbeats.clone());
+        let problems = Arc::new(ProblemExchange { directory: Arc::clone(directory), peers: links.clone() });
+        links.serve(Service::Problems, problems.clone());
         links.serve(Service::Disk, components.disks.clone());
         links.serve(Service::Meta, Arc::new(ServeMembership::meta(Arc::clone(&membership))));
         links.serve(Service::Join, Arc::new(ServeMembership::join(Arc::clone(&membership))));
@@ -119,6 +124,7 @@ impl Clustered {
         let export_permits = Arc::new(Semaphore::new(EXPORTS_MAX));
         let exports = Arc::new(Exports::new(shards.clone(), Arc::clone(&export_permits), runtime.clone()));
         links.serve(Service::Backup, exports.clone());
+        let fetcher = Arc::new(Fetcher { exports: exports.clone(), owners: directory.clone(), peers: links.clone() });
         let news = LinkNotifier {
             directory: Arc::clone(directory),
             registry: Arc::clone(&components.registry),
@@ -142,6 +148,7 @@ impl Clustered {
             runtime.spawn(Arc::clone(&roster).keep()),
             runtime.spawn(Arc::clone(directory).watch_over()),
             runtime.spawn(heartbeats.run()),
+            runtime.spawn(problems.run()),
             runtime.spawn(addresses.tell()),
             runtime.spawn(speak_up(Arc::clone(&membership))),
             runtime.spawn(Arc::clone(&clocks).run()),
@@ -149,7 +156,9 @@ impl Clustered {
             runtime.spawn(wipe_leftovers(Arc::clone(directory), replicas)),
             runtime.spawn(Arc::clone(&router).watch_outcomes()),
         ];
-        tasks.extend(backup_schedule(config, components, exports).map(|schedule| runtime.spawn(schedule.run())));
+        let schedule = backup_schedule(config, components, exports);
+        let backup_problem = schedule.as_ref().map_or_else(|| watch::channel(None).1, |schedule| schedule.problem.subscribe());
+        tasks.extend(schedule.map(|schedule| runtime.spawn(schedule.run())));
         let status = Arc::new(ClusterStatus::new(Arc::clone(directory), Arc::clone(&membership), shards.clone(), clocks));
         let figures = Arc::new(AllFigures::new(Arc::clone(directory), links.clone(), gauges));
         let (links, directory) = (Arc::clone(links), Arc::clone(directory));
@@ -165,6 +174,8 @@ impl Clustered {
             roster,
             is_misfit,
             export_permits,
+            fetcher,
+            backup_problem,
             disks,
             disk_notes,
             tasks,
@@ -295,7 +306,7 @@ fn backup_schedule(config: &Config, components: &ClusterParts, exports: Arc<Expo
         shard_count: config.cluster.shards,
         fetcher: Fetcher { exports, owners: components.directory.clone(), peers: components.links.clone() },
         leading: components.shards.meta().leading(),
-        problem: tokio::sync::watch::Sender::new(None),
+        problem: watch::Sender::new(None),
     })
 }
 

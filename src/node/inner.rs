@@ -13,6 +13,7 @@ use tracing::error;
 
 use super::clustered::{ClusterParts, Clustered};
 use super::disk_notes::DiskNotes;
+use super::health::HealthMonitor;
 use super::heard::HeardPeers;
 use super::joining::JoiningNode;
 pub use super::joining::{JoinTransport, Joining};
@@ -88,8 +89,8 @@ pub struct Inner {
     merges: web::Data<Merges>,
     /// The webhook delivery task.
     sending: JoinHandle<()>,
-    /// The background tasks for campaigns and merges.
-    tending: [JoinHandle<()>; 2],
+    /// The background tasks for campaigns, merges and health.
+    tending: [JoinHandle<()>; 3],
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
 }
@@ -133,15 +134,20 @@ impl Inner {
         let cluster =
             Cluster::new(clustered.status.clone(), clustered.figures.clone(), shards.clone(), config.http.request_timeout.duration());
         let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
-        let cluster = cluster.with_export_permits(Arc::clone(&clustered.export_permits));
+        let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
         let campaigns = parts::campaigns(config, &clustered);
         let merges = parts::merges(&clustered);
         let everyone: Arc<dyn Users> = clustered.router.clone();
         registry.lead_to(&everyone);
         let data_dir = config.node.written_dir().map(Path::to_owned);
+        let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
         Inner {
             sending: runtime.spawn(Arc::clone(&hooks).tend()),
-            tending: [runtime.spawn(Arc::clone(&campaigns).tend()), runtime.spawn(Arc::clone(&merges).tend())],
+            tending: [
+                runtime.spawn(Arc::clone(&campaigns).tend()),
+                runtime.spawn(Arc::clone(&merges).tend()),
+                runtime.spawn(monitor.run()),
+            ],
             campaigns: web::Data::from(campaigns),
             merges: web::Data::from(merges),
             hooks: web::Data::from(hooks),

@@ -43,6 +43,10 @@ pub(super) async fn wait(directory: &Directory, shards: &Shards, timeout: Durati
 
 /// Counts the groups, including the metadata group, that need this node.
 fn dependent_group_count(directory: &Directory, shards: &Shards) -> usize {
+    // No quorum depends on a node that cannot write.
+    if directory.is_stalled(directory.node()) {
+        return 0;
+    }
     // Prefer the owner's report, because a replica may not have learned of its own removal.
     let voters_of = |shard: ShardId| match directory.members_of(shard) {
         Some((_, members)) => Some(members.voters),
@@ -50,7 +54,10 @@ fn dependent_group_count(directory: &Directory, shards: &Shards) -> usize {
     };
     let meta_voters = shards.meta().members().map(|members| members.voters);
     let groups = (0..directory.shard_count()).map(ShardId).filter_map(voters_of).chain(meta_voters);
-    let state_of = |node: NodeId| directory.neighbour(node).map_or(NodeState::Unreachable, |neighbour| neighbour.about.state);
+    let state_of = |node: NodeId| match directory.neighbour(node) {
+        Some(neighbour) if !directory.is_stalled(node) => neighbour.about.state,
+        _ => NodeState::Unreachable,
+    };
     groups.filter(|voters| is_needed(directory.node(), voters, state_of)).count()
 }
 

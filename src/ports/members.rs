@@ -5,6 +5,7 @@
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use super::health::ClusterHealth;
 use super::peers::NodeId;
 use crate::ledger::model::ids::ShardId;
 
@@ -19,6 +20,7 @@ pub struct ClusterView {
     pub shards: Vec<ShardView>,
     /// Sorted by name. Empty if no node has a zone.
     pub zones: Vec<ZoneView>,
+    pub health: ClusterHealth,
 }
 
 /// A zone, and the groups that would lose their quorum with it.
@@ -129,8 +131,8 @@ pub trait Members: Send + Sync {
     /// Returns the current view. Cheap enough for many callers to poll every second.
     fn view(&self) -> ClusterView;
 
-    /// Returns human-readable reasons why this node cannot serve: it has not joined, some shard has no known owner, or
-    /// it is being drained or removed. Empty if the node is ready.
+    /// Returns human-readable reasons why this node cannot serve: it has not joined, some shard has no known owner,
+    /// its disk is stalled, or it is being drained or removed. Empty if the node is ready.
     fn not_ready(&self) -> Vec<String>;
 
     /// Like [`Members::not_ready`], but tolerates unknown owners as long as most shards have a known owner.

@@ -56,10 +56,12 @@ pub enum Service {
     Backup = 12,
     /// Requests to ask clients to reconnect. Older nodes do not respond.
     Shed = 13,
+    /// The problems that a node reports about itself. Older nodes ignore it.
+    Problems = 14,
 }
 
 impl Service {
-    pub const ALL: [Service; 13] = [
+    pub const ALL: [Service; 14] = [
         Service::Raft,
         Service::Shard,
         Service::Session,
@@ -73,6 +75,7 @@ impl Service {
         Service::Clock,
         Service::Backup,
         Service::Shed,
+        Service::Problems,
     ];
 }
 

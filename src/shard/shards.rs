@@ -107,6 +107,18 @@ impl Shards {
         self.home.sync_count()
     }
 
+    /// How long the log has been waiting for the disk. Zero while nothing is being written.
+    #[must_use]
+    pub fn disk_wait(&self) -> Duration {
+        self.common.disk.as_ref().map_or(Duration::ZERO, |disk| disk.committer.busy_for())
+    }
+
+    /// The size of a shard's ledger. Returns `None` instead of waiting for the ledger's lock.
+    #[must_use]
+    pub fn try_ledger_bytes(&self, shard: ShardId) -> Option<u64> {
+        self.groups.peek(shard)?.ledger.try_read(|ledger| ledger.counts().ledger_bytes)
+    }
+
     /// The handler for [`crate::ports::peers::Service::Raft`] messages from other nodes.
     #[must_use]
     pub fn raft_service(&self) -> Arc<dyn Serve> {

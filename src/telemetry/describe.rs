@@ -73,6 +73,8 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::SHARD_QUEUED, "Number of commands waiting to be proposed to the shard."),
     (names::SHARD_ELECTIONS_TOTAL, "Number of leader elections that this node won, by shard."),
     (names::SHARD_LEADER, "Node ID of the shard's leader."),
+    (names::HEALTH, "The cluster's health as this node sees it: 0 if healthy, 1 if degraded, 2 if unavailable."),
+    (names::HEALTH_PROBLEM, "1 for each kind of problem that the cluster has, by code. Absent while the cluster is healthy."),
     (
         names::ZONE_GROUPS_AT_RISK,
         "Number of Raft groups (shards and the metadata group) that would lose their quorum if the zone were lost now.",

@@ -1,10 +1,30 @@
 //! Chooses the voters of the metadata group.
 
-use super::placement::Nodes;
+use super::placement::{Nodes, Placement};
 use crate::ports::peers::NodeId;
 
 /// The possible numbers of voters, largest first.
 const COUNTS: [usize; 3] = [5, 3, 1];
+
+/// Replaced nodes keep their vote if fewer candidates would remain, because a single voter survives no failure.
+const CANDIDATES_MIN: usize = 3;
+
+/// Returns the candidates for [`meta_voters`]: `nodes` without the dead ones whose replicas have all been replaced.
+pub(super) fn without_replaced(nodes: &Nodes, placement: &Placement, current: &[NodeId]) -> Nodes {
+    // A new leader of the metadata group may not count a node as failed yet, and must not return its vote meanwhile.
+    let is_dead = |node: &NodeId| nodes.failed.contains(node) || !current.contains(node);
+    let holds_nothing = |node: &NodeId| !placement.values().any(|placed| placed.voters.contains(node));
+    let mut replaced: Vec<NodeId> = nodes.unreachable.iter().copied().filter(is_dead).filter(holds_nothing).collect();
+    replaced.sort_by_key(|node| current.contains(node));
+    let mut candidates = nodes.clone();
+    for node in replaced {
+        if candidates.ready.len() + candidates.draining.len() > CANDIDATES_MIN {
+            candidates.ready.remove(&node);
+            candidates.draining.remove(&node);
+        }
+    }
+    candidates
+}
 
 /// Chooses 1, 3 or 5 voters, spread over the zones. Current voters are preferred. The count is the largest that the
 /// nodes allow, unless only a smaller one survives the loss of a zone.
@@ -39,4 +59,32 @@ fn rank(nodes: &Nodes, current: &[NodeId]) -> Vec<NodeId> {
         ranked.push(best);
     }
     ranked
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::meta::Placed;
+    use crate::ledger::model::ids::ShardId;
+
+    fn ids<T: FromIterator<NodeId>>(digits: &str) -> T {
+        digits.chars().map(|digit| NodeId(digit.to_digit(10).unwrap().into())).collect()
+    }
+
+    #[test]
+    fn only_replaced_nodes_lose_their_vote() {
+        for (case, unreachable, failed, holders, current, expected) in [
+            ("briefly down", "5", "", "123", "12345", "12345"),
+            ("replaced", "1", "1", "234", "12345", "234"),
+            ("not replaceable", "5", "5", "12345", "12345", "12345"),
+            ("new leader", "45", "", "123", "123", "123"),
+            ("two nodes left", "345", "345", "12", "124", "124"),
+            ("returned", "", "", "123", "123", "12345"),
+        ] {
+            let nodes = Nodes { ready: ids("12345"), unreachable: ids(unreachable), failed: ids(failed), ..Nodes::default() };
+            let placement = Placement::from([(ShardId(0), Placed { voters: ids(holders), leader: None })]);
+            let current: Vec<NodeId> = ids(current);
+            assert_eq!(meta_voters(&without_replaced(&nodes, &placement, &current), &current), ids::<Vec<_>>(expected), "{case}");
+        }
+    }
 }

@@ -236,8 +236,9 @@ impl Balancer {
 }
 
 impl PassContext {
+    /// A node with a stalled disk cannot record a new term, so it may have been succeeded without knowing it.
     fn leads(&self) -> bool {
-        self.log.leader() == Some(self.directory.node())
+        self.log.leader() == Some(self.directory.node()) && !self.directory.is_stalled(self.directory.node())
     }
 
     async fn propose(&self, command: Command) -> Option<Reply> {
@@ -249,7 +250,8 @@ impl PassContext {
         let Some(settings) = &state.settings else { return false };
         let size = Size { shards: settings.shards, replication: settings.replication };
         let placement = placement::place(nodes, size, &state.placement);
-        let meta_voters = placement::meta_voters(nodes, &state.meta_voters);
+        let candidates = meta_voters::without_replaced(nodes, &placement, &state.meta_voters);
+        let meta_voters = placement::meta_voters(&candidates, &state.meta_voters);
         let is_same = placement == state.placement && meta_voters == state.meta_voters;
         if is_same && state.placement_revision == state.nodes_revision {
             return false;
@@ -291,7 +293,8 @@ impl PassContext {
 
     fn live(&self, state: &MetaState) -> Live {
         let is_ready = |(node, member): &(NodeId, &Member)| member.standing == MemberStatus::Ready && !self.is_going_away(*node);
-        let may_lead = state.members().filter(is_ready).map(|(node, _)| node).collect();
+        let may_lead =
+            state.members().filter(is_ready).map(|(node, _)| node).filter(|node| !self.directory.should_not_lead(*node)).collect();
         let names = state.members().map(|(node, member)| (node, member.name.clone())).collect();
         let staying = state.members().filter(|(_, member)| member.standing != MemberStatus::Leaving).map(|(node, _)| node).collect();
         Live { reachable: self.directory.reachable(), may_lead, staying, zones: Zones::of(state), names, defers_copies: false }

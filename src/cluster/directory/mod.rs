@@ -1,12 +1,13 @@
 //! This node's view of the cluster: shard owners and their leases, reachable nodes, and node names.
 //!
 //! Start at [`Directory`]. [`heartbeat`] exchanges reports between nodes, [`lease`] turns them into leases, and `view`
-//! derives readiness.
+//! derives readiness. [`problems`] exchanges the problems that nodes report about themselves.
 
 pub mod lease;
 pub(super) mod names;
 pub(super) mod view;
 pub mod heartbeat;
+pub mod problems;
 pub(super) mod catch_up;
 pub(super) mod transit;
 
@@ -22,6 +23,7 @@ use self::catch_up::CatchUp;
 use self::heartbeat::{Echo, Heartbeat, NodeReport, Owned};
 use self::lease::{Claim, OwnerTerms, ProvenAt};
 use self::names::EdgeNames;
+use self::problems::Reported;
 use self::transit::TransitEstimate;
 use super::meta::MetaState;
 use super::meta::group::Meta;
@@ -61,6 +63,7 @@ pub struct Directory {
     /// Catch-up progress of the local replicas, until the node has joined.
     pub(super) catch_ups: Mutex<BTreeMap<ShardId, CatchUp>>,
     pub(super) own_vote: OnceLock<OwnVote>,
+    problems: Mutex<BTreeMap<NodeId, Reported>>,
 }
 
 /// Returns whether this node votes in the metadata group.
@@ -114,6 +117,7 @@ impl Directory {
             has_joined: AtomicBool::new(false),
             catch_ups: Mutex::default(),
             own_vote: OnceLock::new(),
+            problems: Mutex::default(),
             parts,
         }
     }

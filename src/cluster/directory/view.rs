@@ -113,7 +113,8 @@ impl Directory {
         self.reasons_with(if are_most { &ownerless } else { &[] })
     }
 
-    fn ownerless(&self) -> Vec<u16> {
+    /// Returns the shards that have lacked an owner for longer than a handover takes.
+    pub(crate) fn ownerless(&self) -> Vec<u16> {
         (0..self.parts.shard_count).filter(|shard| self.is_ownerless(ShardId(*shard))).collect()
     }
 
@@ -126,7 +127,8 @@ impl Directory {
             Some(MemberStatus::Joining) | None => Some("the node has not joined yet"),
         };
         let stopping = self.is_stopping().then_some("the node is going away");
-        let reasons = stopping.into_iter().chain(joined).map(str::to_owned);
+        let stalled = self.is_stalled(self.parts.me).then_some("the node's disk is stalled");
+        let reasons = stopping.into_iter().chain(joined).chain(stalled).map(str::to_owned);
         let reasons = reasons.chain(self.replicas_to_come().filter(|_| joined.is_none()));
         reasons.chain(ownerless.iter().map(|shard| format!("shard {shard} has no leader"))).collect()
     }
@@ -185,7 +187,7 @@ impl Directory {
         if !self.has_caught_up() {
             return NodeState::Joining;
         }
-        if self.ownerless().is_empty() { NodeState::Ready } else { NodeState::NotReady }
+        if self.ownerless().is_empty() && !self.is_stalled(self.parts.me) { NodeState::Ready } else { NodeState::NotReady }
     }
 
     /// Whether a shard has lacked an owner for longer than a handover takes. During a handover calls just wait, so

@@ -428,7 +428,7 @@ impl Read for Router {
     }
 
     async fn targeting(&self, shard: ShardId, query: &TargetingQuery) -> Result<TargetingReply, ReadError> {
-        if self.is_owner_before(shard, Version::TARGETING) {
+        if self.is_owner_before(shard, query.version()) {
             return Ok(TargetingReply::Unsupported);
         }
         let open = |found| if let Found::Targeting(reply) = found { Some(reply) } else { None };

@@ -10,8 +10,9 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
-use crate::ports::backup::{Backup, EXPORTS_MAX};
+use crate::ports::backup::{Backup, Cuts, EXPORTS_MAX};
 use crate::ports::figures::Figures;
+use crate::ports::health::{ClusterHealth, HealthProblem, HealthState};
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView, ZoneView};
 use crate::ports::peers::NodeId;
 use crate::ports::replicas::Replicas;
@@ -30,6 +31,7 @@ pub struct Cluster {
     pub figures: Arc<dyn Figures>,
     pub backup: Arc<dyn Backup>,
     pub replicas: Arc<dyn Replicas>,
+    pub(crate) cuts: Option<Arc<dyn Cuts>>,
     pub(crate) backups: Arc<Semaphore>,
     pub(crate) metrics_requests: Arc<Semaphore>,
     /// Deadline for committing a membership change.
@@ -54,6 +56,7 @@ impl Cluster {
             figures,
             backup: shards.clone(),
             replicas: shards,
+            cuts: None,
             backups: Arc::new(Semaphore::new(EXPORTS_MAX)),
             metrics_requests: Arc::new(Semaphore::new(METRICS_REQUESTS_MAX)),
             request_timeout,
@@ -62,10 +65,10 @@ impl Cluster {
         }
     }
 
-    /// Shares the limit on concurrent exports with scheduled backups.
+    /// Serves cuts, and shares the limit on concurrent exports with scheduled backups.
     #[must_use]
-    pub fn with_export_permits(self, backups: Arc<Semaphore>) -> Cluster {
-        Cluster { backups, ..self }
+    pub fn with_exports(self, cuts: Arc<dyn Cuts>, backups: Arc<Semaphore>) -> Cluster {
+        Cluster { cuts: Some(cuts), backups, ..self }
     }
 
     /// Sets the URL scheme used in redirects to other nodes.
@@ -102,6 +105,7 @@ impl Cluster {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ClusterAnswer {
     pub cluster_id: String,
+    pub health: HealthAnswer,
     pub nodes: Vec<NodeAnswer>,
     pub shards: Vec<ShardAnswer>,
     /// Empty if no node has a `node.zone`.
@@ -110,6 +114,24 @@ pub struct ClusterAnswer {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     pub advice: Vec<String>,
+}
+
+/// The verdict on a cluster. Nodes that reach each other agree on it, even without a quorum.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct HealthAnswer {
+    #[schema(schema_with = words::health_state)]
+    pub state: HealthState,
+    /// Empty if the cluster is healthy.
+    pub problems: Vec<HealthProblemAnswer>,
+}
+
+/// A reason why a cluster is not healthy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct HealthProblemAnswer {
+    /// A stable identifier, such as `too_few_replicas` or `disk_stalled`. Later versions may add codes.
+    pub code: String,
+    /// A human-readable description.
+    pub detail: String,
 }
 
 /// A node of a cluster.
@@ -253,10 +275,18 @@ fn answer(view: ClusterView) -> ClusterAnswer {
     let zones = view.zones.into_iter().map(zone).collect();
     ClusterAnswer {
         cluster_id: view.cluster_id,
+        health: view.health.into(),
         nodes: view.nodes.into_iter().map(NodeAnswer::from).collect(),
         shards,
         zones,
         advice: Vec::new(),
+    }
+}
+
+impl From<ClusterHealth> for HealthAnswer {
+    fn from(health: ClusterHealth) -> HealthAnswer {
+        let problems = health.problems.into_iter().map(|HealthProblem { code, detail }| HealthProblemAnswer { code, detail });
+        HealthAnswer { state: health.state, problems: problems.collect() }
     }
 }
 

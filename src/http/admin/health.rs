@@ -1,5 +1,6 @@
 //! `/healthz`, `/readyz` and `/metrics`. These routes are unauthenticated, so they must not expose user IDs or secrets.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,6 +9,7 @@ use actix_web::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use serde_json::json;
 
+use crate::ports::health::ClusterHealth;
 use crate::ports::members::{ClusterView, Members, ShardView, ZoneView};
 use crate::ports::peers::NodeId;
 use crate::ports::{Read, ShardStatus};
@@ -110,6 +112,7 @@ async fn metrics(health: web::Data<Health>) -> HttpResponse {
     let (mut text, cluster) = (telemetry::render(), health.members.view());
     write_shards(&mut text, &health.read.status(), &cluster);
     write_zones(&mut text, &cluster.zones);
+    write_health(&mut text, &cluster.health);
     write_node(&mut text, &health);
     write_process(&mut text);
     HttpResponse::Ok().insert_header((CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")).body(text)
@@ -167,6 +170,12 @@ fn write_shards(text: &mut String, shards: &[ShardStatus], cluster: &ClusterView
 fn write_zones(text: &mut String, zones: &[ZoneView]) {
     let at_risk = |zone: &ZoneView| zone.shards_at_risk.len() as u64 + u64::from(zone.is_metadata_at_risk);
     telemetry::write_gauge(text, names::ZONE_GROUPS_AT_RISK, zones.iter().map(|zone| (format!("zone=\"{}\"", zone.name), at_risk(zone))));
+}
+
+fn write_health(text: &mut String, health: &ClusterHealth) {
+    telemetry::write_gauge(text, names::HEALTH, [(String::new(), health.state as u64)]);
+    let codes: BTreeSet<&str> = health.problems.iter().map(|problem| problem.code.as_str()).collect();
+    telemetry::write_gauge(text, names::HEALTH_PROBLEM, codes.into_iter().map(|code| (format!("code=\"{code}\""), 1)));
 }
 
 fn write_node(text: &mut String, health: &Health) {

@@ -21,6 +21,7 @@ async fn cluster_lists_nodes_and_shards() {
     assert_eq!(answer.status, 200);
     let cluster = answer.json();
     assert_eq!(cluster["cluster_id"], "c1");
+    assert_eq!(cluster["health"], json!({"state": "healthy", "problems": []}));
     assert_eq!(
         cluster["nodes"][1],
         json!({

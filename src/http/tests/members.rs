@@ -11,6 +11,7 @@ use super::fakes::SHARD_COUNT;
 use crate::ledger::model::ids::{EdgeId, ShardId, UserId};
 use crate::ports::backup::{Backup, BackupError};
 use crate::ports::figures::{Bounds, Figures, LinkFigures, MemberFigures, NodeFigures, OwnedFigures};
+use crate::ports::health::ClusterHealth;
 use crate::ports::members::{ClusterView, Members, MembershipError, NodeState, NodeView, ShardView};
 use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::NodeId;
@@ -53,8 +54,13 @@ impl Default for FakeMembers {
             users: 7,
             lag: Some(2),
         });
-        let view =
-            ClusterView { cluster_id: "c1".to_owned(), nodes: (1..=3).map(node_of).collect(), shards: shards.collect(), zones: Vec::new() };
+        let view = ClusterView {
+            cluster_id: "c1".to_owned(),
+            nodes: (1..=3).map(node_of).collect(),
+            shards: shards.collect(),
+            zones: Vec::new(),
+            health: ClusterHealth::of(Vec::new()),
+        };
         FakeMembers { view: Mutex::new(view), rejection: Mutex::new(None), asked: Mutex::new(Vec::new()) }
     }
 }

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
+use std::time::Duration;
 use std::{io, thread};
 
 use metrics::histogram;
@@ -86,6 +87,7 @@ pub enum Request {
 pub struct Committer {
     requests: mpsc::Sender<Request>,
     sync_count: Arc<AtomicU64>,
+    busy_since_ms: Arc<AtomicU64>,
 }
 
 /// The committer's join handle.
@@ -102,8 +104,18 @@ impl Committer {
         let count = store.sync_count()? + 1;
         store.write(Write { durability: Durability::Synced, sync_count: Some(count), ..Write::default() })?;
         let sync_count = Arc::new(AtomicU64::new(count));
-        let committer = Committer { requests, sync_count: Arc::clone(&sync_count) };
-        let worker = Worker { store, receiver, sync_count, deletions: BTreeMap::new(), leaving: Vec::new(), rewrite: None, failure: None };
+        let busy_since_ms = Arc::default();
+        let committer = Committer { requests, sync_count: Arc::clone(&sync_count), busy_since_ms: Arc::clone(&busy_since_ms) };
+        let worker = Worker {
+            store,
+            receiver,
+            sync_count,
+            busy_since_ms,
+            deletions: BTreeMap::new(),
+            leaving: Vec::new(),
+            rewrite: None,
+            failure: None,
+        };
         if clock::is_simulated() {
             return Ok((committer, CommitterThread::Task(tokio::spawn(worker.run_as_task()))));
         }
@@ -118,6 +130,14 @@ impl Committer {
     /// The number of completed syncs over the lifetime of the log.
     pub fn sync_count(&self) -> Arc<AtomicU64> {
         Arc::clone(&self.sync_count)
+    }
+
+    /// How long the current write or rewrite has taken so far. Zero while the thread is idle. Never blocks.
+    pub fn busy_for(&self) -> Duration {
+        match self.busy_since_ms.load(Ordering::Relaxed) {
+            0 => Duration::ZERO,
+            since_ms => Duration::from_millis(clock::monotonic_ms().saturating_sub(since_ms)),
+        }
     }
 
     /// Submits a request, waiting while the queue is full.
@@ -144,6 +164,8 @@ struct Worker {
     receiver: mpsc::Receiver<Request>,
     /// Incremented by this thread only, after each sync.
     sync_count: Arc<AtomicU64>,
+    /// The monotonic time at which the current batch was started, or 0 while idle.
+    busy_since_ms: Arc<AtomicU64>,
     /// Purged entries that are still on disk, by shard.
     deletions: BTreeMap<ShardId, Range<u64>>,
     /// Groups being wiped that are waiting for their deletions to finish.
@@ -188,10 +210,12 @@ impl Worker {
                 false => self.receiver.try_recv().ok(),
             };
             is_stopping = self.gather(&mut batch, next);
+            self.busy_since_ms.store(clock::monotonic_ms().max(1), Ordering::Relaxed);
             thread::sleep(self.store.pause());
             let waiting = self.write(batch);
             self.answer_all(waiting);
             self.rewrite_if_ready();
+            self.busy_since_ms.store(0, Ordering::Relaxed);
         }
     }
 
@@ -206,12 +230,14 @@ impl Worker {
                 false => self.receiver.try_recv().ok(),
             };
             is_stopping = self.gather(&mut batch, next);
+            self.busy_since_ms.store(clock::monotonic_ms().max(1), Ordering::Relaxed);
             let half = self.store.pause() / 2;
             tokio::time::sleep(half).await;
             let waiting = self.write(batch);
             tokio::time::sleep(half).await;
             self.answer_all(waiting);
             self.rewrite_if_ready();
+            self.busy_since_ms.store(0, Ordering::Relaxed);
         }
     }
 

@@ -1,10 +1,12 @@
-//! Transfers the leadership of all groups before a node stops, so that no group waits for an election timeout.
+//! Transfers the leadership of all groups before a node stops, so that no group waits for an election timeout, and
+//! while a node is unfit to lead.
 
 use futures_util::{StreamExt, stream};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::oneshot;
+use tracing::debug;
 
 use super::changes::ChangeError;
 use crate::ports::peers::NodeId;
@@ -16,6 +18,9 @@ use crate::shard::shards::Shards;
 const AT_A_TIME: usize = 4;
 /// Pause before retrying a transfer.
 const RETRY: Duration = Duration::from_millis(50);
+/// Limits of [`Shards::step_down`]. On a stalled disk, every attempt runs into the timeout, even if it succeeds.
+const STEP_DOWNS_AT_A_TIME: usize = 64;
+const STEP_DOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A group whose leadership may be transferred.
 enum Led {
@@ -46,6 +51,14 @@ impl Led {
             Led::Meta(meta) => meta.transfer(to).await,
         }
     }
+
+    /// Like [`Led::transfer`], but also if the commands in flight do not finish. Their results are then unknown.
+    async fn force_transfer(&self, to: NodeId) -> Result<(), ChangeError> {
+        match (self.transfer(to).await, self) {
+            (Err(ChangeError::Busy), Led::Shard(group)) => group.core.transfer(to, std::future::ready(None)).await,
+            (result, _) => result,
+        }
+    }
 }
 
 impl Shards {
@@ -54,8 +67,7 @@ impl Shards {
     /// Each group goes to the voter with the lowest `load`, counting the groups already assigned by this call.
     /// Single-voter groups are skipped. Returns the number of other groups that this node still leads.
     pub async fn hand_over_all(&self, timeout: Duration, load: impl Fn(NodeId) -> usize) -> usize {
-        let shards = self.groups.iter().map(Led::Shard);
-        let all: Vec<Led> = shards.chain([Led::Meta(self.groups.meta.clone())]).filter(Led::is_left).collect();
+        let all = self.led_groups();
         let given = Mutex::new(BTreeMap::new());
         let (given, load) = (&given, &load);
         let handing_over = stream::iter(&all).for_each_concurrent(AT_A_TIME, |led| async move {
@@ -72,6 +84,25 @@ impl Shards {
         });
         tokio::time::timeout(timeout, handing_over).await.ok();
         all.iter().filter(|led| led.is_left()).count()
+    }
+
+    /// Tries once to transfer each group that this node leads to a caught-up voter for which `may_lead` is true. Call it
+    /// periodically while this node is unfit to lead.
+    pub async fn step_down(&self, may_lead: impl Fn(NodeId) -> bool) {
+        let given = Mutex::new(BTreeMap::new());
+        let (given, may_lead) = (&given, &may_lead);
+        let attempt = |led: Led| async move {
+            let successors = led.successors().into_iter().filter(|node| may_lead(*node)).collect();
+            let Some(to) = choose(successors, given, &|_| 0) else { return };
+            if let Ok(Err(error)) = tokio::time::timeout(STEP_DOWN_TIMEOUT, led.force_transfer(to)).await {
+                debug!(to = to.0, %error, "failed to give up a leadership");
+            }
+        };
+        stream::iter(self.led_groups()).for_each_concurrent(STEP_DOWNS_AT_A_TIME, attempt).await;
+    }
+
+    fn led_groups(&self) -> Vec<Led> {
+        self.groups.iter().map(Led::Shard).chain([Led::Meta(self.groups.meta.clone())]).filter(Led::is_left).collect()
     }
 }
 

@@ -11,6 +11,7 @@ use crate::ledger::campaign::explain::Cause;
 use crate::ledger::model::engagement::{Scope, SettleOn, Targets};
 use crate::ledger::model::reply::State;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
+use crate::ports::health::HealthState;
 use crate::ports::members::NodeState;
 use crate::protocol::code::Code;
 
@@ -90,6 +91,7 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
                 &["listed", "duplicate", "error"],
             ),
         ),
+        ("HealthState", one_of("`unavailable` if a shard rejects writes, and `degraded` for any other problem.", &HealthState::ALL)),
         ("NodeState", one_of("The state of a node.", &NodeState::ALL)),
         ("HealthStatus", one_of("The result of a health check.", &["ok", "ready"])),
         ("Code", one_of("Stable error code.", &Code::ALL.map(Code::name))),
@@ -206,6 +208,11 @@ pub fn state() -> Ref {
 /// Schema of a node's state.
 pub fn node_state() -> Ref {
     Ref::from_schema_name("NodeState")
+}
+
+/// Schema of a cluster's health state.
+pub fn health_state() -> Ref {
+    Ref::from_schema_name("HealthState")
 }
 
 /// Schema of the reason why a delivery ended. `null` unless it ended without a user action.

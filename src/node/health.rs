@@ -1,0 +1,103 @@
+//! Finds this node's own problems, reports them to the cluster, and gives up leadership while one of them requires it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tracing::{error, info};
+
+use super::clustered::Clustered;
+use crate::backup::BackupProblem;
+use crate::campaigns::Campaigns;
+use crate::cluster::directory::Directory;
+use crate::config::{Config, Span};
+use crate::ledger::model::ids::ShardId;
+use crate::ports::health::{HealthProblem, codes};
+use crate::shard::Shards;
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// From this share of its limit, a ledger starts to reject targeting data.
+const LEDGER_NEARLY_FULL_PERCENT: u64 = 75;
+
+/// Checks this node periodically. No check waits for a lock that a stalled disk could keep held.
+pub(super) struct HealthMonitor {
+    directory: Arc<Directory>,
+    shards: Arc<Shards>,
+    campaigns: Arc<Campaigns>,
+    backup: watch::Receiver<Option<BackupProblem>>,
+    disk_stall: Span,
+    ledger_max_bytes: u64,
+    /// The owned shards whose ledgers were nearly full when last read.
+    nearly_full: BTreeSet<ShardId>,
+}
+
+impl HealthMonitor {
+    pub(super) fn new(config: &Config, clustered: &Clustered, shards: Arc<Shards>, campaigns: Arc<Campaigns>) -> HealthMonitor {
+        HealthMonitor {
+            directory: Arc::clone(&clustered.directory),
+            shards,
+            campaigns,
+            backup: clustered.backup_problem.clone(),
+            disk_stall: config.node.disk_stall,
+            ledger_max_bytes: super::memory::ledger_limit(config),
+            nearly_full: BTreeSet::new(),
+        }
+    }
+
+    /// Runs until cancelled.
+    pub(super) async fn run(mut self) {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let problems = [self.check_disk(), self.check_backups(), self.check_ledgers(), self.check_response_store()];
+            let directory = &self.directory;
+            directory.report_problems(problems.into_iter().flatten().collect());
+            if directory.should_not_lead(directory.node()) {
+                self.shards.step_down(|node| !directory.should_not_lead(node)).await;
+            }
+        }
+    }
+
+    fn check_disk(&self) -> Option<HealthProblem> {
+        let limit = self.disk_stall;
+        let is_stalled = self.shards.disk_wait() >= limit.duration();
+        match (self.directory.is_stalled(self.directory.node()), is_stalled) {
+            (false, true) => error!(
+                disk_stall = %limit,
+                "disk is stalled; this node is not ready and gives up its leaderships; hint: check the volume of node.data_dir"
+            ),
+            (true, false) => info!("disk is no longer stalled"),
+            _ => {}
+        }
+        let detail = || format!("the disk has not finished a sync for over {limit}; hint: check the volume, or replace the node");
+        is_stalled.then(|| HealthProblem::new(codes::DISK_STALLED, detail()))
+    }
+
+    fn check_backups(&self) -> Option<HealthProblem> {
+        let problem = self.backup.borrow().clone()?;
+        let code = match problem {
+            BackupProblem::Failing(_) => codes::BACKUP_FAILING,
+            BackupProblem::Overdue(_) => codes::BACKUP_OVERDUE,
+        };
+        Some(HealthProblem::new(code, problem.to_string()))
+    }
+
+    /// Checks only the owned shards, because the owner's limit applies.
+    fn check_ledgers(&mut self) -> Option<HealthProblem> {
+        let threshold = self.ledger_max_bytes / 100 * LEDGER_NEARLY_FULL_PERCENT;
+        let is_nearly_full =
+            |shard: &ShardId| self.shards.try_ledger_bytes(*shard).map_or(self.nearly_full.contains(shard), |bytes| bytes >= threshold);
+        self.nearly_full = self.shards.ownership().into_iter().map(|owned| owned.shard).filter(is_nearly_full).collect();
+        (!self.nearly_full.is_empty()).then(|| {
+            let shards = self.nearly_full.iter().map(ShardId::to_string).collect::<Vec<_>>().join(", ");
+            let hint = "add memory, or raise limits.ledger_bytes_per_shard";
+            let detail = format!("the ledger is at least {LEDGER_NEARLY_FULL_PERCENT}% full in shard {shards}; hint: {hint}");
+            HealthProblem::new(codes::LEDGER_NEARLY_FULL, detail)
+        })
+    }
+
+    fn check_response_store(&self) -> Option<HealthProblem> {
+        let detail = "the response store is full or nearly full; hint: export and delete old campaigns, or raise responses.max_bytes";
+        self.campaigns.is_store_nearly_full().then(|| HealthProblem::new(codes::RESPONSE_STORE_NEARLY_FULL, detail))
+    }
+}

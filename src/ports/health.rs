@@ -1,0 +1,108 @@
+//! The health verdict of a cluster, and the problems that lead to it.
+
+use serde::{Deserialize, Serialize};
+
+/// The codes of problems. They appear in the API and in metrics, so they never change.
+pub mod codes {
+    // Derived from the cluster's state.
+    pub const NOT_JOINED: &str = "not_joined";
+    pub const NO_QUORUM: &str = "no_quorum";
+    pub const NO_LEADER: &str = "no_leader";
+    pub const TOO_FEW_REPLICAS: &str = "too_few_replicas";
+    pub const REPLICAS_BEHIND: &str = "replicas_behind";
+    pub const METADATA_AT_RISK: &str = "metadata_at_risk";
+    pub const NODE_UNREACHABLE: &str = "node_unreachable";
+    pub const NODE_NOT_READY: &str = "node_not_ready";
+    pub const NODE_JOINING: &str = "node_joining";
+    pub const NODE_DRAINING: &str = "node_draining";
+    pub const NODE_LEAVING: &str = "node_leaving";
+
+    // Reported by a node about itself.
+    pub const DISK_STALLED: &str = "disk_stalled";
+    pub const BACKUP_FAILING: &str = "backup_failing";
+    pub const BACKUP_OVERDUE: &str = "backup_overdue";
+    pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
+    pub const RESPONSE_STORE_NEARLY_FULL: &str = "response_store_nearly_full";
+}
+
+/// Keeps the reports between nodes small, whatever error text they quote.
+const DETAIL_MAX_CHARS: usize = 1_000;
+
+/// A reason why a cluster is not healthy. Nodes exchange this type, so its fields cannot change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthProblem {
+    /// One of [`codes`], or a code of a later version.
+    pub code: String,
+    pub detail: String,
+}
+
+impl HealthProblem {
+    #[must_use]
+    pub fn new(code: &str, detail: impl AsRef<str>) -> HealthProblem {
+        HealthProblem { code: code.to_owned(), detail: detail.as_ref().chars().take(DETAIL_MAX_CHARS).collect() }
+    }
+
+    /// Whether the node that reports this problem gives up its leaderships and gets no new ones.
+    #[must_use]
+    pub fn prevents_leading(&self) -> bool {
+        [codes::DISK_STALLED].contains(&self.code.as_str())
+    }
+}
+
+/// How well a cluster works. The numbers are the exit codes of `engage status --check` and the values of the metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum HealthState {
+    /// There are no problems.
+    Healthy = 0,
+    /// Every shard accepts writes, but there is a problem.
+    Degraded = 1,
+    /// At least one shard rejects writes.
+    Unavailable = 2,
+}
+
+impl HealthState {
+    pub const ALL: [HealthState; 3] = [HealthState::Healthy, HealthState::Degraded, HealthState::Unavailable];
+
+    /// Returns the name used in the API.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            HealthState::Healthy => "healthy",
+            HealthState::Degraded => "degraded",
+            HealthState::Unavailable => "unavailable",
+        }
+    }
+}
+
+/// The verdict on a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClusterHealth {
+    pub state: HealthState,
+    pub problems: Vec<HealthProblem>,
+}
+
+impl ClusterHealth {
+    /// Derives the state from the problems.
+    #[must_use]
+    pub fn of(problems: Vec<HealthProblem>) -> ClusterHealth {
+        let stops_writes =
+            |problem: &HealthProblem| [codes::NOT_JOINED, codes::NO_QUORUM, codes::NO_LEADER].contains(&problem.code.as_str());
+        let state = if problems.is_empty() {
+            HealthState::Healthy
+        } else if problems.iter().any(stops_writes) {
+            HealthState::Unavailable
+        } else {
+            HealthState::Degraded
+        };
+        ClusterHealth { state, problems }
+    }
+}
+
+impl Default for ClusterHealth {
+    /// The verdict of a node that knows nothing about its cluster.
+    fn default() -> ClusterHealth {
+        ClusterHealth::of(vec![HealthProblem::new(codes::NOT_JOINED, "the responding node has not joined a cluster yet")])
+    }
+}
