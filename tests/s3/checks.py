@@ -22,6 +22,7 @@ USER_COUNT = 800
 PAYLOAD_BYTES = 11_000
 SECOND_PART = r"^PUT .*partNumber=2"
 READ_BACK = r"^GET /[^?]*\.unfinished$"
+DELETE_OBJECT = r"^DELETE /[^?]*$"
 
 
 def payload(number: int) -> dict[str, str]:
@@ -35,6 +36,7 @@ def aws(port: int) -> dict[str, str]:
         "AWS_ACCESS_KEY_ID": seaweed.KEY_ID,
         "AWS_SECRET_ACCESS_KEY": seaweed.SECRET_KEY,
         "AWS_REGION": seaweed.REGION,
+        "AWS_EC2_METADATA_DISABLED": "true",
     }
 
 
@@ -169,6 +171,23 @@ def manual_backup_is_restored(fixture: Fixture) -> None:
     assert [f"s3://{BUCKET}/{key}" for key in fixture.s3.keys("manual")] == [created]
     assert_fails(fixture.back_up(created, env), "never overwrites")
     assert fixture.assert_restores(url, USER_COUNT) == created
+    [listed] = json.loads(engage(["backup", "--list", url, "--json"], env).stdout)["backups"]
+    assert (listed["file"], listed["bytes"]) == (created, json.loads(result.stdout)["bytes"]), listed
+    assert json.loads(engage(["backup", "--verify", url, "--json"], env).stdout)["users"] == USER_COUNT
+
+
+def protected_bucket_accepts_backups(fixture: Fixture) -> None:
+    s3, url = fixture.s3, f"s3://{BUCKET}/protected"
+    with proxy(s3.port, "deny", DELETE_OBJECT) as protected:
+        env = aws(protected.server_port)
+        result = fixture.back_up(f"{url}/one.backup", env)
+        assert result.returncode == 0 and "warning: cannot delete" in result.stderr, result
+        [listed] = json.loads(engage(["backup", "--list", url, "--json"], env).stdout)["backups"]
+        assert listed["file"] == f"{url}/one.backup", listed
+        [node] = new_cluster(fixture.folder, 1, env | {"ENGAGE_BACKUP__URL": url, "ENGAGE_BACKUP__EVERY": "1s", "ENGAGE_BACKUP__KEEP": "1"})
+        with running([node]):
+            nodes.wait_for("the schedule does not continue", lambda: node.said().count("scheduled backup created") >= 3)
+            assert metric(node, "engage_backup_failures_total") == 0 and "are not pruned" in node.said(), node.said()
 
 
 def scheduled_backups_are_pruned_and_restored(fixture: Fixture) -> None:
@@ -224,6 +243,7 @@ ALL = [
     broken_connection_leaves_nothing,
     killed_command_leaves_no_backup,
     manual_backup_is_restored,
+    protected_bucket_accepts_backups,
     scheduled_backups_are_pruned_and_restored,
     failing_schedule_keeps_the_last_good_backup,
 ]

@@ -1,4 +1,4 @@
-"""A loopback HTTP proxy that stalls or drops chosen requests on their way to the S3 server."""
+"""A loopback HTTP proxy that stalls, drops or denies chosen requests on their way to the S3 server."""
 
 import contextlib
 import http.client
@@ -8,11 +8,14 @@ import threading
 from collections.abc import Iterator
 from typing import Literal
 
-Fault = Literal["stall", "drop"]
+Fault = Literal["stall", "drop", "deny"]
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """Applies `fault` to each request whose method and path match `pattern`, and forwards the others."""
+    """Applies `fault` to each request whose method and path match `pattern`, and forwards the others.
+
+    Like a bucket with Object Lock, it also rejects uploads without a checksum.
+    """
 
     def __init__(self, upstream_port: int, fault: Fault, pattern: str) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
@@ -26,8 +29,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def forward(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
+        if self.command == "PUT" and body and "x-amz-checksum-sha256" not in self.headers:
+            self.send_error(400, "Missing checksum")
+            return
         if self.server.pattern.search(f"{self.command} {self.path}"):
             self.server.has_matched.set()
+            if self.server.fault == "deny":
+                self.send_error(403)
             if self.server.fault == "stall":
                 self.server.is_closing.wait()
             self.close_connection = True
@@ -45,6 +53,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.send_header("Content-Length", str(len(content)))
         self.end_headers()
         self.wfile.write(content)
+
+    def log_message(self, *_: object) -> None:
+        """Rejected requests are expected."""
 
     do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
 

@@ -46,7 +46,7 @@ impl Environment {
         let retry = RetryConfig { backoff: BackoffConfig::default(), max_retries: RETRIES_MAX, retry_timeout: RETRY_TIMEOUT };
         // Not every S3-compatible server has the bulk delete request.
         let mut builder = AmazonS3Builder::new().with_client_options(self.options()?).with_retry(retry).with_disable_bulk_delete(true);
-        // A bucket with Object Lock rejects uploads without a checksum, and some S3-compatible servers reject the header.
+        // Object Lock requires a checksum on uploads, but some S3-compatible servers reject the header.
         if !self.get("AWS_REQUEST_CHECKSUM_CALCULATION").is_some_and(|value| value.eq_ignore_ascii_case("when_required")) {
             builder = builder.with_checksum_algorithm(Checksum::SHA256);
         }
