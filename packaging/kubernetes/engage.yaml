@@ -75,7 +75,8 @@ spec:
   # Pods need a quorum to become ready, so they must start together. With this policy, a rollout deletes a pod even
   # while another one is down; cluster.quorum_wait keeps that pod running.
   podManagementPolicy: Parallel
-  # Lets a pod catch up before a rolling update continues.
+  # Pauses a rollout after each pod, but only on Kubernetes 1.34 and later (kubernetes#119234). The quorum does not
+  # depend on this pause, because cluster.quorum_wait also waits for a pod that is catching up.
   minReadySeconds: 15
   selector:
     matchLabels: {app.kubernetes.io/name: engage}

@@ -69,6 +69,14 @@ def by_default_it_is_the_manifest() -> None:
     assert yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"] == version
 
 
+def restore_job_matches_the_pods() -> None:
+    job = yaml.safe_load((pods.MANIFEST.parent / "restore/job.yaml").read_text())["spec"]["template"]["spec"]
+    pod = pod_of(parts_of(pods.MANIFEST.read_text()))["spec"]
+    for key in ("image", "volumeMounts", "securityContext"):
+        assert job["containers"][0][key] == pod["containers"][0][key], key
+    assert job["securityContext"] == pod["securityContext"] and job["volumes"][1:] == pod["volumes"]
+
+
 def settings_reach_the_node_as_they_were_meant() -> None:
     with tempfile.TemporaryDirectory() as folder:
         secret, keys, file = (pathlib.Path(folder) / name for name in ("secret", "keys", "engage.toml"))
@@ -170,6 +178,7 @@ def what_would_do_harm_is_refused_by_its_name() -> None:
 
 if __name__ == "__main__":
     by_default_it_is_the_manifest()
+    restore_job_matches_the_pods()
     settings_reach_the_node_as_they_were_meant()
     another_setting_restarts_the_pods_and_more_pods_do_not()
     a_release_has_names_of_its_own_and_what_a_pod_may_be_given()
