@@ -40,7 +40,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// Why an event was not, or may not have been, counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EventError {
-    #[error("the ledger of this user's shard is full; hint: the limit is limits.ledger_bytes_per_shard")]
+    #[error("the ledger of this user's shard is too full for more attributes and event counts; hint: raise limits.ledger_bytes_per_shard")]
     Full,
     #[error("the user signed out after this token was issued")]
     SignedOut,
@@ -68,6 +68,18 @@ impl Triggers {
     #[must_use]
     pub fn names(&self, event: &str) -> bool {
         self.by_event.contains_key(event)
+    }
+
+    /// Returns whether the event matches, for each trigger that names it. Empty if none of them matches.
+    #[must_use]
+    pub fn matches(&self, event: &Event) -> Box<[bool]> {
+        self.evaluate(event).iter().flatten().map(|evaluation| evaluation.is_match).collect()
+    }
+
+    /// Converts a result of [`Triggers::matches`] to the result of [`Triggers::evaluate`].
+    fn evaluations(&self, event: &str, matches: &[bool]) -> Option<Vec<Evaluation>> {
+        let results = self.by_event.get(event).filter(|_| !matches.is_empty())?.iter().zip(matches);
+        Some(results.map(|(trigger, is_match)| Evaluation { trigger: trigger.fingerprint(), is_match: *is_match }).collect())
     }
 
     /// Returns an evaluation for each trigger that names the event, or `None` if none of them matches.
@@ -147,22 +159,36 @@ impl Events {
             Some(evaluations) => Some(evaluations),
             None => self.triggers().await?.evaluate(event),
         };
-        self.commit(evaluations, user, event, issued_at).await
+        self.commit(user, new_track(event, issued_at), evaluations, |triggers| triggers.evaluate(event)).await
     }
 
-    /// Like [`Events::track`], for one of many events from a publisher that share the result of [`Events::triggers`].
+    /// Like [`Events::track`], for an event of a batch. `matches` is its result from `triggers`. `header` needs no
+    /// properties, and `parse` returns the whole event if it has to be tested again.
     ///
     /// # Errors
     /// [`EventError`].
-    pub async fn track_with(&self, triggers: Arc<Triggers>, user: &UserId, event: &Event) -> Result<(), EventError> {
-        self.commit(triggers.evaluate(event), user, event, 0).await
+    pub async fn track_tested(
+        &self,
+        (user, is_anonymous): (&UserId, bool),
+        header: &Event,
+        (triggers, matches): (&Triggers, &[bool]),
+        parse: impl Fn() -> Event,
+    ) -> Result<(), EventError> {
+        let track = Track { is_anonymous, ..new_track(header, 0) };
+        self.commit(user, track, triggers.evaluations(header.name.as_str(), matches), |triggers| triggers.evaluate(&parse())).await
     }
 
-    async fn commit(&self, mut matching: Option<Vec<Evaluation>>, user: &UserId, event: &Event, issued_at: u64) -> Result<(), EventError> {
-        let key = event.key().unwrap_or_else(|| rng().random());
+    /// Commits `track` with the given evaluations. If the triggers have changed, `evaluate` tests the event again.
+    async fn commit(
+        &self,
+        user: &UserId,
+        track: Track,
+        mut matching: Option<Vec<Evaluation>>,
+        evaluate: impl Fn(&Triggers) -> Option<Vec<Evaluation>>,
+    ) -> Result<(), EventError> {
         let (deadline, mut is_retry) = (clock::monotonic() + self.timeout, false);
         while let Some(evaluations) = matching {
-            let track = Track { event: event.name.clone(), key, evaluations, issued_at };
+            let track = Track { evaluations, ..track.clone() };
             match self.users.call(Command::Track { user: user.clone(), track }).await?.reply {
                 Reply::Track(TrackReply::Done) => {
                     counter!(names::EVENTS_TOTAL, "result" => "committed").increment(1);
@@ -174,9 +200,15 @@ impl Events {
                 _ if is_retry => tokio::time::sleep(RETRY_PAUSE).await,
                 _ => is_retry = true,
             }
-            matching = self.triggers().await?.evaluate(event);
+            matching = evaluate(&*self.triggers().await?);
         }
         counter!(names::EVENTS_TOTAL, "result" => "unmatched").increment(1);
         Ok(())
     }
+}
+
+/// Returns the committed form of an event, without evaluations.
+fn new_track(event: &Event, issued_at: u64) -> Track {
+    let key = event.key().unwrap_or_else(|| rng().random());
+    Track { event: event.name.clone(), key, evaluations: Vec::new(), issued_at, is_anonymous: false }
 }

@@ -1,26 +1,30 @@
-//! Measures the response store across all shards and enforces `responses.max_bytes`.
+//! Measures the response store across all shards and enforces `responses.max_bytes`. Also reports full ledgers.
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::{join_all, try_join, try_join_all};
 use metrics::gauge;
 use tracing::{info, warn};
 
 use super::{CampaignError, Campaigns, HOME, now};
 use crate::ledger::Command;
 use crate::ledger::campaign::{Campaign, CampaignState};
+use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::responses::query::{CampaignUsage, ResponseQuery, ResponseReply, StoreUsage};
+use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ports::ReadError;
 use crate::telemetry::names;
 
 /// The percentage of the limit at which the store counts as nearly full.
 const WARNING_PERCENT: u64 = 80;
 
-/// The contents of the response store.
+/// The contents of the response store, and the capacity of the ledgers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Storage {
     /// Indexed by shard. `None` for a shard that runs older rules and has no store.
     shards: Vec<Option<StoreUsage>>,
     pub max_bytes: u64,
+    /// The capacity of the fullest ledger.
+    pub ledger: Capacity,
 }
 
 /// How full the store is.
@@ -72,13 +76,22 @@ impl Storage {
 }
 
 impl Campaigns {
-    /// Measures the response store.
+    /// Measures the response store and the ledgers.
     ///
     /// # Errors
     /// [`ReadError`].
     pub async fn storage(&self) -> Result<Storage, ReadError> {
-        let shards = try_join_all(self.shards().map(|shard| self.usage(shard))).await?;
-        Ok(Storage { shards, max_bytes: self.parts.responses_max_bytes })
+        let usage = try_join_all(self.shards().map(|shard| self.usage(shard)));
+        let (shards, ledgers) = try_join(usage, try_join_all(self.shards().map(|shard| self.capacity(shard)))).await?;
+        Ok(Storage { shards, max_bytes: self.parts.responses_max_bytes, ledger: ledgers.into_iter().max().unwrap_or_default() })
+    }
+
+    async fn capacity(&self, shard: ShardId) -> Result<Capacity, ReadError> {
+        match self.parts.read.targeting(shard, &TargetingQuery::Capacity).await? {
+            TargetingReply::Capacity(capacity) => Ok(capacity),
+            TargetingReply::Unsupported => Ok(Capacity::default()),
+            _ => Err(ReadError),
+        }
     }
 
     async fn usage(&self, shard: ShardId) -> Result<Option<StoreUsage>, ReadError> {

@@ -30,7 +30,9 @@ impl Audit {
             output::note(format_args!("the audit log is empty"));
             return Ok(());
         }
-        let rows = entries.into_iter().map(|entry| [output::time(entry.at), entry.key, entry.action, entry.target, entry.request_id]);
-        output::escaped_table(["TIME", "KEY", "ACTION", "TARGET", "REQUEST"], rows)
+        let rows = entries
+            .into_iter()
+            .map(|entry| [output::time(entry.at), entry.key, entry.action, entry.target, entry.request_id, entry.count.to_string()]);
+        output::escaped_table(["TIME", "KEY", "ACTION", "TARGET", "REQUEST", "COUNT"], rows)
     }
 }

@@ -17,6 +17,13 @@ pub struct AuditEntry {
     /// The object of the action, such as a campaign ID.
     pub target: String,
     pub request_id: String,
+    /// The number of requests that the entry represents. The other fields describe the first.
+    #[serde(default = "one")]
+    pub count: u64,
+}
+
+fn one() -> u64 {
+    1
 }
 
 impl Api {

@@ -64,6 +64,14 @@ impl SocketHandle {
         self.socket.set_linger(Some(Duration::ZERO))
     }
 
+    /// Reverts [`SocketHandle::reset_on_close`].
+    ///
+    /// # Errors
+    /// The OS error.
+    pub fn close_normally(&self) -> io::Result<()> {
+        self.socket.set_linger(None)
+    }
+
     /// Whether the peer has closed its side, even if earlier data is still unread.
     #[cfg(target_os = "linux")]
     #[must_use]

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::audit::{AuditEntry, AuditLog};
+use super::campaign::cleanup::Cleanup;
 use super::campaign::registry::{CampaignFilter, CampaignView, Campaigns, Moment};
 use super::merge::{MERGES_MAX, MergeStep, Stage};
 use super::model::command::{Ack, By, Command, Key};
@@ -28,6 +29,7 @@ use super::storage::content::RecentContents;
 use super::storage::notes::Notes;
 use super::storage::snapshot::View;
 use super::storage::store::{KnownUser, Store};
+use super::targeting::attributes::AttributePatch;
 use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
 use super::user::state::{USER_BYTES, User};
@@ -50,6 +52,8 @@ pub struct Ledger {
     pub(super) outcomes: OutcomeLog,
     pub(super) notes: Notes,
     pub(super) campaigns: Campaigns,
+    /// The pending scan for the leftovers of withdrawn campaigns.
+    pub(super) cleanup: Option<Cleanup>,
     pub(super) erased_sign_outs: ErasedSignOuts,
     pub(super) audit: AuditLog,
     /// The number of changes emitted for the response store.
@@ -116,6 +120,9 @@ impl Ledger {
         });
         for campaign in self.campaigns.take_removed() {
             self.remove_responses(ResponseChange::DropCampaign(campaign));
+        }
+        if self.campaigns.take_has_withdrawn() {
+            self.schedule_cleanup();
         }
         self.response_sequence += self.storage_effects.responses.len() as u64;
         self.storage_effects.evicted_outcomes = std::mem::take(&mut self.outcomes.evicted);
@@ -189,22 +196,21 @@ impl Ledger {
                 self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
                 Reply::Done
             }
-            Command::SetAttributes { user, patch } => {
-                let reply = self.with_any_user(&user, effects, |user, context| user.set_attributes(context, &patch));
-                // An import creates users faster than `Advance` packs them.
-                self.expiry.follow(Some(self.users.pack_bucket_of(&user)));
-                Reply::Attributes(reply)
+            Command::SetAttributes { user, patch } => self.set_attributes(&user, &patch, false, effects),
+            Command::SetAnonymousAttributes { user, patch } => self.set_attributes(&user, &patch, true, effects),
+            Command::Track { user, track } => {
+                let capacity = self.targeting_capacity();
+                self.with_any_user(&user, effects, |user, context| {
+                    // A merge in progress may bring the key of this event.
+                    let waits = user.takes_in_until(context.settings) > Some(context.at);
+                    if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track, capacity)) }
+                })
             }
-            Command::Track { user, track } => self.with_any_user(&user, effects, |user, context| {
-                // A merge in progress may bring the key of this event.
-                let waits = user.takes_in_until(context.settings) > Some(context.at);
-                if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track)) }
-            }),
             Command::Test { user, campaign } => {
                 Reply::Test(self.with_any_user(&user, effects, |user, context| user.start_test(context, &campaign)))
             }
             Command::Audit(entry) => {
-                self.audit.append(AuditEntry { at: self.now, ..*entry });
+                self.audit.append(AuditEntry { at: self.now, ..*entry }, self.settings.version);
                 Reply::Done
             }
             Command::Forget { user } => self.forget(&user, effects),
@@ -250,6 +256,14 @@ impl Ledger {
         }
     }
 
+    fn set_attributes(&mut self, id: &UserId, patch: &AttributePatch, is_anonymous: bool, effects: &mut Vec<Effect>) -> Reply {
+        let capacity = self.targeting_capacity();
+        let reply = self.with_any_user(id, effects, |user, context| user.set_attributes(context, patch, is_anonymous, capacity));
+        // An import creates users faster than `Advance` packs them.
+        self.expiry.follow(Some(self.users.pack_bucket_of(id)));
+        Reply::Attributes(reply)
+    }
+
     /// Applies one merge step. Only `Begin` and `Give` may create the user.
     fn merge(&mut self, id: &UserId, (other, step): (&UserId, &MergeStep), effects: &mut Vec<Effect>) -> MergeReply {
         if matches!(step, MergeStep::Begin | MergeStep::Give { .. }) {
@@ -261,7 +275,15 @@ impl Ledger {
         // These steps name an erased ID on a shard that does not apply its erasure, or that applied it long before.
         let is_erasing = |user: &User| user.open_merges().any(|(_, stage)| matches!(stage, Stage::Forgotten(_)));
         self.storage_effects.has_erased |= *step == MergeStep::Unlink || self.users.hot(id).is_some_and(is_erasing);
-        let reply = self.with_user(id, effects, |user, context| user.merge(context, other, step));
+        let reply = self.with_user(id, effects, |user, context| {
+            user.mark_identified();
+            let reply = user.merge(context, other, step);
+            // The scan for leftovers may have passed this user already.
+            if matches!(step, MergeStep::Take(_)) && context.settings.version.limits_targeting_data() {
+                user.free_leftovers(context);
+            }
+            reply
+        });
         if matches!(step, MergeStep::Forget { .. }) {
             self.finish_erasure(id);
         }
@@ -341,7 +363,7 @@ impl Ledger {
     }
 
     /// Unpacks the user if cold. Commands operate only on hot users.
-    fn load(&mut self, id: &UserId) {
+    pub(super) fn load(&mut self, id: &UserId) {
         self.expiry.follow(self.users.load(id, self.settings.window_carry));
     }
 
@@ -352,7 +374,12 @@ impl Ledger {
 
     /// Runs the user's timed work, calls `change`, makes all possible offers and updates the indexes. Returns `None` if
     /// the user is unknown.
-    fn with_user<R>(&mut self, id: &UserId, effects: &mut Vec<Effect>, change: impl FnOnce(&mut User, &mut Context<'_>) -> R) -> Option<R> {
+    pub(super) fn with_user<R>(
+        &mut self,
+        id: &UserId,
+        effects: &mut Vec<Effect>,
+        change: impl FnOnce(&mut User, &mut Context<'_>) -> R,
+    ) -> Option<R> {
         let user = self.users.get_mut(id)?;
         let before = UserTotals::of(user);
         let mut context = Context {
@@ -442,6 +469,7 @@ impl Ledger {
         self.campaigns.pass_time(self.now);
         self.erased_sign_outs.pass_time(self.now);
         self.sweep(effects);
+        self.clean_up(effects);
         self.outcomes.pass_time(&self.settings, (self.now, self.campaigns.exist_since()));
         due.iter().for_each(|id| self.users.mark_packable(id));
         self.pack();
@@ -570,6 +598,9 @@ impl Ledger {
         if version.keeps_past_outcomes_hidden() && version_before.hides_past_outcomes() {
             self.outcomes.history_since = self.now;
         }
+        if !version_before.limits_targeting_data() && self.campaigns.changes() > 0 {
+            self.schedule_cleanup();
+        }
         if version.stores_responses() && !version_before.stores_responses() {
             self.import_responses();
         }
@@ -613,7 +644,8 @@ impl Ledger {
     pub fn next_due(&self) -> Option<LedgerTime> {
         let packing = self.users.needs_packing().then_some(self.now);
         let outcomes = self.outcomes.next_due(&self.settings, (self.now, self.campaigns.exist_since()));
-        [self.expiry.next(), self.campaigns.next_due(self.now), packing, outcomes, self.erased_sign_outs.next_due()]
+        let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.next_at);
+        [self.expiry.next(), self.campaigns.next_due(self.now), cleanup, packing, outcomes, self.erased_sign_outs.next_due()]
             .into_iter()
             .flatten()
             .min()

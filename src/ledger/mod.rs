@@ -30,6 +30,7 @@
 //! - [`campaign`]: engagements that go to many users.
 //! - [`targeting`]: attributes, conditions, triggers and tests of campaigns.
 //! - [`audit`]: the log of administrative requests.
+//! - [`capacity`]: which data a nearly full ledger still accepts.
 //! - [`merge`]: merging two user IDs.
 //! - [`outcomes`]: the log behind the outcome feed.
 //! - [`responses`]: what users answered to campaigns.
@@ -68,6 +69,7 @@ mod quiet;
 pub mod campaign;
 pub mod targeting;
 pub mod audit;
+pub mod capacity;
 pub mod merge;
 #[expect(clippy::module_inception, reason = "`Ledger` is the main type of this module")]
 pub mod ledger;

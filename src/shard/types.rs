@@ -79,7 +79,10 @@ impl Data {
     /// its strings.
     pub fn held_bytes(&self) -> u64 {
         let held = |command: &Command| {
-            let attributes = if let Command::SetAttributes { patch, .. } = command { patch.overhead_bytes() } else { 0 };
+            let attributes = match command {
+                Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => patch.overhead_bytes(),
+                _ => 0,
+            };
             (size_of::<Command>() + TEXTS_BYTES + attributes) as u64
         };
         match self {
@@ -167,7 +170,7 @@ pub fn command_bytes(command: &Command) -> u64 {
         Command::ChangeCampaign { change: Change::Put(spec) | Change::Replace(spec), .. } => campaign_bytes(spec),
         Command::ChangeCampaign { .. } => 64,
         Command::BringCampaign(campaign) => campaign_bytes(&campaign.wanted),
-        Command::SetAttributes { patch, .. } => 16 + patch.bytes(),
+        Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => 16 + patch.bytes(),
         Command::Track { track, .. } => 32 + track.event.as_str().len() + size_of_val(&*track.evaluations),
         Command::Audit(entry) => 64 + entry.key.len() + entry.target.len() + entry.request_id.len(),
         Command::Note { text, .. } => 64 + text.as_ref().map_or(0, |text| text.0.len()),

@@ -13,6 +13,8 @@ mod bounds;
 mod spread;
 mod campaigns;
 mod targeting;
+mod capacity;
+mod audit;
 mod groups;
 mod merges;
 mod merged_spreads;

@@ -1,8 +1,7 @@
-//! Attributes, rollouts, triggers, drafts, tests, explanations and the audit log, in one ledger.
+//! Attributes, rollouts, triggers, drafts, tests and explanations, in one ledger.
 
 use std::collections::BTreeSet;
 
-use engage::ledger::audit::{AUDIT_ENTRIES_MAX, AuditEntry};
 use engage::ledger::campaign::explain::Cause;
 use engage::ledger::campaign::options::CampaignOptions;
 use engage::ledger::campaign::registry::{CampaignFilter, TARGETING_MAX_BYTES};
@@ -29,7 +28,7 @@ use crate::snapshots::{bytes_of, restored};
 
 const OFFER: [&str; 1] = ["phone: offer nps #1 step 1/3"];
 const NOTHING: [&str; 0] = [];
-const DAY: u64 = 24 * HOUR;
+pub const DAY: u64 = 24 * HOUR;
 
 type Step = fn(&mut Person);
 
@@ -37,7 +36,7 @@ fn trigger(count: u32, delay_ms: u64) -> Trigger {
     Trigger { event: EventName::parse("checkout").unwrap(), condition: None, count, delay: Millis(delay_ms), expires: Millis(HOUR) }
 }
 
-fn triggered(count: u32, delay_ms: u64) -> CampaignSpec {
+pub fn triggered(count: u32, delay_ms: u64) -> CampaignSpec {
     with(CampaignOptions { trigger: Some(trigger(count, delay_ms)), ..CampaignOptions::default() })
 }
 
@@ -53,12 +52,18 @@ fn matching(condition: &Value) -> CampaignSpec {
     CampaignSpec { audience: Audience::Match(Condition::parse(&condition.to_string()).unwrap()), ..nps() }
 }
 
-fn event(key: u64) -> Track {
+pub fn event(key: u64) -> Track {
     let Trigger { event, .. } = trigger(1, 0);
-    Track { event, key, evaluations: vec![Evaluation { trigger: trigger(1, 0).fingerprint(), is_match: true }], issued_at: 0 }
+    Track {
+        event,
+        key,
+        evaluations: vec![Evaluation { trigger: trigger(1, 0).fingerprint(), is_match: true }],
+        issued_at: 0,
+        is_anonymous: false,
+    }
 }
 
-fn send(person: &mut Person, track: Track) -> Applied {
+pub fn send(person: &mut Person, track: Track) -> Applied {
     person.apply(Command::Track { user: person.user.clone(), track })
 }
 
@@ -68,12 +73,12 @@ fn track(person: &mut Person, key: u64) -> Vec<String> {
     person.lines(&applied.effects)
 }
 
-fn patch(person: &mut Person, changes: &Value) -> Applied {
+pub fn patch(person: &mut Person, changes: &Value) -> Applied {
     let patch = AttributePatch::from_json(changes.as_object().unwrap()).unwrap();
     person.apply(Command::SetAttributes { user: person.user.clone(), patch })
 }
 
-fn attributes(person: &Person) -> Value {
+pub fn attributes(person: &Person) -> Value {
     match person.ledger.query_targeting(&TargetingQuery::Attributes(person.user.clone()), LedgerTime(person.now)) {
         TargetingReply::Attributes(attributes) => attributes.to_json().into(),
         other => panic!("{other:?}"),
@@ -92,7 +97,7 @@ fn start_test(person: &mut Person) -> (Reply, Vec<String>) {
     (applied.reply, person.lines(&applied.effects))
 }
 
-fn change(person: &mut Person, change: Change) -> Reply {
+pub fn change(person: &mut Person, change: Change) -> Reply {
     person.apply(Command::ChangeCampaign { id: id(), change }).reply
 }
 
@@ -100,7 +105,7 @@ fn totals(person: &Person) -> Totals {
     person.ledger.campaigns(&CampaignFilter::Brief(id())).remove(0).totals
 }
 
-fn restart(person: &mut Person) {
+pub fn restart(person: &mut Person) {
     let bytes = bytes_of(&person.ledger);
     person.ledger = restored(&bytes).unwrap();
     assert_eq!(bytes_of(&person.ledger), bytes);
@@ -341,22 +346,6 @@ fn conditions_of_all_campaigns_have_a_size_limit() {
         person.apply(Command::ChangeCampaign { id, change: Change::Put(Box::new(spec)) }).reply != Reply::Campaign(CampaignReply::TooLarge)
     };
     assert_eq!((0..100).take_while(is_accepted).count(), TARGETING_MAX_BYTES / spec.targeting_bytes());
-}
-
-#[test]
-fn audit_log_keeps_the_newest_entries_once() {
-    let mut person = Person::new();
-    person.skip_checks();
-    let newest = AUDIT_ENTRIES_MAX as u64 + 1;
-    for id in (1..=newest).chain([newest - 1]) {
-        let text = String::new;
-        let entry = AuditEntry { id, at: LedgerTime(0), key: text(), action: text(), target: text(), request_id: text() };
-        person.apply(Command::Audit(Box::new(entry)));
-    }
-    restart(&mut person);
-    let reply = person.ledger.query_targeting(&TargetingQuery::Audit { limit: usize::MAX }, LedgerTime(0));
-    let TargetingReply::Audit(entries) = reply else { panic!("{reply:?}") };
-    assert!(entries.iter().map(|entry| (entry.id, entry.at.0)).eq((2..=newest).rev().map(|id| (id, person.now))));
 }
 
 proptest! {

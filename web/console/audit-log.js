@@ -2,7 +2,7 @@
 
 import { PATIENCE_MS } from "./campaigns.js";
 
-/** @typedef {{at: number, key: string, action: string, target: string, request_id: string}} AuditEntry */
+/** @typedef {{at: number, key: string, action: string, target: string, request_id: string, count: number}} AuditEntry */
 
 const PAGE_ROWS = 50;
 

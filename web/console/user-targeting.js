@@ -18,7 +18,7 @@ const REASONS = {
   scheduled: ["not started", "plain"],
   paused: ["paused", "busy"],
   ended: ["ended", "dim"],
-  storage: ["response store full", "bad"],
+  storage: ["storage full", "bad"],
   audience: ["not in audience", "dim"],
   percent: ["not in rollout", "dim"],
   trigger: ["waiting for trigger", "busy"],

@@ -18,7 +18,7 @@ const TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: 
 const COLUMNS = [
   { key: "at", label: "Time", cell: ({ at }) => h("time", { datetime: new Date(at).toISOString() }, TIME.format(at)) },
   { key: "key", label: "Key", cell: ({ key }) => h("b", {}, key) },
-  { key: "action", label: "Action", cell: ({ action }) => action },
+  { key: "action", label: "Action", cell: ({ action, count }) => (count > 1 ? `${action} (${exact(count)} times)` : action) },
   {
     key: "target",
     label: "Target",

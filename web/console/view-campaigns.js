@@ -95,7 +95,10 @@ function whenWords({ state, created_at: created, starts_at: starts, ends_at: end
 }
 
 const ENDED_BY = { publisher: "This campaign was ended manually.", ends_at: "This campaign reached its end time.", stop_after: "This campaign reached its user limit." };
-const BLOCKED_BY = { storage: "This campaign is not being offered to more users, because the response store is full. Open deliveries can finish." };
+const BLOCKED_BY = {
+  storage: "This campaign is not being offered to more users, because the response store is full. Open deliveries can finish.",
+  ledger: "This campaign cannot reach some users, because a shard is at or near its memory limit. Open deliveries can finish.",
+};
 
 function endNotice({ deleted_at: deletedAt, ended_by: endedBy }) {
   if (deletedAt) return `This campaign was deleted on ${moment(deletedAt)}. Its results are removed after ${RETENTION}. Save them as CSV if you need them longer.`;

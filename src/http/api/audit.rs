@@ -25,11 +25,15 @@ pub struct AuditRecord {
     pub target: String,
     /// The `X-Request-Id` of the request. `redacted` if it contained the ID of the erased or exported user.
     pub request_id: String,
+    /// The number of requests. Repeats of `campaign.export` or `campaign.add_users` by one key on one campaign within an
+    /// hour share the entry of the first request.
+    pub count: u64,
 }
 
 impl From<AuditEntry> for AuditRecord {
     fn from(entry: AuditEntry) -> AuditRecord {
-        AuditRecord { at: entry.at.0, key: entry.key, action: entry.action, target: entry.target, request_id: entry.request_id }
+        let AuditEntry { at, key, action, target, request_id, repeats, .. } = entry;
+        AuditRecord { at: at.0, key, action, target, request_id, count: repeats + 1 }
     }
 }
 

@@ -22,8 +22,9 @@ use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::body;
 use crate::http::state::Api;
+use crate::ledger::Command;
 use crate::merges::{MergeError, Merges};
-use crate::protocol::api::analytics::{Batch, Item, ItemError, Operation, Rejections};
+use crate::protocol::api::analytics::{Batch, EventFilter, Item, ItemError, Operation, Rejections};
 use crate::protocol::code::Code;
 use crate::telemetry::names::EVENTS_TOTAL;
 
@@ -49,7 +50,7 @@ pub struct AnalyticsMessage {
     kind: String,
     /// The user. An integer is also accepted.
     user_id: Option<String>,
-    /// The user, if there is no `userId`.
+    /// The user, if there is no `userId`. Its data expires after 30 days without an update, unless it connects.
     anonymous_id: Option<String>,
     /// For `track`: the event's ID. The same event name and ID count once within 24 hours.
     message_id: Option<String>,
@@ -184,8 +185,8 @@ fn parse(body: Bytes, encoding: Encoding, triggers: &Triggers) -> Result<Batch, 
         Encoding::Identity => body,
         Encoding::Gzip => decompress(&body)?,
     };
-    Batch::parse(&body::without_mark(body), &|event| triggers.names(event))
-        .map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
+    let filter = EventFilter { is_named: &|event| triggers.names(event), matches: &|event| triggers.matches(event) };
+    Batch::parse(&body::without_mark(body), &filter).map_err(|error| Problem::new(Code::BadRequest, error.to_string()))
 }
 
 /// Decompresses a body, and stops as soon as the output exceeds the limit.
@@ -227,10 +228,19 @@ impl Runner<'_> {
     async fn run(&self, item: Item) -> Result<(), Problem> {
         match item.operation {
             Operation::Track(event) => {
-                let tracked = self.api.events.track_with(Arc::clone(&self.triggers), &item.user, &event).await;
+                let (user, tested) = ((&item.user, item.is_anonymous), (&*self.triggers, &*event.matches));
+                let tracked = self.api.events.track_tested(user, &event.header, tested, || event.parse()).await;
                 tracked.map_err(|error| targeting::event_problem(self.api, error))
             }
-            Operation::Identify(patch) => targeting::set_attributes(self.api, item.user, patch).await.map(drop),
+            Operation::Identify(traits) => {
+                let (user, patch) = (item.user, traits.parse());
+                let command = if item.is_anonymous {
+                    Command::SetAnonymousAttributes { user, patch }
+                } else {
+                    Command::SetAttributes { user, patch }
+                };
+                targeting::set_attributes(self.api, command).await.map(drop)
+            }
             Operation::Alias(previous) => match self.merges.merge(item.user, previous).await {
                 Ok(_) | Err(MergeError::Same) => Ok(()),
                 Err(error) => Err(merge::refused(self.api, error)),

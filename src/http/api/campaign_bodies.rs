@@ -55,7 +55,8 @@ pub struct CampaignAnswer {
     pub created_at: u64,
     /// When the campaign was deleted. Its results are removed `outcomes.keep` later.
     pub deleted_at: Option<u64>,
-    /// `storage` if the campaign is not offered to more users because the response store is full. Otherwise `null`.
+    /// Why the campaign is not offered to more users: `storage` if the response store is full, or `ledger` if a shard's
+    /// ledger has no capacity for its deliveries or its trigger's events. Otherwise `null`.
     pub blocked_by: Option<&'static str>,
     /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
     pub responses: Option<u64>,
@@ -214,6 +215,11 @@ fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnsw
     };
     let word_of = |what: Reached| Reached::ALL.iter().find(|(_, known)| *known == what).map(|(word, _)| *word);
     let goals: BTreeMap<&str, u64> = spec.stop_after.iter().filter_map(|(what, count)| Some((word_of(*what)?, *count))).collect();
+    let blocked_by = match state {
+        CampaignState::Ended => None,
+        _ if storage.blocks(&campaign) => Some("storage"),
+        _ => storage.ledger.blocks(&campaign).then_some("ledger"),
+    };
     CampaignAnswer {
         id: campaign.id().to_string(),
         name: spec.options.name.clone(),
@@ -237,7 +243,7 @@ fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnsw
         ended_by,
         created_at: campaign.created_at.0,
         deleted_at: if let Some(CampaignEnd::TakenBack(at)) = campaign.ended { Some(at.0) } else { None },
-        blocked_by: (state != CampaignState::Ended && storage.blocks(&campaign)).then_some("storage"),
+        blocked_by,
         responses: storage.responses_of(&campaign),
         totals: totals.into(),
     }

@@ -17,7 +17,7 @@ use crate::http::state::{Api, CallError};
 use crate::ledger::campaign::explain::{Cause, Explanation};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::reply::{AttributesReply, State, TestReply};
-use crate::ledger::targeting::attributes::{AttributePatch, Attributes, AttributesError};
+use crate::ledger::targeting::attributes::{Attributes, AttributesError};
 use crate::ledger::targeting::query::{TargetingQuery, TargetingReply};
 use crate::ledger::{Command, Reply};
 use crate::protocol::api::fields::{BodyError, Fields};
@@ -89,7 +89,10 @@ pub async fn attributes(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     patch, path = "/v1/users/{user}/attributes", tag = "users", operation_id = "setAttributes",
     params(schemas::UserPath),
     request_body(content = ref("#/components/schemas/AttributePatch"), example = json!({"plan": "pro", "seats": 12, "trial": null})),
-    responses((status = 200, description = "All stored attributes after the change.", body = UserAttributes)),
+    responses(
+        (status = 200, description = "All stored attributes after the change.", body = UserAttributes),
+        (status = 507, description = "`buffer_full`: the shard's ledger is nearly full, and its remaining capacity is reserved for deliveries."),
+    ),
 )]
 pub async fn patch_attributes(
     api: web::Data<Api>,
@@ -100,13 +103,13 @@ pub async fn patch_attributes(
     let user = input::publishes_to(&request)?;
     let patch = targeting::attribute_patch(&read(&api, &request, payload).await?)?;
     api.limits.publish(&caller)?;
-    let attributes = set_attributes(&api, user.clone(), patch).await?;
+    let attributes = set_attributes(&api, Command::SetAttributes { user: user.clone(), patch }).await?;
     Ok(HttpResponse::Ok().json(UserAttributes { user: user.to_string(), attributes: attributes.to_json() }))
 }
 
 /// Commits a change of attributes and returns the result.
-pub(crate) async fn set_attributes(api: &Api, user: UserId, patch: AttributePatch) -> Result<Attributes, Problem> {
-    match api.call(Command::SetAttributes { user, patch }).await?.reply {
+pub(crate) async fn set_attributes(api: &Api, command: Command) -> Result<Attributes, Problem> {
+    match api.call(command).await?.reply {
         Reply::Attributes(AttributesReply::Set(attributes)) => Ok(attributes),
         Reply::Attributes(AttributesReply::TooLarge) => Err(BodyError::from(AttributesError::TooLarge).into()),
         Reply::Attributes(AttributesReply::Full) => Err(event_problem(api, EventError::Full)),
@@ -122,7 +125,10 @@ pub(crate) async fn set_attributes(api: &Api, user: UserId, patch: AttributePatc
     post, path = "/v1/users/{user}/events", tag = "users", operation_id = "trackEvent",
     params(schemas::UserPath),
     request_body(content = schemas::UserEvent, example = json!({"event": "checkout", "properties": {"total": 80}, "id": "order-1042"})),
-    responses((status = 200, description = "The event's effect, if any, is committed.", body = TrackedEvent)),
+    responses(
+        (status = 200, description = "The event's effect, if any, is committed.", body = TrackedEvent),
+        (status = 507, description = "`buffer_full`: the shard's ledger is nearly full, and its remaining capacity is reserved for deliveries."),
+    ),
 )]
 pub async fn track(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;

@@ -19,7 +19,6 @@ use crate::http::state::{Api, CallError};
 use crate::ledger::Command;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::model::ids::ShardId;
-use crate::ledger::model::time::LedgerTime;
 use crate::protocol::percent;
 use crate::rng::rng;
 
@@ -124,8 +123,7 @@ fn build_entry(request: &HttpRequest, pattern: &str, rule: AuditRule) -> Option<
             shard.map_or_else(|| "shard".to_owned(), |shard| format!("shard {shard}"))
         }
     };
-    // The ledger sets the time.
-    Some(AuditEntry { id: rng().random(), at: LedgerTime(0), key, action: action.to_owned(), target, request_id })
+    Some(AuditEntry { id: rng().random(), key, action: action.to_owned(), target, request_id, ..AuditEntry::default() })
 }
 
 /// Returns the action to record, or `None` if this request is not audited.

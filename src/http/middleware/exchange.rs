@@ -17,7 +17,7 @@ use tracing::error;
 use super::access::Note;
 use super::request_id::{self, RequestId};
 use super::sender::Sender;
-use super::warnings;
+use super::{unchunked, warnings};
 use crate::config::{AccessLog, Network};
 use crate::http::server::upgrade;
 
@@ -66,6 +66,9 @@ pub async fn exchange<B: MessageBody + 'static>(
     let is_old = request.version() < Version::HTTP_11;
     request.extensions_mut().insert(Exchange { id: id.clone(), sender });
     let mut response = warnings::named(next.call(request).await?.map_into_boxed_body());
+    if is_old && !is_head {
+        response = unchunked::reset_unless_complete(response);
+    }
     if response.status() == StatusCode::INTERNAL_SERVER_ERROR {
         let error = response.response().error().map(ToString::to_string);
         error!(request_id = %id, error, "request failed with an internal error");

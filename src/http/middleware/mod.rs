@@ -15,4 +15,5 @@ pub mod origin;
 pub(super) mod request_id;
 pub(super) mod revocation;
 pub mod sender;
+mod unchunked;
 pub(super) mod warnings;

@@ -5,9 +5,11 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use actix_web::HttpResponse;
+use futures_util::{StreamExt as _, stream};
 
 use super::*;
 use crate::http::server::tls;
+use crate::owner::limits::Limits;
 
 impl Settings {
     /// Returns settings for a small server with 5 s timeouts.
@@ -39,7 +41,7 @@ async fn start_at(address: SocketAddr, settings: Settings) -> Server {
     let routes = |app: &mut web::ServiceConfig| {
         app.route("/users/{user}", web::get().to(async || HttpResponse::Ok().body("here")));
         app.route("/large", web::get().to(async || HttpResponse::Ok().body(vec![b'x'; 300_000])));
-        let cut = || futures_util::stream::iter([Ok(web::Bytes::from_static(b"row\n")), Err(io::Error::other("read failed"))]);
+        let cut = || stream::iter([Ok(web::Bytes::from_static(b"row\n")), Err(io::Error::other("read failed"))]);
         app.route("/cut", web::get().to(move || async move { HttpResponse::Ok().streaming(cut()) }));
         app.route("/length", web::post().to(async |body: web::Bytes| HttpResponse::Ok().body(body.len().to_string())));
     };
@@ -110,6 +112,40 @@ async fn incomplete_response_to_upgrade_request_is_an_error() {
         assert!(response.starts_with(&format!("HTTP/1.1 {status}")) && response.contains("x-request-id"), "{response}");
         assert_eq!(response.contains("urn:engage:problem"), status != 200, "{response}");
     }
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn incomplete_http_1_0_response_resets_the_connection() {
+    let routes = |app: &mut web::ServiceConfig| {
+        let rows = || stream::repeat_with(|| Ok::<_, io::Error>(web::Bytes::from_static(b"row\n"))).take(50_000);
+        let failure = || stream::iter([Err(io::Error::other("read failed"))]);
+        app.route("/whole", web::get().to(move || async move { HttpResponse::Ok().streaming(rows()) }));
+        app.route("/failed", web::get().to(move || async move { HttpResponse::Ok().streaming(rows().chain(failure())) }));
+        app.route("/stalled", web::get().to(move || async move { HttpResponse::Ok().streaming(rows().chain(stream::pending())) }));
+    };
+    let site = Site::new(routes, socket::on_connect(&Limits::default()));
+    let server = Server::start(bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap(), settings(), site).await.unwrap();
+    let [whole, failed, stalled] = ["/whole", "/failed", "/stalled"].map(|path| {
+        let mut connection = TcpStream::connect(server.address()).unwrap();
+        connection.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        write!(connection, "GET {path} HTTP/1.0\r\n\r\n").unwrap();
+        connection
+    });
+    let count_rows =
+        |connection: &TcpStream| io::read_to_string(connection).map(|text| text.matches("row\n").count()).map_err(|error| error.kind());
+    assert_eq!(count_rows(&whole), Ok(50_000));
+    assert_eq!(count_rows(&failed), Err(io::ErrorKind::ConnectionReset));
+    stalled.peek(&mut [0]).unwrap();
+    server.stop().await;
+    assert_eq!(count_rows(&stalled), Err(io::ErrorKind::ConnectionReset));
+}
+
+#[actix_web::test]
+async fn http_1_0_stream_is_rejected_if_it_cannot_be_reset() {
+    let server = start(settings()).await;
+    let response = exchange(server.address(), "GET /cut HTTP/1.0\r\n\r\n");
+    assert!(response.starts_with("HTTP/1.0 503") && response.contains("use HTTP/1.1"), "{response}");
     server.stop().await;
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::registry::{Presence, StoredCampaign};
 use super::selection::Subject;
 use super::{Audience, Campaign, CampaignEnd, CampaignState};
+use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::{EngagementId, UserId};
 use crate::ledger::model::reply::State;
@@ -62,6 +63,10 @@ type Finding = (Cause, Cow<'static, str>);
 
 const NOT_CONNECTED: Finding = (Cause::Offline, Cow::Borrowed("the user is not connected"));
 const STORE_FULL: Finding = (Cause::Storage, Cow::Borrowed("the response store is full, so the campaign is not offered to more users"));
+const LEDGER_FULL: Finding =
+    (Cause::Storage, Cow::Borrowed("the ledger of the user's shard is full, so the campaign is not offered to more users"));
+const EVENTS_REJECTED: Finding =
+    (Cause::Storage, Cow::Borrowed("the ledger of the user's shard is nearly full, so the user's events are not counted"));
 
 /// One user's state, for explaining any campaign.
 struct Inquiry<'a> {
@@ -101,6 +106,7 @@ impl Inquiry<'_> {
         }
         let finding = self.settled(campaign).or_else(storage).or_else(|| self.excluded(campaign)).or_else(|| self.untriggered(campaign));
         finding.or_else(|| self.no_matching_device(campaign)).unwrap_or(match self.subject.presence {
+            _ if self.ledger.capacity() == Capacity::Full => LEDGER_FULL,
             Presence::Offline => NOT_CONNECTED,
             Presence::Connected => (Cause::Open, "the user matches and is offered the campaign by the next page view".into()),
         })
@@ -208,6 +214,7 @@ impl Inquiry<'_> {
         let detail = match progress.map(|progress| progress.stage) {
             Some(Stage::Ready { .. }) => return None,
             Some(Stage::Delayed { ready_at, .. }) => format!("the user has triggered it, and it is due in {}", self.until(ready_at)),
+            _ if !self.ledger.capacity().accepts_targeting(self.user) => return Some(EVENTS_REJECTED),
             _ if count >= trigger.count => {
                 format!("the user triggered it, but did not see it in time; it waits for the next {event} event")
             }

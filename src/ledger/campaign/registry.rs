@@ -44,6 +44,8 @@ pub(crate) struct Campaigns {
     pub collection: Collection,
     /// The numbers of the campaigns that the current command removed. Empty between commands.
     removed: Vec<u64>,
+    /// Whether the current command withdrew a campaign, or removed one that was not withdrawn. False between commands.
+    has_withdrawn: bool,
     /// Derived: the creation time of the oldest campaign, if any.
     exist_since: Option<LedgerTime>,
 }
@@ -187,7 +189,10 @@ impl Campaigns {
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
         match known {
             Some(kept) if rank(&kept.snapshot.campaign) >= rank(&campaign) => return,
-            Some(kept) if kept.snapshot.campaign.number == campaign.number => kept.take(campaign, moment),
+            Some(kept) if kept.snapshot.campaign.number == campaign.number => {
+                self.has_withdrawn |= campaign.is_withdrawn() && !kept.snapshot.campaign.is_withdrawn();
+                kept.take(campaign, moment);
+            }
             _ => {
                 let totals = Totals::of_steps(campaign.wanted.engagement.steps);
                 let id = campaign.id().clone();
@@ -212,6 +217,7 @@ impl Campaigns {
     fn remove(&mut self, id: &EngagementId) {
         if let Some(removed) = self.by_id.remove(id) {
             self.collection.forget(removed.snapshot.campaign.number);
+            self.has_withdrawn |= !removed.snapshot.campaign.is_withdrawn();
             self.removed.push(removed.snapshot.campaign.number);
             self.recompute_exist_since();
         }
@@ -220,6 +226,11 @@ impl Campaigns {
     /// Returns the numbers of the campaigns removed since the last call.
     pub fn take_removed(&mut self) -> Vec<u64> {
         std::mem::take(&mut self.removed)
+    }
+
+    /// Returns whether a campaign was withdrawn since the last call.
+    pub fn take_has_withdrawn(&mut self) -> bool {
+        std::mem::take(&mut self.has_withdrawn)
     }
 
     fn recompute_exist_since(&mut self) {
@@ -424,6 +435,11 @@ impl Campaigns {
     pub fn has_number(&self, id: &EngagementId, number: u64) -> bool {
         let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.number == number && !campaign.is_withdrawn())
+    }
+
+    /// Returns whether the campaign was withdrawn or removed. A campaign that has yet to reach this shard is not gone.
+    pub fn is_gone(&self, id: &EngagementId, number: u64) -> bool {
+        number <= self.meta.last_number && !self.has_number(id, number)
     }
 
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.

@@ -88,6 +88,8 @@ pub enum Command {
     Test { user: UserId, campaign: EngagementId },
     /// Appends an entry to the audit log. Returns [`super::reply::Reply::Done`].
     Audit(Box<AuditEntry>),
+    /// A `SetAttributes` for the `anonymousId` of an analytics SDK. Returns [`super::reply::Reply::Attributes`].
+    SetAnonymousAttributes { user: UserId, patch: AttributePatch },
 }
 
 impl Command {
@@ -116,6 +118,7 @@ impl Command {
             | Command::SignOut { user, .. }
             | Command::Merge { user, .. }
             | Command::SetAttributes { user, .. }
+            | Command::SetAnonymousAttributes { user, .. }
             | Command::Track { user, .. }
             | Command::Test { user, .. }
             | Command::Reset { user, .. } => Some(user),
@@ -151,6 +154,10 @@ impl Command {
                 Some(Command::Ack { user, by: By { issued_at, ..by }, ack: Ack { revision: 0, ..ack } })
             }
             Command::Dismiss { user, by, id, window } => Some(Command::Dismiss { user, by: By { issued_at: 0, ..by }, id, window }),
+            Command::SetAnonymousAttributes { user, patch } => Command::SetAttributes { user, patch }.for_version(version),
+            Command::Track { user, track } if track.is_anonymous => {
+                Command::Track { user, track: Track { is_anonymous: false, ..track } }.for_version(version)
+            }
             _ => None,
         }
     }
@@ -168,8 +175,8 @@ impl Command {
             Command::Withdraw { id, .. } => Command::Withdraw { user, id },
             Command::Reset { id, .. } => Command::Reset { user, id },
             Command::List { campaign, .. } => Command::List { user, campaign },
-            Command::SetAttributes { patch, .. } => Command::SetAttributes { user, patch },
-            Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, ..track } },
+            Command::SetAttributes { patch, .. } | Command::SetAnonymousAttributes { patch, .. } => Command::SetAttributes { user, patch },
+            Command::Track { track, .. } => Command::Track { user, track: Track { issued_at: 0, is_anonymous: false, ..track } },
             Command::Test { campaign, .. } => Command::Test { user, campaign },
             _ => return None,
         })
@@ -190,6 +197,9 @@ impl Command {
             Command::ResponseStore { .. }
             | Command::ChangeCampaign { change: Change::End, .. }
             | Command::Merge { step: MergeStep::EndAndKeep | MergeStep::Unlink, .. } => Version::RESPONSE_STORE,
+            Command::SetAnonymousAttributes { .. } | Command::Track { track: Track { is_anonymous: true, .. }, .. } => {
+                Version::TARGETING_LIMITS
+            }
             Command::SetAttributes { .. } | Command::Track { .. } | Command::Test { .. } | Command::Audit(_) => Version::TARGETING,
             Command::ChangeCampaign { change: Change::Replace(spec), .. } => spec.version().max(Version::TARGETING),
             Command::ChangeCampaign { change: Change::Put(spec), .. } => spec.version(),

@@ -56,7 +56,7 @@ pub enum AttributesReply {
     Set(Attributes),
     /// The result would exceed the limits for one user.
     TooLarge,
-    /// `limits.ledger_bytes_per_shard` was reached.
+    /// The ledger's [`crate::ledger::capacity::Capacity`] does not allow the growth.
     Full,
 }
 
@@ -67,7 +67,7 @@ pub enum TrackReply {
     Done,
     /// The event was not tested against one of this shard's triggers. The caller should test it again and retry.
     Stale,
-    /// `limits.ledger_bytes_per_shard` was reached.
+    /// The ledger's [`crate::ledger::capacity::Capacity`] does not allow the growth.
     Full,
     /// The user signed out after the token was issued.
     SignedOut,

@@ -444,6 +444,25 @@ impl Version {
     /// The first version that decodes `show_on` and a device's context.
     pub(crate) const DEVICE_CONDITIONS: Version = Version::EIGHTH;
 
+    /// Nodes take part in backup cuts.
+    pub(crate) const BACKUP_CUTS: Version = Version::EIGHTH;
+
+    /// Response stores have an index by user, which earlier releases cannot read.
+    pub(crate) const RESPONSE_INDEX: Version = Version::EIGHTH;
+
+    /// The first version that decodes attributes and events of an `anonymousId`, and serves the capacity query.
+    pub(crate) const TARGETING_LIMITS: Version = Version::EIGHTH;
+
+    /// Attributes and event counts cannot fill the ledger, and the leftovers of withdrawn campaigns are freed.
+    pub(crate) fn limits_targeting_data(self) -> bool {
+        self >= Version::TARGETING_LIMITS
+    }
+
+    /// Repeats of a routine request share one audit entry.
+    pub(crate) fn counts_audit_repeats(self) -> bool {
+        self >= Version::EIGHTH
+    }
+
     /// Late answers are stored (G12), stale data is not, and a response records the revision that the user saw.
     pub(crate) fn keeps_offline_answers(self) -> bool {
         self >= Version::OFFLINE_ANSWERS

@@ -11,6 +11,7 @@ use super::extensible::impl_extensible;
 use super::notes::Notes;
 use super::store::{KnownUser, Store};
 use crate::ledger::audit::AuditLog;
+use crate::ledger::campaign::cleanup::Cleanup;
 use crate::ledger::campaign::collection::Collection;
 use crate::ledger::campaign::registry::{CampaignSnapshot, Campaigns, CampaignsMeta};
 use crate::ledger::ledger::{Ledger, UserTotals};
@@ -48,6 +49,7 @@ pub struct View {
     outcomes: OutcomeLog,
     notes: Notes,
     campaigns: Campaigns,
+    cleanup: Option<Cleanup>,
     erased_sign_outs: ErasedSignOuts,
     audit: AuditLog,
     response_sequence: u64,
@@ -73,6 +75,7 @@ impl View {
             outcomes: ledger.outcomes.clone(),
             notes: ledger.notes.clone(),
             campaigns: ledger.campaigns.clone(),
+            cleanup: ledger.cleanup.clone(),
             erased_sign_outs: ledger.erased_sign_outs.clone(),
             audit: ledger.audit.clone(),
             response_sequence: ledger.response_sequence,
@@ -125,6 +128,7 @@ impl View {
                 sign_out_count: self.erased_sign_outs.iter().len() as u64,
                 audit_count: self.audit.iter().len() as u64,
                 history_since: self.outcomes.history_since,
+                cleanup: self.cleanup.clone(),
             }));
         }
         let head = std::iter::once(head);
@@ -160,8 +164,16 @@ struct HeadExtension {
     audit_count: u64,
     #[serde(default)]
     history_since: LedgerTime,
+    #[serde(default)]
+    cleanup: Option<Cleanup>,
 }
-impl_extensible!(HeadExtension, released: 0, first: u64, as_released: |_| false, until 4: |head| head.history_since == LedgerTime(0));
+impl_extensible!(
+    HeadExtension,
+    released: 0,
+    first: u64,
+    as_released: |_| false,
+    until 4: |head| head.history_since == LedgerTime(0) && head.cleanup.is_none()
+);
 
 /// Serializes a user with its ID, in the format of the given rule version.
 struct OneUser<'a>(KnownUser<'a>, Version);
@@ -390,6 +402,7 @@ impl Restore {
                 sign_out_count: self.sign_outs_left,
                 audit_count: self.audit_left,
                 history_since: self.ledger.outcomes.history_since,
+                cleanup: self.ledger.cleanup,
             } = extension;
         }
         self.has_head = true;

@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use self::attributes::{AttributePatch, Attributes};
 use self::progress::{CountedEvents, Progress};
 use self::test_delivery::TEST_LIFETIME;
+use super::capacity::Capacity;
 use super::model::reply::AttributesReply;
 use super::model::time::{LedgerTime, Millis};
 use super::storage::extensible::impl_extensible;
@@ -28,6 +29,10 @@ use super::user::state::User;
 
 /// How long attributes are kept after their last update, and a trigger's count after its last event.
 const RETENTION: Millis = Millis(400 * 24 * 3_600_000);
+/// The retention for an anonymous visitor. Most of them never return.
+const ANONYMOUS_RETENTION: Millis = Millis(30 * 24 * 3_600_000);
+/// The size of a [`Targeting`]. It is a constant because replicas of different releases must count the same bytes.
+const TARGETING_BYTES: usize = 96;
 
 /// A user's targeting state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,10 +46,17 @@ pub(crate) struct Targeting {
     counted: CountedEvents,
     /// The records of recent tests, oldest first. They confirm repeated acks and block nothing.
     tests: Vec<Settled>,
+    /// Whether the user is known only as the `anonymousId` of attributes and events.
+    #[serde(default)]
+    is_anonymous: bool,
 }
-impl_extensible!(Targeting);
+impl_extensible!(Targeting, released: 0, first: u64, as_released: |_| false, until 5: |targeting| !targeting.is_anonymous);
 
 impl Targeting {
+    fn retention(&self) -> Millis {
+        if self.is_anonymous { ANONYMOUS_RETENTION } else { RETENTION }
+    }
+
     pub fn is_empty(&self) -> bool {
         self.attributes.is_empty() && self.progress.is_empty() && self.counted.is_empty() && self.tests.is_empty()
     }
@@ -52,12 +64,12 @@ impl Targeting {
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
         let lists = size_of_val(&*self.progress) + size_of_val(&*self.tests) + self.counted.bytes();
-        (size_of::<Targeting>() + lists + self.attributes.bytes()) as u64
+        (TARGETING_BYTES + lists + self.attributes.bytes()) as u64
     }
 
     /// Removes expired entries. `User::pass_triggers` handles the timers of triggers.
     pub fn pass_time(&mut self, at: LedgerTime) {
-        if !self.attributes.is_empty() && self.updated_at.plus(RETENTION) <= at {
+        if !self.attributes.is_empty() && self.updated_at.plus(self.retention()) <= at {
             self.attributes = Attributes::default();
         }
         self.counted.pass_time(at);
@@ -66,9 +78,10 @@ impl Targeting {
 
     /// Returns the next time at which an entry expires or a trigger's timer fires.
     pub fn next_due(&self) -> Option<LedgerTime> {
-        let attributes = (!self.attributes.is_empty()).then(|| self.updated_at.plus(RETENTION));
+        let attributes = (!self.attributes.is_empty()).then(|| self.updated_at.plus(self.retention()));
         let tests = self.tests.first().map(|record| record.times.settled_at.plus(TEST_LIFETIME));
-        self.progress.iter().map(Progress::due).chain(attributes).chain(tests).chain(self.counted.next_due()).min()
+        let progress = self.progress.iter().map(|progress| progress.due(self.retention()));
+        progress.chain(attributes).chain(tests).chain(self.counted.next_due()).min()
     }
 
     /// Adds the state of a merged ID. This user's attributes take precedence.
@@ -99,13 +112,36 @@ impl User {
         self.profile.get_or_insert_default().targeting.get_or_insert_default()
     }
 
-    /// Applies a patch to the stored attributes, unless the result would exceed a limit.
-    pub(crate) fn set_attributes(&mut self, context: &Context<'_>, patch: &AttributePatch) -> AttributesReply {
+    /// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
+    fn targeting_for_update(&mut self, is_anonymous: bool) -> &mut Targeting {
+        let is_new = self.is_empty();
         let targeting = self.ensure_targeting();
-        let Some(attributes) = targeting.attributes.patched(patch) else { return AttributesReply::TooLarge };
-        if attributes.bytes() as u64 > targeting.attributes.bytes() as u64 + context.bytes_left {
+        targeting.is_anonymous = is_anonymous && (is_new || targeting.is_anonymous);
+        targeting
+    }
+
+    /// Gives an anonymous user the normal retention, after a connection or a merge.
+    pub(crate) fn mark_identified(&mut self) {
+        if let Some(targeting) = self.targeting_mut() {
+            targeting.is_anonymous = false;
+        }
+    }
+
+    /// Applies a patch to the stored attributes, unless the result would exceed a limit.
+    pub(crate) fn set_attributes(
+        &mut self,
+        context: &Context<'_>,
+        patch: &AttributePatch,
+        is_anonymous: bool,
+        capacity: Capacity,
+    ) -> AttributesReply {
+        let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
+        let Some(attributes) = before.patched(patch) else { return AttributesReply::TooLarge };
+        let growth_max = if capacity.accepts_targeting(self) { context.bytes_left } else { 0 };
+        if attributes.bytes() as u64 > before.bytes() as u64 + growth_max {
             return AttributesReply::Full;
         }
+        let targeting = self.targeting_for_update(is_anonymous);
         (targeting.attributes, targeting.updated_at) = (attributes.clone(), context.at);
         self.evaluated_change = 0;
         AttributesReply::Set(attributes)

@@ -9,9 +9,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::RETENTION;
 use super::trigger::{Track, Trigger};
 use crate::ledger::campaign::Campaign;
+use crate::ledger::capacity::Capacity;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::reply::{State, TrackReply};
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -55,9 +55,9 @@ impl Progress {
     }
 
     /// Returns when the current stage ends.
-    pub fn due(&self) -> LedgerTime {
+    pub fn due(&self, retention: Millis) -> LedgerTime {
         match self.stage {
-            Stage::Counting => self.last_event_at.plus(RETENTION),
+            Stage::Counting => self.last_event_at.plus(retention),
             Stage::Delayed { ready_at, .. } => ready_at,
             Stage::Ready { until } | Stage::Delivered { until } => until,
         }
@@ -123,7 +123,7 @@ impl CountedEvents {
 
 impl User {
     /// Counts an event, once, for each running campaign whose trigger it matches and that the user can still receive.
-    pub(crate) fn track(&mut self, context: &mut Context<'_>, track: &Track) -> TrackReply {
+    pub(crate) fn track(&mut self, context: &mut Context<'_>, track: &Track, capacity: Capacity) -> TrackReply {
         if track.issued_at > 0 && self.is_signed_out(track.issued_at) {
             return TrackReply::SignedOut;
         }
@@ -134,11 +134,11 @@ impl User {
         if campaigns.is_empty() {
             return TrackReply::Done;
         }
-        if context.bytes_left == 0 {
+        if context.bytes_left == 0 || !capacity.accepts_targeting(self) {
             return TrackReply::Full;
         }
         campaigns.retain(|campaign| !self.has_had(context.campaigns, (context.at, context.settings.version), campaign.id()));
-        let targeting = self.ensure_targeting();
+        let targeting = self.targeting_for_update(track.is_anonymous);
         targeting.counted.insert(track.key, context.at);
         targeting.progress.retain(|progress| context.campaigns.has_number(&progress.campaign, progress.number));
         for campaign in campaigns {
@@ -163,8 +163,8 @@ impl User {
     /// Ends the stages that are due.
     pub(crate) fn pass_triggers(&mut self, context: &mut Context<'_>) {
         let at = context.at;
-        while let Some(list) = self.targeting_mut().map(|targeting| &mut targeting.progress)
-            && let Some(index) = list.iter().position(|progress| progress.due() <= at)
+        while let Some((retention, list)) = self.targeting_mut().map(|targeting| (targeting.retention(), &mut targeting.progress))
+            && let Some(index) = list.iter().position(|progress| progress.due(retention) <= at)
         {
             match list[index].stage {
                 Stage::Counting => drop(list.remove(index)),

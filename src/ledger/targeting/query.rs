@@ -1,4 +1,4 @@
-//! Reads of triggers, attributes, explanations and the audit log, which one node sends to a shard's owner.
+//! Reads of triggers, attributes, explanations, capacity and the audit log, which one node sends to a shard's owner.
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -7,9 +7,11 @@ use super::attributes::Attributes;
 use super::trigger::Trigger;
 use crate::ledger::audit::AuditEntry;
 use crate::ledger::campaign::explain::Explanation;
+use crate::ledger::capacity::Capacity;
 use crate::ledger::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::LedgerTime;
+use crate::ledger::model::version::Version;
 
 /// A read. Add new variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,12 +26,13 @@ pub enum TargetingQuery {
     Audit {
         limit: usize,
     },
+    Capacity,
 }
 
 /// The result of a [`TargetingQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TargetingReply {
-    /// The shard's owner runs a version without targeting.
+    /// The shard's owner runs a version without this query.
     Unsupported,
     /// The caller's copy of the triggers is current.
     SameTriggers,
@@ -43,6 +46,7 @@ pub enum TargetingReply {
     Explanations(Vec<Explanation>),
     /// Newest first.
     Audit(Vec<AuditEntry>),
+    Capacity(Capacity),
 }
 
 impl TargetingQuery {
@@ -51,8 +55,14 @@ impl TargetingQuery {
     pub fn user(&self) -> Option<&UserId> {
         match self {
             TargetingQuery::Attributes(user) | TargetingQuery::Explain(user) => Some(user),
-            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } => None,
+            TargetingQuery::Triggers { .. } | TargetingQuery::Audit { .. } | TargetingQuery::Capacity => None,
         }
+    }
+
+    /// Returns the lowest rule version that can decode the query.
+    #[must_use]
+    pub fn version(&self) -> Version {
+        if *self == TargetingQuery::Capacity { Version::TARGETING_LIMITS } else { Version::TARGETING }
     }
 }
 
@@ -74,6 +84,7 @@ impl Ledger {
                 TargetingReply::Attributes(attributes.unwrap_or_default())
             }
             TargetingQuery::Explain(user) => TargetingReply::Explanations(self.explain(user, at)),
+            TargetingQuery::Capacity => TargetingReply::Capacity(self.capacity()),
             TargetingQuery::Audit { limit } => TargetingReply::Audit(self.audit.iter().rev().take(*limit).cloned().collect()),
         }
     }

@@ -81,5 +81,8 @@ pub struct Track {
     pub evaluations: Vec<Evaluation>,
     /// The issue time of the client's token in Unix seconds, or 0 for an event from a publisher.
     pub issued_at: u64,
+    /// Whether the user is the `anonymousId` of an analytics SDK.
+    #[serde(default)]
+    pub is_anonymous: bool,
 }
-impl_extensible!(Track);
+impl_extensible!(Track, released: 0, first: u64, as_released: |_| false, until 4: |track| !track.is_anonymous);

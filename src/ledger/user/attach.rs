@@ -28,6 +28,7 @@ impl User {
         if self.is_signed_out(attach.issued_at) {
             return AttachReply::SignedOut;
         }
+        self.mark_identified();
         let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.take_acks(context, attach) };
         let known = self.devices.get(&attach.device).map(|device| device.connection);
         if self.has_come_since(context, attach) && !mutant!(LateHelloReplaces) {

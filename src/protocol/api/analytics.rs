@@ -3,6 +3,9 @@
 //! Unlike the other request bodies, a batch is parsed leniently: unknown fields and message types are ignored, and an
 //! invalid message does not affect the others. Most events in an analytics stream trigger nothing, so fields are
 //! borrowed as raw JSON and parsed only when needed.
+//!
+//! Flattened properties and traits can take 25 times the size of their JSON. A [`Batch`] therefore keeps the JSON, and
+//! only the message that is being processed is flattened.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -50,13 +53,56 @@ pub struct Item {
     /// The message's position in the batch.
     pub index: u64,
     pub user: UserId,
+    /// Whether the user is the message's `anonymousId`.
+    pub is_anonymous: bool,
     pub operation: Operation,
+}
+
+/// The campaigns' triggers, as far as parsing needs them.
+pub struct EventFilter<'a> {
+    /// Returns whether any campaign has a trigger for an event name.
+    pub is_named: &'a dyn Fn(&str) -> bool,
+    /// Returns whether an event matches, for each trigger that names it. Empty if none of them matches.
+    pub matches: &'a dyn Fn(&Event) -> Box<[bool]>,
+}
+
+/// An event that was tested against the triggers.
+pub struct BatchEvent {
+    /// The event without its properties.
+    pub header: Event,
+    /// The result of [`EventFilter::matches`].
+    pub matches: Box<[bool]>,
+    /// Kept only for a matching event, which is tested again if a trigger changes before the commit.
+    properties: Option<Box<RawValue>>,
+}
+
+impl BatchEvent {
+    /// Returns a matching event with its properties.
+    #[must_use]
+    pub fn parse(&self) -> Event {
+        let properties = read_map("properties", self.properties.as_deref()).expect("the properties were validated with the batch");
+        Event { properties: Attributes::from_properties(&properties), ..self.header.clone() }
+    }
+}
+
+/// The valid traits of an `identify` message.
+pub struct Traits {
+    context: Option<Box<RawValue>>,
+    own: Option<Box<RawValue>>,
+}
+
+impl Traits {
+    /// Returns the changes to the user's attributes.
+    #[must_use]
+    pub fn parse(&self) -> AttributePatch {
+        read_patch(self.context.as_deref(), self.own.as_deref()).expect("the traits were validated with the batch")
+    }
 }
 
 /// The effect of a message.
 pub enum Operation {
-    Track(Event),
-    Identify(AttributePatch),
+    Track(Box<BatchEvent>),
+    Identify(Traits),
     /// Merges this ID into the item's user.
     Alias(UserId),
 }
@@ -112,18 +158,18 @@ impl Rejections {
 }
 
 impl Batch {
-    /// Parses a request body. `is_named` returns whether any campaign has a trigger for an event name.
+    /// Parses a request body.
     ///
     /// # Errors
     /// [`BatchError`] if the body is not a JSON object with a `batch` array.
-    pub fn parse(body: &[u8], is_named: &dyn Fn(&str) -> bool) -> Result<Batch, BatchError> {
-        match Batch::parse_json(body, is_named) {
-            Err(BatchError::Syntax(_)) => Batch::parse_json(&replace_non_finite(body), is_named),
+    pub fn parse(body: &[u8], filter: &EventFilter<'_>) -> Result<Batch, BatchError> {
+        match Batch::parse_json(body, filter) {
+            Err(BatchError::Syntax(_)) => Batch::parse_json(&replace_non_finite(body), filter),
             result => result,
         }
     }
 
-    fn parse_json(body: &[u8], is_named: &dyn Fn(&str) -> bool) -> Result<Batch, BatchError> {
+    fn parse_json(body: &[u8], filter: &EventFilter<'_>) -> Result<Batch, BatchError> {
         #[derive(Deserialize)]
         struct Envelope<'a> {
             #[serde(borrow)]
@@ -137,7 +183,7 @@ impl Batch {
         }
         let envelope: Envelope<'_> = serde_json::from_slice(body).map_err(classify)?;
         let mut messages = serde_json::Deserializer::from_str(envelope.batch.get());
-        (&mut messages).deserialize_seq(MessagesVisitor { is_named }).map_err(classify)
+        (&mut messages).deserialize_seq(MessagesVisitor { filter }).map_err(classify)
     }
 }
 
@@ -163,7 +209,7 @@ fn replace_non_finite(body: &[u8]) -> Vec<u8> {
 
 /// Reads the messages one at a time, so that those without an effect use no memory.
 struct MessagesVisitor<'a> {
-    is_named: &'a dyn Fn(&str) -> bool,
+    filter: &'a EventFilter<'a>,
 }
 
 impl<'de> Visitor<'de> for MessagesVisitor<'_> {
@@ -178,8 +224,8 @@ impl<'de> Visitor<'de> for MessagesVisitor<'_> {
         while let Some(raw) = messages.next_element::<&'de RawValue>()? {
             let index = batch.total;
             batch.total += 1;
-            match read_object::<Message<'_>>("batch", raw).and_then(|message| message.effect(self.is_named)) {
-                Ok(Effect::Commit(user, operation)) => items.push(Item { index, user, operation }),
+            match read_object::<Message<'_>>("batch", raw).and_then(|message| message.effect(self.filter)) {
+                Ok(Effect::Commit { user, is_anonymous, operation }) => items.push(Item { index, user, is_anonymous, operation }),
                 Ok(Effect::Unnamed) => batch.unnamed += 1,
                 Ok(Effect::Ignored) => batch.ignored += 1,
                 Ok(Effect::NoChange) => {}
@@ -222,7 +268,11 @@ struct Context<'a> {
 }
 
 enum Effect {
-    Commit(UserId, Operation),
+    Commit {
+        user: UserId,
+        is_anonymous: bool,
+        operation: Operation,
+    },
     /// An event that no campaign names.
     Unnamed,
     /// An unsupported message type.
@@ -232,6 +282,7 @@ enum Effect {
 }
 
 /// The reason why a message is rejected.
+#[derive(Debug)]
 struct Invalid {
     field: &'static str,
     detail: String,
@@ -244,49 +295,66 @@ impl Invalid {
 }
 
 impl Message<'_> {
-    fn effect(&self, is_named: &dyn Fn(&str) -> bool) -> Result<Effect, Invalid> {
+    fn effect(&self, filter: &EventFilter<'_>) -> Result<Effect, Invalid> {
         match required_text("type", self.kind)?.as_str() {
-            "track" => self.track(is_named),
+            "track" => self.track(filter),
             "identify" => self.identify(),
             "alias" => self.alias(),
             _ => Ok(Effect::Ignored),
         }
     }
 
-    fn track(&self, is_named: &dyn Fn(&str) -> bool) -> Result<Effect, Invalid> {
-        let user = self.user()?;
+    fn track(&self, filter: &EventFilter<'_>) -> Result<Effect, Invalid> {
+        let (user, is_anonymous) = self.user()?;
         let name = required_text("event", self.event)?;
         let name = EventName::parse(&name).map_err(|error| Invalid::new("event", format_args!("is not a valid name: {error}")))?;
-        if !is_named(name.as_str()) {
+        if !(filter.is_named)(name.as_str()) {
             return Ok(Effect::Unnamed);
         }
         let id = id_text("messageId", self.message_id)?.map(|text| event_id(&text));
         let properties = Attributes::from_properties(&read_map("properties", self.properties)?);
-        Ok(Effect::Commit(user, Operation::Track(Event { name, id, properties })))
+        let event = Event { name, id, properties };
+        let matches = (filter.matches)(&event);
+        let properties = self.properties.filter(|_| !matches.is_empty()).map(RawValue::to_owned);
+        let event = BatchEvent { header: Event { properties: Attributes::default(), ..event }, matches, properties };
+        Ok(Effect::Commit { user, is_anonymous, operation: Operation::Track(Box::new(event)) })
     }
 
     fn identify(&self) -> Result<Effect, Invalid> {
-        let user = self.user()?;
+        let (user, is_anonymous) = self.user()?;
         let context = self.context.map(|raw| read_object::<Context<'_>>("context", raw)).transpose()?;
-        let mut traits = read_map("context.traits", context.and_then(|context| context.traits))?;
-        merge_traits(&mut traits, read_map("traits", self.traits)?);
-        let patch =
-            AttributePatch::from_traits(&traits).map_err(|error| Invalid::new("traits", format_args!("cannot be stored: {error}")))?;
-        Ok(if patch.is_empty() { Effect::NoChange } else { Effect::Commit(user, Operation::Identify(patch)) })
+        let context = context.and_then(|context| context.traits);
+        if read_patch(context, self.traits)?.is_empty() {
+            return Ok(Effect::NoChange);
+        }
+        let traits = Traits { context: context.map(RawValue::to_owned), own: self.traits.map(RawValue::to_owned) };
+        Ok(Effect::Commit { user, is_anonymous, operation: Operation::Identify(traits) })
     }
 
     fn alias(&self) -> Result<Effect, Invalid> {
         let required = |field: &'static str, raw: Option<&RawValue>| user_id(field, raw)?.ok_or_else(|| Invalid::new(field, "is required"));
         let (user, previous) = (required("userId", self.user_id)?, required("previousId", self.previous_id)?);
-        Ok(if user == previous { Effect::NoChange } else { Effect::Commit(user, Operation::Alias(previous)) })
+        Ok(if user == previous {
+            Effect::NoChange
+        } else {
+            Effect::Commit { user, is_anonymous: false, operation: Operation::Alias(previous) }
+        })
     }
 
-    fn user(&self) -> Result<UserId, Invalid> {
-        match user_id("userId", self.user_id)? {
-            Some(user) => Ok(user),
-            None => user_id("anonymousId", self.anonymous_id)?.ok_or_else(|| Invalid::new("userId", "or `anonymousId` is required")),
+    /// Returns the user, and whether it is the `anonymousId`.
+    fn user(&self) -> Result<(UserId, bool), Invalid> {
+        if let Some(user) = user_id("userId", self.user_id)? {
+            return Ok((user, false));
         }
+        let anonymous = user_id("anonymousId", self.anonymous_id)?;
+        Ok((anonymous.ok_or_else(|| Invalid::new("userId", "or `anonymousId` is required"))?, true))
     }
+}
+
+fn read_patch(context: Option<&RawValue>, own: Option<&RawValue>) -> Result<AttributePatch, Invalid> {
+    let mut traits = read_map("context.traits", context)?;
+    merge_traits(&mut traits, read_map("traits", own)?);
+    AttributePatch::from_traits(&traits).map_err(|error| Invalid::new("traits", format_args!("cannot be stored: {error}")))
 }
 
 /// Merges `later` into `traits`. Nested objects are merged too, because each of their fields is a separate attribute.
@@ -356,9 +424,11 @@ fn group_by_user(items: Vec<Item>) -> Vec<Vec<Item>> {
             parents[own.max(other)] = own.min(other);
         }
     }
+    drop(first_items);
     let mut sequences: BTreeMap<usize, Vec<Item>> = BTreeMap::new();
     for (position, item) in items.into_iter().enumerate() {
-        sequences.entry(find_root(&mut parents, position)).or_default().push(item);
+        // Most users have one item, and the default capacity would be four.
+        sequences.entry(find_root(&mut parents, position)).or_insert_with(|| Vec::with_capacity(1)).push(item);
     }
     sequences.into_values().collect()
 }
@@ -377,7 +447,8 @@ mod tests {
     use serde_json::json;
 
     fn parse_text(body: &str) -> Result<Batch, BatchError> {
-        Batch::parse(body.as_bytes(), &|event| event == "checkout")
+        let matches = |event: &Event| event.properties.get("cart.total").map(|_| true).into_iter().collect();
+        Batch::parse(body.as_bytes(), &EventFilter { is_named: &|event| event == "checkout", matches: &matches })
     }
 
     fn parse(messages: &[Value]) -> Batch {
@@ -410,8 +481,21 @@ mod tests {
         let ids = [(json!("ann"), "ann"), (json!(42), "42"), (json!(""), "visitor"), (Value::Null, "visitor")];
         for (user_id, expected) in ids {
             let batch = parse(&[json!({"type": "track", "event": "checkout", "userId": user_id, "anonymousId": "visitor"})]);
-            assert_eq!(batch.sequences[0][0].user.as_str(), expected);
+            let item = &batch.sequences[0][0];
+            assert_eq!((item.user.as_str(), item.is_anonymous), (expected, expected == "visitor"));
         }
+    }
+
+    #[test]
+    fn properties_are_kept_as_json_and_only_for_matching_events() {
+        let event = |cart: Value| json!({"type": "track", "event": "checkout", "userId": "ann", "properties": {"cart": cart}});
+        let batch = parse(&[event(json!({"total": 80})), event(json!({"items": 2}))]);
+        let [Operation::Track(matching), Operation::Track(other)] = [0, 1].map(|index| &batch.sequences[0][index].operation) else {
+            panic!("both items are events")
+        };
+        assert!(matching.header.properties.is_empty() && other.header.properties.is_empty());
+        assert_eq!(Value::from(matching.parse().properties.to_json()), json!({"cart.total": 80}));
+        assert!(other.matches.is_empty() && other.properties.is_none());
     }
 
     #[test]

@@ -38,7 +38,9 @@ async fn changes_are_recorded_and_survive_a_crash() {
     for change in [json!({"paused": true}), json!({"paused": false}), json!({"ended": true})] {
         send(&publisher, Method::PATCH, path, &change).await;
     }
-    reader.get("/v1/campaigns/nps/responses").await.lines();
+    for export in ["responses", "answers", "responses"] {
+        reader.get(&format!("/v1/campaigns/nps/{export}")).await.lines();
+    }
     publisher.delete(path).await.ok(200);
     assert_eq!(admin.send(admin.request(Method::GET, "/v1/cluster/backup?shard=0").header("x-request-id", "nightly-7")).await.status, 200);
 
@@ -56,6 +58,7 @@ async fn changes_are_recorded_and_survive_a_crash() {
         "admin backup.download shard 0",
     ];
     assert_eq!(lines(&before), expected);
+    assert_eq!(json!([before[1]["count"], before[2]["count"]]), json!([1, 3]));
     assert_eq!(before[0]["request_id"], "nightly-7");
     assert_eq!(admin.get("/v1/audit?limit=2").await.ok(200)["entries"], json!(before[..2]));
 

@@ -133,3 +133,30 @@ async fn rate_limit_rejects_whole_batches_and_skips_unnamed_events() {
     assert_eq!(attributes(&node, "ann").await, json!({}));
     assert_eq!(send(&node, &[json!({"type": "track", "userId": "ann", "event": "scroll"})]).await.ok(200)["accepted"], 1);
 }
+
+#[tokio::test]
+async fn anonymous_visitors_cannot_stop_deliveries() {
+    let node = dedicated(&[("cluster.shards", "1"), ("limits.ledger_bytes_per_shard", "1MiB")]);
+    let api = Api::admin(&node);
+    let fill = async |note_bytes: usize| {
+        let visitor = |number| json!({"type": "identify", "anonymousId": format!("v{number}"), "traits": {"note": "x".repeat(note_bytes)}});
+        let result = send(&node, &(0..300).map(visitor).collect::<Vec<_>>()).await.ok(200);
+        assert!(result["errors"][0]["detail"].as_str().expect("an error").contains("limits.ledger_bytes_per_shard"), "{result}");
+    };
+    let put = async |id: &str, campaign: Value| {
+        api.send(api.request(Method::PUT, &format!("/v1/campaigns/{id}")).json(&campaign)).await.ok(201)["blocked_by"].clone()
+    };
+    fill(2_500).await;
+    api.send(api.request(Method::PATCH, "/v1/users/ann/attributes").json(&json!({"plan": "pro"}))).await.problem(507, "buffer_full");
+    fill(4_000).await;
+    assert_eq!(
+        put("csat", json!({"engagement": {"payload": 1}, "audience": "everyone", "trigger": {"event": "checkout"}})).await,
+        "ledger"
+    );
+    api.post("/v1/users/ann/events", &json!({"event": "checkout"})).await.problem(507, "buffer_full");
+
+    let mut device = Device::connect_idle(&node, "ann", "d1").await;
+    assert_eq!(put("news", json!({"engagement": {"payload": 1}, "audience": "everyone"})).await, Value::Null);
+    assert_eq!(device.expect("offer").await["id"], "news");
+    api.queue_plain("bob", "receipt").await;
+}

@@ -1,0 +1,98 @@
+//! Frees the leftovers of withdrawn campaigns: event counts, listings, and records of deliveries that were never offered.
+//!
+//! The sweep skips cold users, who own most of this data. A separate, slower scan therefore visits all users after a
+//! campaign is ended or deleted.
+
+use serde::{Deserialize, Serialize};
+
+use super::registry::Campaigns;
+use crate::ledger::ledger::Ledger;
+use crate::ledger::model::effect::Effect;
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::time::{LedgerTime, Millis};
+use crate::ledger::user::context::Context;
+use crate::ledger::user::settled::Settled;
+use crate::ledger::user::state::User;
+
+/// The wait before a scan. It lets the sweep withdraw open deliveries first, and several deletions share one scan.
+const START_DELAY: Millis = Millis(60_000);
+/// The interval between steps. With the limits below, a million users with leftovers take about 13 minutes.
+const STEP_INTERVAL: Millis = Millis(100);
+/// Maximum number of users and records that one step examines.
+const EXAMINED_MAX: usize = 1_024;
+/// Maximum number of users that one step changes.
+const CHANGED_MAX: usize = 128;
+
+/// The progress of a scan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Cleanup {
+    /// The last user that the scan examined.
+    after: Option<UserId>,
+    /// Whether another campaign was withdrawn during the scan, so that it must run again.
+    is_repeated: bool,
+    pub next_at: LedgerTime,
+}
+
+impl Ledger {
+    /// Schedules a scan, or a repeat of the running one.
+    pub(crate) fn schedule_cleanup(&mut self) {
+        match &mut self.cleanup {
+            _ if !self.settings.version.limits_targeting_data() => {}
+            Some(cleanup) => cleanup.is_repeated = cleanup.after.is_some(),
+            None => self.cleanup = Some(Cleanup { after: None, is_repeated: false, next_at: self.now.plus(START_DELAY) }),
+        }
+    }
+
+    /// Runs the next step of the scan, if it is due.
+    pub(crate) fn clean_up(&mut self, effects: &mut Vec<Effect>) {
+        let Some(cleanup) = self.cleanup.take_if(|cleanup| cleanup.next_at <= self.now) else { return };
+        let (mut found, mut examined, mut after) = (Vec::new(), 0, None);
+        for stored in self.users.iter_after(cleanup.after.as_ref()) {
+            let user = stored.user(self.settings.window_carry);
+            examined += 1 + user.settled.len() + user.listings_count();
+            if user.has_leftovers(&self.campaigns) {
+                found.push(stored.id().clone());
+            }
+            if found.len() >= CHANGED_MAX || examined >= EXAMINED_MAX {
+                after = Some(stored.id().clone());
+                break;
+            }
+        }
+        for id in &found {
+            self.load(id);
+            self.with_user(id, effects, User::free_leftovers);
+            self.users.mark_packable(id);
+        }
+        if after.is_some() {
+            self.cleanup = Some(Cleanup { after, next_at: self.now.plus(STEP_INTERVAL), ..cleanup });
+        } else if cleanup.is_repeated {
+            self.schedule_cleanup();
+        }
+    }
+}
+
+impl User {
+    fn has_leftovers(&self, campaigns: &Campaigns) -> bool {
+        let mut counts = self.targeting().into_iter().flat_map(|targeting| &targeting.progress);
+        let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
+        counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.number))
+            || listings.any(|listing| campaigns.is_gone(&listing.id, listing.number))
+            || self.settled.iter().any(|record| is_leftover(&record, campaigns))
+    }
+
+    /// Frees the user's leftovers. The records of offered deliveries stay, because they confirm late acks.
+    pub(crate) fn free_leftovers(&mut self, context: &mut Context<'_>) {
+        if let Some(profile) = &mut self.profile {
+            profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.number));
+            if let Some(targeting) = &mut profile.targeting {
+                targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.number));
+            }
+        }
+        let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns)).collect();
+        records.iter().for_each(|record| self.remove_record(context, record));
+    }
+}
+
+fn is_leftover(record: &Settled, campaigns: &Campaigns) -> bool {
+    record.turn.is_some_and(|turn| !turn.was_offered && !turn.was_seen && campaigns.is_gone(&record.id, turn.campaign))
+}
