@@ -16,6 +16,31 @@ groups:
           summary: "{{ $labels.instance }} offered a settled delivery again"
           description: "{{ $value }} offers violated the delivery guarantee. Keep the logs of all nodes and report a bug."
 
+      # Uses the best verdict, because a node that is cut off reports that the whole cluster is unavailable.
+      - alert: EngageClusterUnavailable
+        expr: min by (job) (engage_health) == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster is unavailable: at least one shard rejects writes"
+          description: "Run engage status. See Loss of quorum in docs/operating/troubleshooting.md."
+
+      # A join or a removal can take long and is no fault.
+      - alert: EngageClusterDegraded
+        expr: max by (job, code) (engage_health_problem{code!~"node_joining|node_draining|node_leaving|not_joined"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has had the problem {{ $labels.code }} for 15 minutes"
+          description: "Run engage status for the details. See Health verdict in docs/operating/monitoring.md."
+
+      - alert: EngageDiskStalled
+        expr: max by (job) (engage_health_problem{code="disk_stalled"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of a node has not finished a sync for node.disk_stall"
+          description: "Run engage status to find the node. Fix its volume or replace it, and do not stop another node meanwhile."
+
       # Applies only to nodes that were ready before, because joining can take a long time.
       - alert: EngageNodeNotReady
         expr: (engage_ready == 0 or up{job="engage"} == 0) and max_over_time(engage_ready[1d]) == 1

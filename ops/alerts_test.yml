@@ -282,6 +282,24 @@ tests:
           - {value: 1, labels: '{alertname="EngageNodeNotReady", instance="n3:7400"}'}
           - {value: 1, labels: '{alertname="EngageLinkDown", instance="n1:7400", node="n3"}'}
 
+  - name: health alerts follow the verdict
+    interval: 1m
+    input_series:
+      - {series: 'engage_health{job="down",instance="a:7400"}', values: "2x20"}
+      # Only a node that is cut off reports this cluster as unavailable.
+      - {series: 'engage_health{job="split",instance="a:7400"}', values: "2x20"}
+      - {series: 'engage_health{job="split",instance="b:7400"}', values: "1x20"}
+      - {series: 'engage_health_problem{job="short",instance="a:7400",code="too_few_replicas"}', values: "1x20"}
+      - {series: 'engage_health_problem{job="growing",instance="a:7400",code="node_joining"}', values: "1x20"}
+      - {series: 'engage_health_problem{job="stalled",instance="a:7400",code="disk_stalled"}', values: "_x19 1x1"}
+    promql_expr_test:
+      - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="down"}'}
+          - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
+          - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
+
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.
   - name: a rolling restart, a join and a removal raise no alert

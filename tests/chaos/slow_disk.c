@@ -8,7 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-static int disk_fails(void) {
+/* Returns the delay in milliseconds, or -1 if syncs fail. */
+static long read_delay(void) {
     char text[16] = "";
     const char *path = getenv("ENGAGE_TEST_DISK");
     FILE *file = path ? fopen(path, "re") : NULL;
@@ -16,11 +17,19 @@ static int disk_fails(void) {
     char *read = fgets(text, sizeof text, file);
     fclose(file);
     if (!read) return 0;
-    if (strncmp(text, "fails", 5) == 0) return 1;
-    long ms = strtol(text, NULL, 10);
-    struct timespec span = {ms / 1000, (ms % 1000) * 1000000};
-    while (ms > 0 && nanosleep(&span, &span) == -1 && errno == EINTR) {}
-    return 0;
+    return strncmp(text, "fails", 5) == 0 ? -1 : strtol(text, NULL, 10);
+}
+
+/* Sleeps in steps, so that lowering the delay also ends a sync that is already waiting. */
+static int disk_fails(void) {
+    for (long slept = 0;;) {
+        long ms = read_delay();
+        if (ms <= slept) return ms < 0;
+        long step = ms - slept < 100 ? ms - slept : 100;
+        struct timespec span = {0, step * 1000000};
+        while (nanosleep(&span, &span) == -1 && errno == EINTR) {}
+        slept += step;
+    }
 }
 
 static int pass_on(const char *name, int fd) {

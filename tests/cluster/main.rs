@@ -7,6 +7,9 @@ mod support;
 
 #[allow(dead_code, reason = "each test binary uses its part of the load")]
 mod load;
+#[path = "../chaos/disks.rs"]
+#[allow(dead_code, reason = "only the chaos tests break disks")]
+mod disks;
 mod probe;
 mod outages;
 
@@ -39,3 +42,4 @@ mod figures;
 mod traces;
 mod backups;
 mod zones;
+mod verdict;

@@ -27,6 +27,8 @@ ADDED = {"job", "instance", "le"}
 UNSEEN = {"engage_outcome_reader_held_percent": {"reader"}, "engage_certificate_expiry_timestamp_seconds": {"kind"}}
 # Only nodes with auth.jwks_url export these.
 UNSEEN |= {"engage_jwks_keys": set(), "engage_jwks_stale": set()}
+# Exported only while the cluster has a problem.
+UNSEEN |= {"engage_health_problem": {"code"}}
 # Only nodes with scheduled backups export these.
 UNSEEN |= {"engage_backup_age_seconds": set(), "engage_backup_interval_seconds": set(), "engage_backup_failures_total": set()}
 

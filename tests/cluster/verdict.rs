@@ -1,0 +1,131 @@
+//! The health verdict: lost nodes, a stalled disk, failing backups, and the votes of replaced nodes.
+
+use std::future::ready;
+
+use serde_json::{Value, json};
+
+use crate::disks::{Disk, Disks};
+use crate::support::cluster::{CHANGE_DEADLINE, Cluster, Plan};
+use crate::support::node::ADMIN_KEY;
+use crate::support::seat::Seat;
+use crate::support::view::View;
+use crate::support::wait::until_or_tell;
+use crate::support::{fresh, runner};
+
+/// Waits until the status of every running node meets a condition.
+async fn until_all(cluster: &Cluster, what: &str, is_met: impl Fn(&View) -> bool) {
+    for place in cluster.running() {
+        let check = || async { cluster.view_of(place).await.filter(&is_met) };
+        until_or_tell(CHANGE_DEADLINE, check, || format!("{} reports: {what}", cluster.name(place))).await;
+    }
+}
+
+/// Waits until every running node reports this state and exactly these problem codes.
+async fn until_health(cluster: &Cluster, state: &str, codes: &[&str]) {
+    let is_met = |view: &View| {
+        let problems = view.0["health"]["problems"].as_array().expect("a list of problems");
+        view.0["health"]["state"] == state && problems.iter().map(|problem| &problem["code"]).eq(codes)
+    };
+    until_all(cluster, &format!("{state} {codes:?}"), is_met).await;
+}
+
+/// Runs `engage status` against the first node, and returns its exit code and stderr.
+fn status(cluster: &Cluster, options: &[&str]) -> (i32, String) {
+    let url = format!("http://{}", cluster.member(0).address().0);
+    let ran = runner::run(&[&["status", "--url", &url, "--key", ADMIN_KEY], options].concat(), &[]);
+    (ran.code, ran.stderr)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_check_follows_the_loss_of_nodes() {
+    let mut cluster = Cluster::start(Plan::of(3)).await;
+    until_health(&cluster, "healthy", &[]).await;
+    assert_eq!(status(&cluster, &["--check"]).0, 0);
+
+    cluster.member_mut(2).kill();
+    until_health(&cluster, "degraded", &["too_few_replicas", "metadata_at_risk", "node_unreachable"]).await;
+    assert_eq!(cluster.admin().metric("engage_health").await, 1.0);
+    assert_eq!(cluster.admin().metric(r#"engage_health_problem{code="too_few_replicas"}"#).await, 1.0);
+
+    cluster.leaves(2);
+    cluster.operate(2, &["remove", "n3"]).await.succeeds();
+    until_health(&cluster, "degraded", &["too_few_replicas"]).await;
+    let (code, text) = status(&cluster, &["--check"]);
+    assert!(code == 1 && text.contains("fewer than 3 working replicas in 6 of 6 shards"), "{code}: {text}");
+    assert_eq!(status(&cluster, &[]).0, 0);
+
+    cluster.member_mut(1).kill();
+    until_all(&cluster, "no quorum", |view| view.0["health"]["problems"][0]["code"] == "no_quorum").await;
+    assert_eq!(status(&cluster, &["--check", "--json"]).0, 2);
+    cluster.member_mut(0).kill();
+    assert_eq!(status(&cluster, &["--check"]).0, 2, "a node that does not respond is not merely degraded");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stalled_node_steps_down_and_counts_towards_no_quorum() {
+    let folder = tempfile::tempdir().unwrap();
+    let disks = Disks::prepare(folder.path()).expect("a C compiler is installed");
+    let plan = Plan::of(3).seated(vec![disks.on(Seat::on_loopback(), 0)]).with("node.disk_stall", "1s").with("cluster.quorum_wait", "1m");
+    let mut cluster = Cluster::start(plan).await;
+    assert!(!cluster.spread().await.led_by("n1").is_empty());
+
+    disks.set(0, Disk::Slow { ms: u32::MAX });
+    let api = cluster.member(2).admin();
+    let engagement = json!({"id": "hello", "payload": 1});
+    api.queue(&fresh("user"), &engagement).await;
+    until_health(&cluster, "degraded", &["too_few_replicas", "metadata_at_risk", "node_not_ready", "disk_stalled"]).await;
+    let is_led_by_others = |shard: &Value| shard["leader"] == "n2" || shard["leader"] == "n3";
+    until_all(&cluster, "n1 leads nothing", |view| view.shards().iter().all(is_led_by_others)).await;
+    assert_eq!(cluster.member(0).admin().get("/readyz?shards=most").await.status, 503);
+    assert!(cluster.member(0).log().contains("disk is stalled"));
+
+    cluster.member(1).ask_to_stop();
+    let is_delayed = || ready(cluster.member(1).log().contains("shutdown delayed").then_some(()));
+    until_or_tell(CHANGE_DEADLINE, is_delayed, || "n2 delays its shutdown".to_owned()).await;
+
+    disks.set(0, Disk::Good);
+    assert!(cluster.member_mut(1).wait_for_exit().0.success());
+    until_health(&cluster, "degraded", &["too_few_replicas", "metadata_at_risk", "node_unreachable"]).await;
+    api.queue(&fresh("user"), &engagement).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn single_node_is_healthy_until_its_backups_fail() {
+    let folder = tempfile::tempdir().unwrap();
+    let backups = folder.path().join("backups");
+    std::fs::create_dir(&backups).unwrap();
+    let cluster = Cluster::start(Plan::of(1).with("backup.url", &format!("file://{}", backups.display())).with("backup.every", "1s")).await;
+    until_health(&cluster, "healthy", &[]).await;
+
+    std::fs::rename(&backups, folder.path().join("moved")).unwrap();
+    std::fs::write(&backups, "not a directory").unwrap();
+    until_health(&cluster, "degraded", &["backup_failing"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nearly_full_ledger_degrades_the_cluster() {
+    let plan = Plan::of(1).with("cluster.shards", "1").with("limits.ledger_bytes_per_shard", "1MiB").with("buffer.max_bytes", "64KiB");
+    let cluster = Cluster::start(plan).await;
+    for number in 0..56 {
+        let payload = format!("{number:015000}");
+        cluster.admin().queue(&fresh("user"), &json!({"id": "large", "payload": payload})).await;
+    }
+    until_health(&cluster, "degraded", &["ledger_nearly_full"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn replaced_nodes_lose_their_metadata_vote() {
+    let mut cluster = Cluster::start(Plan::of(5).with("cluster.replace_after", "1s")).await;
+    for place in [4, 3] {
+        cluster.member_mut(place).kill();
+        let name = cluster.name(place);
+        let is_replaced = |view: &View| view.node(&name).is_some_and(|node| node["replaced"] == true && node["replicas"] == 0);
+        until_all(&cluster, &format!("{name} is replaced"), is_replaced).await;
+    }
+    until_health(&cluster, "degraded", &["node_unreachable"]).await;
+
+    // Two of the three remaining nodes can still change the membership.
+    cluster.member_mut(2).kill();
+    let remove = || async { (cluster.admin().delete("/v1/cluster/nodes/n5").await.status == 202).then_some(()) };
+    until_or_tell(CHANGE_DEADLINE, remove, || "n5 is removed".to_owned()).await;
+}
