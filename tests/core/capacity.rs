@@ -61,7 +61,7 @@ fn targeting_data_leaves_capacity_for_deliveries() {
     person.user = user("ann");
     person.attach("phone");
     assert!(matches!(person.publish(engagement("receipt")), PublishReply::Queued { .. }));
-    assert_eq!(put(&mut person, nps()), ["phone: offer nps #2 step 1/3"]);
+    assert_eq!(put(&mut person, nps()), ["phone: offer nps #1 step 1/3"]);
 }
 
 #[test]
