@@ -31,8 +31,10 @@ pub(super) struct Status {
 /// Why `--check` does not exit with 0.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub(super) enum CheckFailed {
-    #[error("the cluster is {}", .0.as_str())]
-    State(HealthState),
+    #[error("the cluster is degraded")]
+    Degraded,
+    #[error("the cluster is unavailable")]
+    Unavailable,
     #[error("cannot check the cluster's health")]
     Unknown,
 }
@@ -40,9 +42,9 @@ pub(super) enum CheckFailed {
 impl CheckFailed {
     pub(super) fn exit_code(self) -> ExitCode {
         match self {
-            CheckFailed::State(state) => ExitCode::from(state as u8),
-            // Exiting with 1 would claim that the cluster still accepts writes.
-            CheckFailed::Unknown => ExitCode::from(HealthState::Unavailable as u8),
+            CheckFailed::Degraded => ExitCode::from(1),
+            // Without a verdict, exiting with 1 would claim that the cluster still accepts writes.
+            CheckFailed::Unavailable | CheckFailed::Unknown => ExitCode::from(2),
         }
     }
 }
@@ -56,7 +58,8 @@ impl Status {
         let state = state.and_then(|state| state.context("the node's version does not report it; hint: ask an upgraded node"));
         match state.context(CheckFailed::Unknown)? {
             HealthState::Healthy => Ok(()),
-            state => Err(CheckFailed::State(state).into()),
+            HealthState::Degraded => Err(CheckFailed::Degraded.into()),
+            HealthState::Unavailable => Err(CheckFailed::Unavailable.into()),
         }
     }
 
@@ -166,7 +169,11 @@ fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
 
 /// Summarises the cluster's health in one line.
 fn verdict(cluster: &Cluster, health: Option<HealthState>, troubles: Vec<String>) -> String {
-    let mut wrong = Vec::from_iter(health.filter(|health| *health != HealthState::Healthy).map(|health| health.as_str().to_owned()));
+    let mut wrong = match health {
+        Some(HealthState::Degraded) => vec!["degraded".to_owned()],
+        Some(HealthState::Unavailable) => vec!["unavailable".to_owned()],
+        Some(HealthState::Healthy) | None => Vec::new(),
+    };
     for state in ["unreachable", "not_ready", "joining", "draining", "leaving"] {
         let names: Vec<&str> = cluster.nodes.iter().filter(|node| node.state == state).map(|node| node.name.as_str()).collect();
         if !names.is_empty() {

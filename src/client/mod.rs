@@ -33,7 +33,8 @@ pub mod api;
 pub mod members;
 pub mod pieces;
 pub mod raw;
-pub mod hello;
+pub mod health;
+mod hello;
 pub mod message;
 pub mod connection;
 pub mod stream;
@@ -43,7 +44,6 @@ pub mod claims;
 pub mod credential;
 mod address;
 
-pub use crate::ports::health::{ClusterHealth, HealthProblem, HealthState};
 pub use address::AddressError;
 pub use answer::{
     Cluster, ClusterNode, ClusterStatus, Deliveries, Delivery, Ended, Event, Outcome, Reader, Shard, Timeline, User, UserDevice, Webhook,
@@ -56,6 +56,7 @@ pub use campaign::{Campaign, CampaignList, CampaignStatus, CampaignTest, Campaig
 pub use claims::{Claims, Credential};
 pub use connection::{Connection, Dial, Left};
 pub use error::{ApiError, ConnectError, NOBODY_THERE, Problem};
+pub use health::{ClusterHealth, HealthProblem, HealthState};
 pub use hello::{Ack, ClientMessage, Hello, Key};
 pub use members::Copied;
 pub use message::{Bye, Confirm, Notice, Offer, Progress, Received, Refusal, ServerMessage, Update, Welcome, Window, Withdraw};

@@ -49,8 +49,8 @@ impl HealthProblem {
     }
 }
 
-/// How well a cluster works. The numbers are the exit codes of `engage status --check` and the values of the metric.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// How well a cluster works. The numbers are the values of the metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HealthState {
     /// There are no problems.
@@ -63,21 +63,10 @@ pub enum HealthState {
 
 impl HealthState {
     pub const ALL: [HealthState; 3] = [HealthState::Healthy, HealthState::Degraded, HealthState::Unavailable];
-
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            HealthState::Healthy => "healthy",
-            HealthState::Degraded => "degraded",
-            HealthState::Unavailable => "unavailable",
-        }
-    }
 }
 
 /// The verdict on a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterHealth {
     pub state: HealthState,
     pub problems: Vec<HealthProblem>,
