@@ -4,8 +4,10 @@
 //! destination is therefore the only record of which backups exist, and nothing about them is replicated.
 
 mod catalog;
+mod cut;
 mod draft;
 mod error;
+mod fetcher;
 mod inventory;
 mod location;
 mod s3;
@@ -15,7 +17,8 @@ mod transfer;
 pub use catalog::{BackupName, Origin, is_future};
 pub use draft::{Draft, Published};
 pub use error::BackupError;
+pub use fetcher::Fetcher;
 pub use inventory::{Inventory, StoredBackup};
 pub use location::Location;
 pub use schedule::{BackupProblem, Schedule};
-pub use transfer::{Exports, Fetcher};
+pub use transfer::Exports;

@@ -1,4 +1,4 @@
-//! Copies a shard from its owner to the node that takes a scheduled backup, over [`Service::Backup`].
+//! Serves cuts and shard exports to the node that takes a backup, over [`crate::ports::peers::Service::Backup`].
 //!
 //! The receiver requests one chunk at a time, so neither side buffers more than that. A node copies one shard at a
 //! time, so the owner keeps at most one export per node, and a new export replaces the previous one.
@@ -13,32 +13,31 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tracing::{debug, warn};
 
-use super::{BackupError, Draft};
-use crate::clock;
+use super::cut::{LocalCuts, Step};
 use crate::ledger::model::ids::ShardId;
-use crate::ports::backup::{Backup, BackupError as ExportError};
-use crate::ports::owners::Owners;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::backup::{Backup, BackupError as ExportError, CutId};
+use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 
 const CHUNK_BYTES_MAX: usize = 512 * 1024;
-/// The time limit for one request, and for finding an owner that exports a shard.
-const TIMEOUT: Duration = Duration::from_secs(30);
-const RETRY_DELAY: Duration = Duration::from_millis(300);
 /// The owner ends an export that is not read for this long. An upload with retries takes less.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The order of the variants is part of the wire format.
 #[derive(Serialize, Deserialize)]
-enum Request {
+pub(super) enum Request {
     Open(ShardId),
     Next,
     /// One-way. Ends the export early.
     Close,
+    /// The response is `End` on success.
+    Cut(CutId, Step),
+    /// Like `Open`, but exports the shard as it was at the cut.
+    OpenCut(CutId, ShardId),
 }
 
 /// The order of the variants is part of the wire format.
 #[derive(Serialize, Deserialize)]
-enum Response {
+pub(super) enum Response {
     Opened,
     Chunk(Bytes),
     End,
@@ -47,7 +46,7 @@ enum Response {
 
 /// The order of the variants is part of the wire format.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, thiserror::Error)]
-enum Rejection {
+pub(super) enum Rejection {
     #[error("the node no longer owns the shard")]
     NotOwner,
     #[error("the shard is unavailable for reads")]
@@ -58,12 +57,21 @@ enum Rejection {
     NotOpen,
 }
 
-fn encode(message: &impl Serialize) -> Bytes {
+impl From<ExportError> for Rejection {
+    fn from(error: ExportError) -> Rejection {
+        match error {
+            ExportError::NotOwner => Rejection::NotOwner,
+            ExportError::Unavailable => Rejection::Unavailable,
+        }
+    }
+}
+
+pub(super) fn encode(message: &impl Serialize) -> Bytes {
     Bytes::from(postcard::to_stdvec(message).expect("encoding plain data into a vector cannot fail"))
 }
 
 /// A running export of a local shard.
-struct Export {
+pub(super) struct Export {
     chunks: mpsc::Receiver<Bytes>,
     /// The unread part of the last chunk.
     rest: Bytes,
@@ -71,21 +79,13 @@ struct Export {
 }
 
 impl Export {
-    async fn open(shards: Arc<dyn Backup>, permits: Arc<Semaphore>, shard: ShardId) -> Result<Export, Rejection> {
-        let permit = permits.try_acquire_owned().map_err(|_| Rejection::Busy)?;
-        match shards.shard(shard).await {
-            Ok(chunks) => Ok(Export { chunks, rest: Bytes::new(), _permit: permit }),
-            Err(ExportError::NotOwner) => Err(Rejection::NotOwner),
-            Err(ExportError::Unavailable) => Err(Rejection::Unavailable),
-        }
-    }
-
-    async fn next_chunk(&mut self) -> Option<Bytes> {
+    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, Rejection> {
         if self.rest.is_empty() {
-            self.rest = self.chunks.recv().await?;
+            let Some(chunk) = self.chunks.recv().await else { return Ok(None) };
+            self.rest = Some(chunk).filter(|chunk| !chunk.is_empty()).ok_or(Rejection::Unavailable)?;
         }
         let count = self.rest.len().min(CHUNK_BYTES_MAX);
-        Some(self.rest.split_to(count))
+        Ok(Some(self.rest.split_to(count)))
     }
 
     /// Answers requests for chunks until the shard ends, or the reader closes the export or stays idle.
@@ -96,19 +96,21 @@ impl Export {
                 return;
             };
             let Some(answer) = request else { return };
-            let Some(chunk) = self.next_chunk().await else {
-                // Free the permit before the reader opens its next shard.
-                drop(self);
-                answer.send(encode(&Response::End));
-                return;
-            };
-            answer.send(encode(&Response::Chunk(chunk)));
+            match self.next_chunk().await {
+                Ok(Some(chunk)) => answer.send(encode(&Response::Chunk(chunk))),
+                ended => {
+                    // Free the permit before the reader opens its next shard.
+                    drop(self);
+                    return answer.send(encode(&ended.map_or_else(Response::Rejected, |_| Response::End)));
+                }
+            }
         }
     }
 }
 
 /// Serves this node's shards to other nodes.
 pub struct Exports {
+    pub(super) cuts: Arc<LocalCuts>,
     shards: Arc<dyn Backup>,
     permits: Arc<Semaphore>,
     runtime: Handle,
@@ -120,15 +122,36 @@ impl Exports {
     /// Each running export holds one of `permits`.
     #[must_use]
     pub fn new(shards: Arc<dyn Backup>, permits: Arc<Semaphore>, runtime: Handle) -> Exports {
-        Exports { shards, permits, runtime, readers: Mutex::default() }
+        Exports { cuts: LocalCuts::new(Arc::clone(&shards), runtime.clone()), shards, permits, runtime, readers: Mutex::default() }
     }
 
-    fn open(&self, reader: NodeId, shard: ShardId, answer: PeerAnswer) {
+    /// Starts an export of a shard's part of a cut, or of its current state.
+    pub(super) fn export(&self, shard: ShardId, cut: Option<CutId>) -> impl Future<Output = Result<Export, Rejection>> + use<> {
+        let (shards, cuts, permits) = (Arc::clone(&self.shards), Arc::clone(&self.cuts), Arc::clone(&self.permits));
+        async move {
+            let permit = permits.try_acquire_owned().map_err(|_| Rejection::Busy)?;
+            let chunks = match cut {
+                Some(cut) => cuts.take(cut, shard).ok_or(Rejection::NotOpen)?(),
+                None => shards.shard(shard).await?,
+            };
+            Ok(Export { chunks, rest: Bytes::new(), _permit: permit })
+        }
+    }
+
+    fn run_step(&self, cut: CutId, step: Step, answer: PeerAnswer) {
+        let cuts = Arc::clone(&self.cuts);
+        self.runtime.spawn(async move {
+            let result = cuts.run(cut, step).await;
+            answer.send(encode(&result.map_or_else(|error| Response::Rejected(error.into()), |()| Response::End)));
+        });
+    }
+
+    fn open(&self, reader: NodeId, (shard, cut): (ShardId, Option<CutId>), answer: PeerAnswer) {
         let (sender, requests) = mpsc::channel(1);
         let mut readers = self.readers();
         readers.retain(|_, sender| !sender.is_closed());
         readers.insert(reader, sender);
-        let opening = Export::open(Arc::clone(&self.shards), Arc::clone(&self.permits), shard);
+        let opening = self.export(shard, cut);
         self.runtime.spawn(async move {
             match opening.await {
                 Ok(export) => {
@@ -166,114 +189,12 @@ impl Serve for Exports {
 
     fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
         match postcard::from_bytes::<Request>(&body) {
-            Ok(Request::Open(shard)) => self.open(from, shard, answer),
+            Ok(Request::Open(shard)) => self.open(from, (shard, None), answer),
+            Ok(Request::OpenCut(cut, shard)) => self.open(from, (shard, Some(cut)), answer),
+            Ok(Request::Cut(cut, step)) => self.run_step(cut, step, answer),
             Ok(Request::Next) => self.request_chunk(from, answer),
             Ok(Request::Close) | Err(_) => debug!(node = from.0, "dropped unknown request to the backup service"),
         }
-    }
-}
-
-/// Reads shards from their owners, including this node.
-pub struct Fetcher {
-    pub exports: Arc<Exports>,
-    pub owners: Arc<dyn Owners>,
-    pub peers: Arc<dyn Peers>,
-}
-
-enum ShardSource {
-    Local(Export),
-    Remote(NodeId),
-}
-
-impl Fetcher {
-    /// Appends every shard to `draft`.
-    pub(super) async fn copy_all(&self, shard_count: u16, draft: &mut Draft) -> Result<(), BackupError> {
-        for shard in 0..shard_count {
-            self.copy(ShardId(shard), draft).await?;
-        }
-        Ok(())
-    }
-
-    /// Appends a shard to `draft`.
-    async fn copy(&self, shard: ShardId, draft: &mut Draft) -> Result<(), BackupError> {
-        let source = self.open(shard).await.map_err(|cause| BackupError::Shard { shard, cause })?;
-        match source {
-            ShardSource::Local(mut export) => {
-                while let Some(chunk) = export.next_chunk().await {
-                    draft.write(&chunk).await?;
-                }
-            }
-            ShardSource::Remote(owner) => {
-                if let Err(error) = self.copy_from(owner, shard, draft).await {
-                    // If this is not sent, the export ends at its idle timeout.
-                    self.peers.tell(owner, Lane::Snapshot, Service::Backup, encode(&Request::Close)).ok();
-                    return Err(error);
-                }
-            }
-        }
-        draft.end_shard();
-        Ok(())
-    }
-
-    async fn copy_from(&self, owner: NodeId, shard: ShardId, draft: &mut Draft) -> Result<(), BackupError> {
-        let cause = loop {
-            let response = self.ask(owner, Request::Next).await;
-            match response {
-                Ok(Some(Response::Chunk(chunk))) => draft.write(&chunk).await?,
-                Ok(Some(Response::End)) => return Ok(()),
-                other => break describe(other),
-            }
-        };
-        Err(BackupError::Shard { shard, cause: format!("{}: {cause}", self.name(owner)) })
-    }
-
-    /// Starts an export. Retries while the shard changes its owner or the owner is busy.
-    async fn open(&self, shard: ShardId) -> Result<ShardSource, String> {
-        let deadline = clock::monotonic() + TIMEOUT;
-        loop {
-            let opened = self.try_open(shard).await;
-            if opened.is_ok() || clock::monotonic() >= deadline {
-                return opened;
-            }
-            tokio::time::sleep(RETRY_DELAY).await;
-        }
-    }
-
-    async fn try_open(&self, shard: ShardId) -> Result<ShardSource, String> {
-        let Some(owner) = self.owners.owner_of(shard).map(|owner| owner.node) else {
-            return Err("the shard has no reachable owner; hint: run engage status".to_owned());
-        };
-        if owner == self.owners.me() {
-            let opened = Export::open(Arc::clone(&self.exports.shards), Arc::clone(&self.exports.permits), shard).await;
-            return opened.map(ShardSource::Local).map_err(|rejection| rejection.to_string());
-        }
-        match self.ask(owner, Request::Open(shard)).await {
-            Ok(Some(Response::Opened)) => Ok(ShardSource::Remote(owner)),
-            Err(PeerError::NoAnswer) => Err(format!(
-                "{} did not respond; hint: nodes of older releases do not serve scheduled backups; finish the upgrade, and use engage backup until then",
-                self.name(owner)
-            )),
-            other => Err(format!("{}: {}", self.name(owner), describe(other))),
-        }
-    }
-
-    /// Returns `None` for a response that cannot be decoded.
-    async fn ask(&self, owner: NodeId, request: Request) -> Result<Option<Response>, PeerError> {
-        let body = self.peers.ask(owner, Lane::Snapshot, Service::Backup, encode(&request), TIMEOUT).await?;
-        Ok(postcard::from_bytes::<Response>(&body).ok())
-    }
-
-    fn name(&self, node: NodeId) -> String {
-        format!("node {}", self.owners.name_of(node).unwrap_or_else(|| node.to_string()))
-    }
-}
-
-/// Describes a result other than the expected one.
-fn describe(result: Result<Option<Response>, PeerError>) -> String {
-    match result {
-        Ok(Some(Response::Rejected(rejection))) => rejection.to_string(),
-        Ok(_) => "unexpected response; hint: run the same release on all nodes".to_owned(),
-        Err(error) => error.to_string(),
     }
 }
 

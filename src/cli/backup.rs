@@ -1,6 +1,7 @@
 //! `engage backup`: copies each shard from its owner into one file or S3 object, then reads it back to verify it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context, anyhow, bail};
 use clap::Args;
@@ -10,17 +11,19 @@ use super::backup_argument::BackupArgument;
 use super::progress::ProgressDisplay;
 use super::target::{Need, Target};
 use super::waiting::{WaitLimit, is_transient};
-use super::{backup_inspect, output};
+use super::{backup_data_dirs, output};
 use crate::backup::{BackupName, Draft, Location, Origin, Published};
 use crate::client::{Api, ApiError, Copied, Pieces};
 use crate::clock;
 use crate::config::Span;
-use crate::node::backup::BackupHeader;
+use crate::node::backup::{BackupHeader, CutError, DataDirs};
 
 /// How long to wait for a shard's owner to respond before the backup fails.
 const OWNER_TIMEOUT: Span = Span::from_secs(30);
 /// The maximum number of redirects to follow for one shard.
 const HOPS_MAX: u32 = 10;
+/// A backup starts again if a shard changes its owner meanwhile, up to this many attempts.
+const ATTEMPTS_MAX: u32 = 5;
 
 #[derive(Debug, Args)]
 pub(super) struct Backup {
@@ -33,19 +36,28 @@ pub(super) struct Backup {
     /// Check that a backup can be restored; for a directory or prefix, check its newest backup
     #[arg(long, value_name = "FILE_OR_URL", conflicts_with = "file")]
     verify: Option<PathBuf>,
+    /// Read the data directory of a stopped node instead of a running cluster; repeat for each surviving node
+    #[arg(long, value_name = "DIR", requires = "file", conflicts_with_all = ["list", "verify"])]
+    from_data_dir: Vec<PathBuf>,
     /// Print the summary as JSON
     #[arg(long)]
-    json: bool,
+    pub json: bool,
     #[command(flatten)]
     target: Target,
+}
+
+/// Where the shards are read from.
+enum Source {
+    Cluster(Api),
+    DataDirs(Arc<DataDirs>),
 }
 
 impl Backup {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         match (&self.file, &self.list, &self.verify) {
             (Some(path), _, _) => self.back_up(path).await,
-            (_, Some(url), _) => backup_inspect::list(url, self.json).await,
-            (_, _, Some(path)) => backup_inspect::verify(path, self.json).await,
+            (_, Some(url), _) => self.list(url).await,
+            (_, _, Some(path)) => self.verify(path).await,
             (None, None, None) => unreachable!("clap requires one of the three"),
         }
     }
@@ -57,9 +69,15 @@ impl Backup {
         {
             bail!("{file} already exists; hint: a backup never overwrites a file, choose another name");
         }
-        let api = self.target.api(Need::Admin)?;
-        let cluster = api.cluster().await?;
-        let (cluster_id, made_at_ms) = (&cluster.cluster_id, clock::wall_ms());
+        let (cluster_id, shard_count, source) = if self.from_data_dir.is_empty() {
+            let api = self.target.api(Need::Admin)?;
+            let cluster = api.cluster().await?;
+            (cluster.cluster_id, u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?, Source::Cluster(api))
+        } else {
+            let directories = backup_data_dirs::open(&self.from_data_dir).await?;
+            (directories.cluster_id.clone(), directories.shard_count(), Source::DataDirs(directories))
+        };
+        let made_at_ms = clock::wall_ms();
         let file = match argument {
             BackupArgument::Single(file) => file,
             BackupArgument::Directory(directory) => {
@@ -67,11 +85,10 @@ impl Backup {
                 directory.join(&BackupName { made_at_ms, cluster_id: cluster_id.clone(), origin: Origin::Manual }.to_string())
             }
         };
-        let shard_count = u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?;
         let shards = output::count(shard_count.into(), "shard");
         output::note(format_args!("copying {shards} of cluster {cluster_id} to {file}"));
         let header = BackupHeader { cluster_id: cluster_id.clone(), shards: shard_count, made_at_ms };
-        let Published { summary, bytes, cleanup_error } = create(&api, &file, &header).await?;
+        let Published { summary, bytes, cleanup_error } = create(&source, &file, &header).await?;
         if let Some(error) = cleanup_error {
             output::note(format_args!("warning: {error}"));
         }
@@ -89,31 +106,59 @@ impl Backup {
     }
 }
 
-async fn create(api: &Api, file: &Location, header: &BackupHeader) -> anyhow::Result<Published> {
-    let mut draft = Draft::begin(file, header).await?;
-    let published = fill(api, header.shards, &mut draft).await;
-    if published.is_err()
-        && let Err(error) = draft.discard().await
-    {
-        output::note(format_args!("warning: {error}"));
+async fn create(source: &Source, file: &Location, header: &BackupHeader) -> anyhow::Result<Published> {
+    let mut attempts = 1;
+    loop {
+        let mut draft = Draft::begin(file, header).await?;
+        let error = match fill(source, header.shards, &mut draft).await {
+            Ok(published) => return Ok(published),
+            Err(error) => error,
+        };
+        if let Err(error) = draft.discard().await {
+            output::note(format_args!("warning: {error}"));
+        }
+        if status_of(&error) != Some(404) {
+            return Err(error);
+        }
+        if attempts == ATTEMPTS_MAX {
+            bail!("shards kept changing their owners during the backup; hint: wait until engage status shows a stable cluster");
+        }
+        output::note(format_args!("a shard changed its owner; starting again"));
+        attempts += 1;
     }
-    published
 }
 
-async fn fill(api: &Api, shard_count: u16, draft: &mut Draft) -> anyhow::Result<Published> {
-    let mut shown = ProgressDisplay::new();
-    for shard in 0..shard_count {
-        shown.count(shard.into(), shard_count.into(), "shards copied");
-        copy_shard(api, shard.into(), draft).await.with_context(|| format!("cannot copy shard {shard}"))?;
+async fn fill(source: &Source, shard_count: u16, draft: &mut Draft) -> anyhow::Result<Published> {
+    match source {
+        Source::Cluster(api) => copy_all(api, shard_count, draft).await?,
+        Source::DataDirs(directories) => backup_data_dirs::copy_all(directories, draft).await?,
     }
-    drop(shown);
     let mut shown = ProgressDisplay::new();
     shown.say("verifying the backup");
     Ok(draft.publish().await?)
 }
 
-async fn copy_shard(api: &Api, shard: u32, draft: &mut Draft) -> anyhow::Result<()> {
-    let mut pieces = from_owner(api, shard).await?;
+async fn copy_all(api: &Api, shard_count: u16, draft: &mut Draft) -> anyhow::Result<()> {
+    let (mut shown, mut cut) = (ProgressDisplay::new(), Some(rand::random()));
+    for shard in 0..shard_count {
+        shown.count(shard.into(), shard_count.into(), "shards copied");
+        let mut copied = copy_shard(api, shard.into(), cut, draft).await;
+        if shard == 0 && copied.as_ref().is_err_and(|error| status_of(error) == Some(400)) {
+            output::note(format_args!("warning: {}", CutError::OlderRelease));
+            cut = None;
+            copied = copy_shard(api, 0, None, draft).await;
+        }
+        copied.with_context(|| format!("cannot copy shard {shard}"))?;
+    }
+    Ok(())
+}
+
+fn status_of(error: &anyhow::Error) -> Option<u16> {
+    error.downcast_ref::<ApiError>()?.status()
+}
+
+async fn copy_shard(api: &Api, shard: u32, cut: Option<u64>, draft: &mut Draft) -> anyhow::Result<()> {
+    let mut pieces = from_owner(api, shard, cut).await?;
     while let Some(chunk) = pieces.next().await? {
         draft.write(&chunk).await?;
     }
@@ -123,14 +168,14 @@ async fn copy_shard(api: &Api, shard: u32, draft: &mut Draft) -> anyhow::Result<
 
 /// Requests a shard from its owner, following redirects. An unreachable owner may have died, so this retries through
 /// the original node, which soon learns the new owner.
-async fn from_owner(api: &Api, shard: u32) -> anyhow::Result<Pieces> {
+async fn from_owner(api: &Api, shard: u32, cut: Option<u64>) -> anyhow::Result<Pieces> {
     let wait_limit = WaitLimit::new(OWNER_TIMEOUT);
     for _ in 0..HOPS_MAX {
-        let url = match wait_limit.call(async || api.copy_shard(shard).await, is_transient).await? {
+        let url = match wait_limit.call(async || api.copy_shard_of_cut(shard, cut).await, is_transient).await? {
             Copied::Here(pieces) => return Ok(pieces),
             Copied::Elsewhere(url) => url,
         };
-        match api.at(&url)?.copy_shard(shard).await {
+        match api.at(&url)?.copy_shard_of_cut(shard, cut).await {
             Ok(Copied::Here(pieces)) => return Ok(pieces),
             Ok(Copied::Elsewhere(_)) => {}
             Err(error) if is_transient(&error) => output::note(format_args!("{error}")),

@@ -5,64 +5,68 @@ use std::path::Path;
 use anyhow::Context as _;
 use serde_json::json;
 
+use super::backup::Backup;
 use super::backup_argument::{BackupArgument, Source, warn_if_future};
 use super::output;
 use super::progress::ProgressDisplay;
 use crate::backup::{Inventory, StoredBackup};
 use crate::node::backup;
 
-/// Prints the backups in a directory or under a prefix, newest first.
-pub(super) async fn list(argument: &Path, is_json: bool) -> anyhow::Result<()> {
-    let (BackupArgument::Single(directory) | BackupArgument::Directory(directory)) = BackupArgument::parse(argument)?;
-    let Inventory { backups, unreadable } = Inventory::of(&directory).await?;
-    output::warnings(&unreadable.iter().map(ToString::to_string).collect::<Vec<_>>());
-    for backup in &backups {
-        warn_if_future(&backup.file, backup.made_at_ms);
-    }
-    if is_json {
-        let entry = |StoredBackup { file, cluster_id, made_at_ms, bytes }| {
-            let file = file.to_string();
-            json!({ "file": file, "cluster_id": cluster_id, "made_at": made_at_ms, "bytes": bytes })
-        };
-        return output::json(&json!({ "backups": backups.into_iter().map(entry).collect::<Vec<_>>() }));
-    }
-    if backups.is_empty() {
-        output::note(format_args!("no backups in {directory}"));
-        return Ok(());
-    }
-    let row =
-        |backup: StoredBackup| [backup.cluster_id, output::time(backup.made_at_ms), backup.bytes.to_string(), backup.file.to_string()];
-    output::escaped_table(["CLUSTER", "TIME", "BYTES", "FILE"], backups.into_iter().map(row))
-}
-
-/// Checks that a backup can be restored. In a directory, checks the newest backup and never falls back to an older one.
-pub(super) async fn verify(argument: &Path, is_json: bool) -> anyhow::Result<()> {
-    let file = match Source::find(argument).await? {
-        Source::Single(file) => file,
-        Source::Directory { directory, names } => {
-            let newest = names.first().with_context(|| format!("no backup found in {directory}; hint: check the URL, or name one file"))?;
-            directory.join(&newest.to_string())
+impl Backup {
+    /// Prints the backups in a directory or under a prefix, newest first.
+    pub(super) async fn list(&self, argument: &Path) -> anyhow::Result<()> {
+        let (BackupArgument::Single(directory) | BackupArgument::Directory(directory)) = BackupArgument::parse(argument)?;
+        let Inventory { backups, unreadable } = Inventory::of(&directory).await?;
+        output::warnings(&unreadable.iter().map(ToString::to_string).collect::<Vec<_>>());
+        for backup in &backups {
+            warn_if_future(&backup.file, backup.made_at_ms);
         }
-    };
-    output::note(format_args!("verifying {file}"));
-    let summary = file
-        .read(|input| {
-            let mut shown = ProgressDisplay::new();
-            backup::check_input(input, None, |done| shown.say(format!("{} read", output::count(done.into(), "shard"))))
-        })
-        .await?;
-    let header = &summary.header;
-    warn_if_future(&file, header.made_at_ms);
-    if is_json {
-        output::json(&json!({ "file": file.to_string(), "cluster_id": header.cluster_id, "made_at": header.made_at_ms,
-            "shards": header.shards, "users": summary.users, "buffered_deliveries": summary.buffered_deliveries }))?;
+        if self.json {
+            let entry = |StoredBackup { file, cluster_id, made_at_ms, bytes }| {
+                let file = file.to_string();
+                json!({ "file": file, "cluster_id": cluster_id, "made_at": made_at_ms, "bytes": bytes })
+            };
+            return output::json(&json!({ "backups": backups.into_iter().map(entry).collect::<Vec<_>>() }));
+        }
+        if backups.is_empty() {
+            output::note(format_args!("no backups in {directory}"));
+            return Ok(());
+        }
+        let row =
+            |backup: StoredBackup| [backup.cluster_id, output::time(backup.made_at_ms), backup.bytes.to_string(), backup.file.to_string()];
+        output::escaped_table(["CLUSTER", "TIME", "BYTES", "FILE"], backups.into_iter().map(row))
     }
-    output::note(format_args!(
-        "verified {file}: {} of cluster {} as of {}, {}",
-        output::count(header.shards.into(), "shard"),
-        header.cluster_id,
-        output::time(header.made_at_ms),
-        output::count(summary.users, "user"),
-    ));
-    Ok(())
+
+    /// Checks that a backup can be restored. In a directory, checks the newest backup and never falls back to an older one.
+    pub(super) async fn verify(&self, argument: &Path) -> anyhow::Result<()> {
+        let file = match Source::find(argument).await? {
+            Source::Single(file) => file,
+            Source::Directory { directory, names } => {
+                let newest =
+                    names.first().with_context(|| format!("no backup found in {directory}; hint: check the URL, or name one file"))?;
+                directory.join(&newest.to_string())
+            }
+        };
+        output::note(format_args!("verifying {file}"));
+        let summary = file
+            .read(|input| {
+                let mut shown = ProgressDisplay::new();
+                backup::check_input(input, None, |done| shown.say(format!("{} read", output::count(done.into(), "shard"))))
+            })
+            .await?;
+        let header = &summary.header;
+        warn_if_future(&file, header.made_at_ms);
+        if self.json {
+            output::json(&json!({ "file": file.to_string(), "cluster_id": header.cluster_id, "made_at": header.made_at_ms,
+            "shards": header.shards, "users": summary.users, "buffered_deliveries": summary.buffered_deliveries }))?;
+        }
+        output::note(format_args!(
+            "verified {file}: {} of cluster {} as of {}, {}",
+            output::count(header.shards.into(), "shard"),
+            header.cluster_id,
+            output::time(header.made_at_ms),
+            output::count(summary.users, "user"),
+        ));
+        Ok(())
+    }
 }

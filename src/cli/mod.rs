@@ -31,6 +31,7 @@ mod rebalance;
 mod remove;
 mod backup;
 mod backup_argument;
+mod backup_data_dirs;
 mod backup_inspect;
 mod restore;
 mod token;

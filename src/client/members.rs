@@ -76,7 +76,16 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`], including [`ApiError::Unencrypted`] for a redirect from HTTPS to HTTP.
     pub async fn copy_shard(&self, shard: u32) -> Result<Copied, ApiError> {
-        let request = self.request(Method::GET, &format!("/v1/cluster/backup?shard={shard}")).timeout(WHOLE_TIMEOUT);
+        self.copy_shard_of_cut(shard, None).await
+    }
+
+    /// Like [`Api::copy_shard`], but the shards that are requested in order with the same `cut` are consistent.
+    ///
+    /// # Errors
+    /// See [`Api::copy_shard`].
+    pub async fn copy_shard_of_cut(&self, shard: u32, cut: Option<u64>) -> Result<Copied, ApiError> {
+        let cut = cut.map(|cut| format!("cut={cut}&")).unwrap_or_default();
+        let request = self.request(Method::GET, &format!("/v1/cluster/backup?{cut}shard={shard}")).timeout(WHOLE_TIMEOUT);
         let response = request.send().await.map_err(|error| self.no_answer(&error))?;
         if response.status() != StatusCode::TEMPORARY_REDIRECT {
             return Ok(Copied::Here(Pieces::of(self.checked(response).await?, self.url())));

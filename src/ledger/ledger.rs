@@ -29,6 +29,7 @@ use super::storage::content::RecentContents;
 use super::storage::notes::Notes;
 use super::storage::snapshot::View;
 use super::storage::store::{KnownUser, Store};
+use super::targeting::Identity;
 use super::targeting::attributes::AttributePatch;
 use super::user::context::{Context, OutcomeSubject};
 use super::user::due::Expiry;
@@ -196,8 +197,8 @@ impl Ledger {
                 self.with_user(&user, effects, |user, context| user.defer(context, &device, connection, &defer));
                 Reply::Done
             }
-            Command::SetAttributes { user, patch } => self.set_attributes(&user, &patch, false, effects),
-            Command::SetAnonymousAttributes { user, patch } => self.set_attributes(&user, &patch, true, effects),
+            Command::SetAttributes { user, patch } => self.set_attributes(&user, &patch, Identity::Known, effects),
+            Command::SetAnonymousAttributes { user, patch } => self.set_attributes(&user, &patch, Identity::Anonymous, effects),
             Command::Track { user, track } => {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
@@ -256,9 +257,9 @@ impl Ledger {
         }
     }
 
-    fn set_attributes(&mut self, id: &UserId, patch: &AttributePatch, is_anonymous: bool, effects: &mut Vec<Effect>) -> Reply {
+    fn set_attributes(&mut self, id: &UserId, patch: &AttributePatch, identity: Identity, effects: &mut Vec<Effect>) -> Reply {
         let capacity = self.targeting_capacity();
-        let reply = self.with_any_user(id, effects, |user, context| user.set_attributes(context, patch, is_anonymous, capacity));
+        let reply = self.with_any_user(id, effects, |user, context| user.set_attributes(context, patch, identity, capacity));
         // An import creates users faster than `Advance` packs them.
         self.expiry.follow(Some(self.users.pack_bucket_of(id)));
         Reply::Attributes(reply)

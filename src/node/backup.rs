@@ -2,6 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+pub use crate::ledger::model::ids::ShardId;
+pub use crate::ports::backup::CutError;
+pub use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
 pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
 

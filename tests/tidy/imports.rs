@@ -24,7 +24,7 @@ const TABLE: &[(&str, &[&str])] = &[
     ("feed", &["ledger", "ports", "protocol"]),
     ("hooks", &["feed", "ledger", "ports", "protocol", "config", "clock", "rng", "backoff", "outbound", "telemetry"]),
     ("campaigns", &["ledger", "ports", "clock", "telemetry"]),
-    ("backup", &["shard", "ledger", "ports", "config", "clock", "telemetry"]),
+    ("backup", &["shard", "ledger", "ports", "config", "clock", "rng", "telemetry"]),
     ("merges", &["ledger", "ports"]),
     ("events", &["ledger", "ports", "clock", "rng", "telemetry"]),
     (

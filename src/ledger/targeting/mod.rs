@@ -98,6 +98,13 @@ impl Targeting {
     }
 }
 
+/// How an update names its user: by `userId` or by `anonymousId`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Identity {
+    Known,
+    Anonymous,
+}
+
 impl User {
     pub(crate) fn targeting(&self) -> Option<&Targeting> {
         self.profile.as_ref()?.targeting.as_deref()
@@ -113,10 +120,10 @@ impl User {
     }
 
     /// Returns the targeting state for an update. Only an update that creates the user makes the user anonymous.
-    fn targeting_for_update(&mut self, is_anonymous: bool) -> &mut Targeting {
+    fn targeting_for_update(&mut self, identity: Identity) -> &mut Targeting {
         let is_new = self.is_empty();
         let targeting = self.ensure_targeting();
-        targeting.is_anonymous = is_anonymous && (is_new || targeting.is_anonymous);
+        targeting.is_anonymous = identity == Identity::Anonymous && (is_new || targeting.is_anonymous);
         targeting
     }
 
@@ -132,7 +139,7 @@ impl User {
         &mut self,
         context: &Context<'_>,
         patch: &AttributePatch,
-        is_anonymous: bool,
+        identity: Identity,
         capacity: Capacity,
     ) -> AttributesReply {
         let before = self.targeting().map(|targeting| targeting.attributes.clone()).unwrap_or_default();
@@ -141,7 +148,7 @@ impl User {
         if attributes.bytes() as u64 > before.bytes() as u64 + growth_max {
             return AttributesReply::Full;
         }
-        let targeting = self.targeting_for_update(is_anonymous);
+        let targeting = self.targeting_for_update(identity);
         (targeting.attributes, targeting.updated_at) = (attributes.clone(), context.at);
         self.evaluated_change = 0;
         AttributesReply::Set(attributes)

@@ -9,6 +9,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Identity;
 use super::trigger::{Track, Trigger};
 use crate::ledger::campaign::Campaign;
 use crate::ledger::capacity::Capacity;
@@ -138,7 +139,7 @@ impl User {
             return TrackReply::Full;
         }
         campaigns.retain(|campaign| !self.has_had(context.campaigns, (context.at, context.settings.version), campaign.id()));
-        let targeting = self.targeting_for_update(track.is_anonymous);
+        let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
         targeting.counted.insert(track.key, context.at);
         targeting.progress.retain(|progress| context.campaigns.has_number(&progress.campaign, progress.number));
         for campaign in campaigns {

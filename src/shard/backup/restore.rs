@@ -10,22 +10,24 @@ use std::sync::Arc;
 use rand::RngExt as _;
 use tokio::sync::watch;
 
+use super::campaigns::NewestCampaigns;
 use super::file::{BackupHeader, BackupReader, FileError};
-use crate::ledger::Ledger;
 use crate::ledger::model::engagement::Payload;
 use crate::ledger::model::ids::{NoteName, ShardId};
 use crate::ledger::storage::snapshot::View;
+use crate::ledger::{Command, Ledger};
 use crate::rng::rng;
 use crate::shard::data_dir::files;
 use crate::shard::data_dir::identity::{FIRST_NODE, FolderLock, IdentityFile};
 use crate::shard::data_dir::set_aside::{self, SetAsideError};
+use crate::shard::erasure::Erasures;
 use crate::shard::error::{self, ShardError};
 use crate::shard::responses::ResponseStore;
 use crate::shard::snapshot::format::{self, ReadError};
 use crate::shard::snapshot::store::{RESPONSES_FOLDER, SnapshotStore};
-use crate::shard::state::content::{Content, DetachedState};
+use crate::shard::state::content::{Content, DetachedState, Proposed};
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::types::{LogId, Membership, Node, SnapshotMeta};
+use crate::shard::types::{Batch, Data, LogId, Membership, Node, SnapshotMeta};
 
 const READ_BUFFER_BYTES: usize = 256 * 1024;
 /// Range of the random offset added to a restored shard's outcome numbers. The offset exceeds anything that the old
@@ -174,17 +176,22 @@ pub fn restore_input(input: Input, node: &NewNode<'_>, done: impl FnMut(u16)) ->
     let unfinished = restoring.join("snapshots");
     files::remove_folder(&unfinished).map_err(failed("removing", &unfinished))?;
     let moved_by: Vec<u64> = (0..node.shard_count).map(|_| rng().random_range(OUTCOMES_MOVED_BY)).collect();
+    let mut campaigns = NewestCampaigns::default();
     let take = |shard: ShardId, ledger: Ledger, mut section: &mut dyn Read| {
+        campaigns.add(&ledger);
         let view = ledger.view().with_outcomes_moved(moved_by[usize::from(shard.0)]);
         let view = view.with_notes(|name, text| (node.new_note)(name, text, &moved_by));
         save(&unfinished, shard, &view, node)?;
         let folder = unfinished.join(shard.0.to_string()).join(RESPONSES_FOLDER);
-        match ResponseStore::empty(Arc::new(empty()), Some(folder.clone())).install(&ledger, &mut section) {
+        match ResponseStore::empty(Arc::new(empty_ledger()), Some(folder.clone())).install(&ledger, &mut section) {
             Err(ReadError::Io(source)) if source.raw_os_error().is_some() => Err(failed("writing", &folder)(source).into()),
             installed => Ok(installed),
         }
     };
     let summary = walk(input, |header| fits(header, node.shard_count), take, done)?;
+    for (commands, shard) in campaigns.commands().zip(0..).filter(|(commands, _)| !commands.is_empty()) {
+        apply(&unfinished, ShardId(shard), commands)?;
+    }
     // Publish all snapshots atomically. A node that found only some would treat the other shards as empty.
     let moved = std::fs::rename(&unfinished, &snapshots).and_then(|()| files::sync_folder(&snapshots.join("0")));
     moved.and_then(|()| files::sync_folder(&snapshots)).map_err(failed("creating", &snapshots))?;
@@ -206,7 +213,7 @@ fn fits(header: &BackupHeader, configured: u16) -> Result<(), RestoreError> {
     if header.shards == configured { Ok(()) } else { Err(RestoreError::ShardCount { stored: header.shards, configured }) }
 }
 
-fn empty() -> LedgerCell {
+pub(super) fn empty_ledger() -> LedgerCell {
     LedgerCell::new(Arc::new(watch::channel(0).0))
 }
 
@@ -239,7 +246,7 @@ fn walk(
         let unreadable = |reason: String| RestoreError::Shard { path: name.clone(), shard, reason };
         let mut input = reader.shard();
         let (_, state) =
-            format::read_before_section(&mut input, shard, empty().rebuild()).map_err(|error| unreadable(error.to_string()))?;
+            format::read_before_section(&mut input, shard, empty_ledger().rebuild()).map_err(|error| unreadable(error.to_string()))?;
         let DetachedState::Ledger(ledger) = state else { return Err(unreadable("snapshot does not contain a ledger".to_owned())) };
         summary.users += ledger.counts().users;
         summary.buffered_deliveries += ledger.counts().buffered_deliveries;
@@ -255,8 +262,24 @@ fn save(folder: &Path, shard: ShardId, view: &View, node: &NewNode<'_>) -> Resul
     let folder = folder.join(shard.0.to_string());
     let first = LogId::new(crate::shard::types::CommittedLeader::new(0), 0);
     let meta = SnapshotMeta { last_log_id: Some(first), last_membership: Membership::new(Some(first), alone(node)) };
-    let (store, _) = SnapshotStore::open(shard, &folder, &empty())?;
+    let (store, _) = SnapshotStore::open(shard, &folder, &empty_ledger())?;
     store.save(&meta, view.chunks()).map(drop).map_err(failed("writing", &store.path()))
+}
+
+/// Applies commands to a shard that [`save`] has stored.
+fn apply(folder: &Path, shard: ShardId, mut commands: Vec<Command>) -> Result<(), ShardError> {
+    let (folder, ledger) = (folder.join(shard.0.to_string()), Arc::new(empty_ledger()));
+    let (store, meta) = SnapshotStore::open(shard, &folder, ledger.as_ref())?;
+    let store = store.with_responses(Arc::clone(&ledger), Arc::new(Erasures::open(None)))?;
+    let (at, version) = ledger.read(|ledger| (ledger.now(), ledger.settings().version));
+    // A shard with older rules cannot store a campaign that needs newer ones.
+    commands.retain(|command| command.version() <= version);
+    let applied = ledger.apply(Data::Commands(Batch { at, commands: Arc::new(commands) }), Proposed::Elsewhere);
+    let saved = applied.and_then(|_| store.persist_storage_effects()).and_then(|()| {
+        let meta = meta.ok_or(io::ErrorKind::NotFound)?;
+        store.save(&meta, ledger.freeze().chunks())
+    });
+    saved.map(drop).map_err(failed("writing", &store.path()))
 }
 
 fn alone(node: &NewNode<'_>) -> openraft::Membership<u64, Node> {

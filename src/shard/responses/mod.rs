@@ -1,7 +1,8 @@
 //! A replica's response store: the answers to a shard's campaigns, on disk or in memory (G11).
 //!
 //! Start at [`ResponseStore`], which applies the ledger's changes to a `table::Table`. `read` serves queries,
-//! `transfer` copies the store with a snapshot, and `upkeep` runs flushes and compactions in the background.
+//! `index` finds a user's records, `transfer` copies the store with a snapshot, and `upkeep` runs flushes and
+//! compactions in the background.
 //!
 //! The store has no journal, because the Raft log already is one:
 //!
@@ -12,6 +13,7 @@
 
 mod table;
 mod store;
+mod index;
 mod read;
 mod transfer;
 pub(super) mod upkeep;

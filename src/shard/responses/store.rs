@@ -9,10 +9,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
+use super::index::{INDEX, Index};
 use super::table::{Pair, Table};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
-use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
+use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseRecord};
 use crate::shard::data_dir::files;
 use crate::shard::state::ledger_cell::LedgerCell;
 
@@ -51,6 +52,8 @@ pub(super) struct Totals {
     /// Whether anything changed since the last flush.
     #[serde(skip)]
     pub is_dirty: bool,
+    #[serde(skip)]
+    pub index: Index,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -81,7 +84,7 @@ impl ResponseStore {
         if store.folder.as_deref().is_some_and(Path::exists)
             && let Some(totals) = store.table_for_writing()?.get(TOTALS_KEY)?
         {
-            *store.totals() = decode(&totals)?;
+            *store.totals() = Totals { index: Index::load(store.table_for_writing()?)?, ..decode(&totals)? };
         }
         let found = store.totals().sequence;
         if found < needed {
@@ -152,13 +155,7 @@ impl ResponseStore {
     }
 
     fn erase(&self, totals: &mut Totals, user: &UserId) -> io::Result<()> {
-        for campaign in totals.campaigns.keys().copied().collect::<Vec<u64>>() {
-            for pair in self.scan(&ResponseKey::prefix(campaign, user), None) {
-                let (key, value) = pair?;
-                self.replace(totals, &key, Some(&value), None)?;
-            }
-        }
-        Ok(())
+        self.records_of(totals, user)?.iter().try_for_each(|(key, value)| self.replace(totals, key, Some(value), None))
     }
 
     /// Changes the value of a key from `old` to `new`, where `None` means absent, and updates the totals.
@@ -179,6 +176,11 @@ impl ResponseStore {
         totals.is_dirty = true;
         let table = self.table_for_writing()?;
         table.set(key, new);
+        match (old, new) {
+            (None, _) => totals.index.insert(table, key),
+            (_, None) => Index::remove(table, key),
+            (Some(_), Some(_)) => {}
+        }
         if table.unsealed_bytes() > UNFLUSHED_BYTES_MAX {
             self.seal(totals)?;
             self.change_files(Table::flush)?;
@@ -203,9 +205,10 @@ impl ResponseStore {
         Ok(())
     }
 
-    /// Does a limited amount of background work: removes dropped campaigns, flushes and compacts.
+    /// Does a limited amount of background work: removes dropped campaigns, indexes, flushes and compacts.
     pub fn tidy(&self) -> io::Result<()> {
         self.remove_dropped()?;
+        self.build_index()?;
         if self.table.get().is_some_and(|table| table.unsealed_bytes() > FLUSH_BYTES) {
             self.flush()?;
         }
@@ -270,7 +273,7 @@ impl ResponseStore {
     }
 
     /// Returns the table, creating it if necessary. The caller holds the lock on the totals, or is the only user.
-    fn table_for_writing(&self) -> io::Result<&Table> {
+    pub(super) fn table_for_writing(&self) -> io::Result<&Table> {
         if let Some(table) = self.table.get() {
             return Ok(table);
         }
@@ -286,12 +289,27 @@ impl ResponseStore {
     /// Iterates over the records whose keys start with `prefix` and sort after `after`.
     pub(super) fn scan<'a>(&'a self, prefix: &'a [u8], after: Option<&[u8]>) -> impl Iterator<Item = io::Result<Pair>> + use<'a> {
         let pairs = self.table.get().map(|table| table.scan(prefix, after));
-        pairs.into_iter().flatten().filter(|pair| !matches!(pair, Ok((key, _)) if **key == *TOTALS_KEY))
+        pairs.into_iter().flatten().take_while(is_record)
+    }
+
+    /// Iterates over the records as they are now.
+    pub(super) fn freeze(&self) -> io::Result<impl Iterator<Item = io::Result<Pair>> + Send + use<>> {
+        let mut totals = self.totals();
+        let pairs = self.table_for_writing()?.freeze();
+        // The totals are the write that the table needs to seal.
+        totals.is_dirty = true;
+        self.seal(&mut totals)?;
+        Ok(pairs.take_while(is_record))
     }
 
     pub(super) fn totals(&self) -> MutexGuard<'_, Totals> {
         self.totals.lock().expect("lock poisoned")
     }
+}
+
+/// Returns `false` for the index and the totals, which sort after all records.
+fn is_record(pair: &io::Result<Pair>) -> bool {
+    !matches!(pair, Ok((key, _)) if key.first() >= Some(&INDEX))
 }
 
 /// Returns one record's contribution to its campaign's totals.

@@ -83,6 +83,15 @@ impl Table {
         }
     }
 
+    /// Iterates over the pairs as they are now. Call [`Table::seal`] before the next write, with at least one write
+    /// unsealed: the iterator sees later writes until then.
+    pub fn freeze(&self) -> Box<dyn Iterator<Item = io::Result<Pair>> + Send> {
+        match self {
+            Table::Memory(map) => Box::new(map.read().expect("lock poisoned").clone().into_iter().map(Ok)),
+            Table::Disk { tree, .. } => Box::new(tree.iter(LATEST, None).map(|pair| pair.into_inner().map_err(to_io))),
+        }
+    }
+
     /// Returns the size of the writes that are not sealed yet.
     pub fn unsealed_bytes(&self) -> u64 {
         self.tree().map_or(0, |tree| tree.active_memtable().size())

@@ -9,6 +9,7 @@ use lsm_tree::Slice;
 
 use super::ResponseStore;
 use super::store::{campaign_of, damaged, encode};
+use super::table::Pair;
 use crate::ledger::Ledger;
 use crate::shard::snapshot::format::{self, ReadError, SectionStream};
 
@@ -26,21 +27,23 @@ impl ResponseStore {
         Some(Box::new(SectionStream::new(move || store.next_chunk(&mut after))))
     }
 
-    /// Encodes the records after `after` and advances it. The chunk is empty at the end.
+    /// Like [`ResponseStore::section`], but later changes are not included. The section keeps the current files on disk
+    /// until it is dropped. Blocks.
+    pub fn frozen_section(&self) -> io::Result<Option<Box<dyn Read + Send>>> {
+        if self.ledger.read(Ledger::response_sequence) == 0 {
+            return Ok(None);
+        }
+        self.catch_up()?;
+        let mut pairs = self.freeze()?;
+        Ok(Some(Box::new(SectionStream::new(move || encode_chunk(&mut pairs, &mut None)))))
+    }
+
+    /// Encodes the records after `after` and advances it.
     fn next_chunk(&self, after: &mut Option<Slice>) -> io::Result<Vec<u8>> {
         if after.is_none() {
             self.catch_up()?;
         }
-        let mut chunk = Vec::new();
-        for pair in self.scan(&[], after.clone().as_deref()) {
-            let (key, value) = pair?;
-            chunk.extend(encode(&(Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&value))));
-            *after = Some(key);
-            if chunk.len() >= CHUNK_BYTES {
-                break;
-            }
-        }
-        Ok(chunk)
+        encode_chunk(self.scan(&[], after.clone().as_deref()), after)
     }
 
     /// Replaces the contents with the section in `input`, which follows the snapshot of `ledger`, and flushes them.
@@ -84,4 +87,18 @@ impl ResponseStore {
         drop(totals);
         Ok(self.flush()?)
     }
+}
+
+/// Encodes the next records, and stores the key of the last one in `last`. The chunk is empty at the end.
+fn encode_chunk(pairs: impl Iterator<Item = io::Result<Pair>>, last: &mut Option<Slice>) -> io::Result<Vec<u8>> {
+    let mut chunk = Vec::new();
+    for pair in pairs {
+        let (key, value) = pair?;
+        chunk.extend(encode(&(Bytes::copy_from_slice(&key), Bytes::copy_from_slice(&value))));
+        *last = Some(key);
+        if chunk.len() >= CHUNK_BYTES {
+            break;
+        }
+    }
+    Ok(chunk)
 }

@@ -1,0 +1,102 @@
+//! An index from users to their records, so that the cost of an erasure does not depend on the number of campaigns.
+//!
+//! An entry's key is [`INDEX`], then the record's key with the campaign moved to the end. Each replica derives its own
+//! index. Earlier releases cannot read it, so it is built only once the shard runs [`Version::RESPONSE_INDEX`].
+
+use std::io;
+
+use lsm_tree::Slice;
+
+use super::ResponseStore;
+use super::store::Totals;
+use super::table::{Pair, Table};
+use crate::ledger::model::ids::UserId;
+use crate::ledger::model::version::Version;
+use crate::ledger::responses::ResponseKey;
+
+/// The first byte of every index key. Keys of records start with a lower byte.
+pub(super) const INDEX: u8 = 0xfe;
+/// Present once every record has an entry.
+const COMPLETE_KEY: &[u8] = b"\xffindex-2";
+const CAMPAIGN_BYTES: usize = size_of::<u64>();
+/// The number of records that one round of background work indexes, and (below) between two writes.
+const RECORDS_PER_ROUND: usize = 32 * 1024;
+const RECORDS_AT_A_TIME: usize = 512;
+
+/// How much of the index exists.
+#[derive(Clone, Debug, Default)]
+pub(super) enum Index {
+    #[default]
+    Absent,
+    /// New records have entries, and so do all records up to this key.
+    Building(Option<Slice>),
+    Complete,
+}
+
+impl Index {
+    pub fn load(table: &Table) -> io::Result<Index> {
+        Ok(table.get(COMPLETE_KEY)?.map_or(Index::Absent, |_| Index::Complete))
+    }
+
+    /// Adds the entry of a new record.
+    pub fn insert(&self, table: &Table, key: &[u8]) {
+        if !matches!(self, Index::Absent) {
+            table.set(&entry_of(key), Some(&[]));
+        }
+    }
+
+    /// Removes a record's entry. An interrupted build may have left one, even if the index is absent.
+    pub fn remove(table: &Table, key: &[u8]) {
+        table.set(&entry_of(key), None);
+    }
+}
+
+impl ResponseStore {
+    /// Returns a user's records in all campaigns.
+    pub(super) fn records_of(&self, totals: &Totals, user: &UserId) -> io::Result<Vec<Pair>> {
+        let mut records = Vec::new();
+        if !matches!(totals.index, Index::Complete) {
+            for campaign in totals.campaigns.keys() {
+                records.extend(self.scan(&ResponseKey::prefix(*campaign, user), None).collect::<io::Result<Vec<Pair>>>()?);
+            }
+            return Ok(records);
+        }
+        let (table, prefix) = (self.table_for_writing()?, [&[INDEX], &ResponseKey::prefix(0, user)[CAMPAIGN_BYTES..]].concat());
+        for entry in table.scan(&prefix, None) {
+            let (entry, _) = entry?;
+            let (rest, campaign) = entry[1..].split_at(entry.len() - 1 - CAMPAIGN_BYTES);
+            let key = [campaign, rest].concat();
+            records.extend(table.get(&key)?.map(|value| (key.into(), value)));
+        }
+        Ok(records)
+    }
+
+    /// Indexes a limited number of the records that have no entry yet.
+    pub(super) fn build_index(&self) -> io::Result<()> {
+        if self.ledger.version().is_none_or(|version| version < Version::RESPONSE_INDEX) {
+            return Ok(());
+        }
+        for _ in 0..RECORDS_PER_ROUND / RECORDS_AT_A_TIME {
+            let mut totals = self.totals();
+            let after = match &totals.index {
+                Index::Absent => None,
+                Index::Building(after) => after.clone(),
+                Index::Complete => break,
+            };
+            let batch = self.scan(&[], after.as_deref()).take(RECORDS_AT_A_TIME).collect::<io::Result<Vec<Pair>>>()?;
+            let table = self.table_for_writing()?;
+            batch.iter().for_each(|(key, _)| table.set(&entry_of(key), Some(&[])));
+            totals.index = batch.last().map_or(Index::Complete, |(key, _)| Index::Building(Some(key.clone())));
+            if batch.is_empty() {
+                table.set(COMPLETE_KEY, Some(&[]));
+            }
+            totals.is_dirty = true;
+        }
+        Ok(())
+    }
+}
+
+fn entry_of(key: &[u8]) -> Vec<u8> {
+    let (campaign, rest) = key.split_at(CAMPAIGN_BYTES);
+    [&[INDEX], rest, campaign].concat()
+}
