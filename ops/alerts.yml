@@ -41,6 +41,14 @@ groups:
           summary: "The disk of a node has not finished a sync for node.disk_stall"
           description: "Run engage status to find the node. Fix its volume or replace it, and do not stop another node meanwhile."
 
+      # Damage is usually repaired before the verdict is scraped, but the disk may be failing.
+      - alert: EngageStorageDamage
+        expr: increase(engage_storage_damage_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found a damaged snapshot or response store"
+          description: "Check with engage status that it was repaired. Check the disk, and replace the node if this repeats."
+
       # Applies only to nodes that were ready before, because joining can take a long time.
       - alert: EngageNodeNotReady
         expr: (engage_ready == 0 or up{job="engage"} == 0) and max_over_time(engage_ready[1d]) == 1

@@ -292,6 +292,7 @@ tests:
       - {series: 'engage_health_problem{job="short",instance="a:7400",code="too_few_replicas"}', values: "1x20"}
       - {series: 'engage_health_problem{job="growing",instance="a:7400",code="node_joining"}', values: "1x20"}
       - {series: 'engage_health_problem{job="stalled",instance="a:7400",code="disk_stalled"}', values: "_x19 1x1"}
+      - {series: 'engage_storage_damage_total{job="damaged",instance="a:7400"}', values: "0x9 1x10"}
     promql_expr_test:
       - expr: count by (alertname, job, code) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -299,6 +300,7 @@ tests:
           - {value: 1, labels: '{alertname="EngageClusterUnavailable", job="down"}'}
           - {value: 1, labels: '{alertname="EngageClusterDegraded", job="short", code="too_few_replicas"}'}
           - {value: 1, labels: '{alertname="EngageDiskStalled", job="stalled"}'}
+          - {value: 1, labels: '{alertname="EngageStorageDamage", job="damaged"}'}
 
   # Modelled on three real nodes, with one shard and 40 s per restart. n1 to n3 restart in turn. n4 joins and takes 20
   # minutes to copy its replicas. Then n2 is drained and removed, and tries to reconnect.

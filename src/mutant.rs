@@ -151,6 +151,8 @@ mutants! {
     RemovalRisksMajority,
     /// A repeated event with the same ID counts again towards a trigger.
     EventCountsTwice,
+    /// A backup copies each shard as it is when its turn comes.
+    BackupWithoutCut,
     /// An answer that arrives after its delivery has settled is confirmed but not stored.
     LateAnswerDropped,
     /// A device that is not a holder overwrites newer data of the same step.

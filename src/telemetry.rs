@@ -158,6 +158,8 @@ pub mod names {
     pub const SNAPSHOTS_TOTAL: &str = "engage_snapshots_total";
     /// Number of snapshots sent to other nodes.
     pub const SNAPSHOTS_SENT_TOTAL: &str = "engage_snapshots_sent_total";
+    /// Number of times that this node found a damaged snapshot or response store.
+    pub const STORAGE_DAMAGE_TOTAL: &str = "engage_storage_damage_total";
     /// Number of snapshots received from other nodes and installed.
     pub const SNAPSHOTS_INSTALLED_TOTAL: &str = "engage_snapshots_installed_total";
     /// Time to build a snapshot, in seconds.

@@ -236,6 +236,9 @@ impl Campaigns {
                 if was_used || !home.is_empty() {
                     self.enforce_storage_limit(&mut level).await;
                 }
+                if level == Level::Full {
+                    self.drop_deleted(&home, Millis(0)).await;
+                }
                 was_used = !home.is_empty() || agreed.as_ref().is_none_or(|(ranks, _): &(Ranks, _)| !ranks.is_empty());
                 self.look(&home, &mut agreed).await;
             } else {
@@ -272,7 +275,7 @@ impl Campaigns {
         if is_whole {
             *agreed = Some((ranks, now));
             self.end_what_is_reached(&together(all)).await;
-            self.forget_old(&home).await;
+            self.drop_deleted(&home, self.parts.keep).await;
         }
     }
 
@@ -309,11 +312,12 @@ impl Campaigns {
         }
     }
 
-    async fn forget_old(&self, home: &[CampaignView]) {
+    /// Removes the campaigns that were deleted at least `keep` ago, with their results.
+    async fn drop_deleted(&self, home: &[CampaignView], keep: Millis) {
         let at = now();
         for CampaignView { campaign, .. } in home {
             if let Some(CampaignEnd::TakenBack(ended_at)) = campaign.ended
-                && ended_at.plus(self.parts.keep) <= at
+                && ended_at.plus(keep) <= at
             {
                 let command = Command::DropCampaign { id: campaign.id().clone(), number: campaign.number };
                 // Failures are retried at the next check. The other shards follow through `align`.

@@ -34,7 +34,7 @@ pub mod members;
 pub mod pieces;
 pub mod raw;
 pub mod health;
-mod hello;
+pub mod hello;
 pub mod message;
 pub mod connection;
 pub mod stream;

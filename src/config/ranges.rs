@@ -41,6 +41,7 @@ const DELIVERY_MAX_BYTES: u64 = PAYLOAD_MAX_BYTES + 8 * KIB;
 
 pub(super) const RANGES: &[(&str, Range)] = &[
     ("node.disk_stall", ms(SECOND, DAY)),
+    ("node.scrub_every", ms(0, 366 * DAY)),
     ("http.request_timeout", ms(100, MINUTE)),
     // The HTTP server supports at most 512 workers.
     ("http.workers", Count(0, 512)),

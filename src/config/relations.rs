@@ -30,6 +30,10 @@ fn times(config: &Config, problems: &mut Vec<Problem>) {
     shorter("cluster.election_timeout_min", cluster.election_timeout_min, "cluster.election_timeout_max", cluster.election_timeout_max);
     shorter("cluster.election_timeout_max", cluster.election_timeout_max, "cluster.lease", cluster.lease);
     shorter("cluster.election_timeout_max", cluster.election_timeout_max, "http.request_timeout", config.http.request_timeout);
+    let scrub_every = config.node.scrub_every;
+    if (1..10_000).contains(&scrub_every.ms()) {
+        problems.push(Problem::of("node.scrub_every", format!("= {scrub_every} must be at least 10s, or 0s to turn scrubbing off")));
+    }
 }
 
 /// Checks that each limit is at least as large as the limits nested within it.

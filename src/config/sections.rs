@@ -22,6 +22,7 @@ pub struct Node {
     pub data_dir: PathBuf,
     pub storage: Storage,
     pub disk_stall: Span,
+    pub scrub_every: Span,
     /// Set by `engage join --edge`. It is not a key, because the role cannot change after the node has joined.
     #[serde(skip)]
     pub is_edge: bool,
@@ -341,6 +342,7 @@ impl Default for Node {
             data_dir: PathBuf::from("data"),
             storage: Storage::Disk,
             disk_stall: Span::from_ms(20_000),
+            scrub_every: Span::from_secs(24 * 3_600),
             is_edge: false,
         }
     }

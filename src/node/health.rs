@@ -49,7 +49,8 @@ impl HealthMonitor {
     pub(super) async fn run(mut self) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            let problems = [self.check_disk(), self.check_backups(), self.check_ledgers(), self.check_response_store()];
+            let problems =
+                [self.check_disk(), self.check_damage(), self.check_backups(), self.check_ledgers(), self.check_response_store()];
             let directory = &self.directory;
             directory.report_problems(problems.into_iter().flatten().collect());
             if directory.should_not_lead(directory.node()) {
@@ -71,6 +72,12 @@ impl HealthMonitor {
         }
         let detail = || format!("the disk has not finished a sync for over {limit}; hint: check the volume, or replace the node");
         is_stalled.then(|| HealthProblem::new(codes::DISK_STALLED, detail()))
+    }
+
+    fn check_damage(&self) -> Option<HealthProblem> {
+        let damage = self.shards.damage();
+        let hint = "the node repairs this from another replica; if no good copy exists, restore a backup";
+        (!damage.is_empty()).then(|| HealthProblem::new(codes::DISK_DAMAGED, format!("{}; hint: {hint}", damage.join("; "))))
     }
 
     fn check_backups(&self) -> Option<HealthProblem> {

@@ -156,6 +156,7 @@ pub(super) fn shards_config(config: &Config) -> ShardsConfig {
         election_max_ms: cluster.election_timeout_max.ms(),
         snapshot_log_bytes,
         snapshot_interval_ms: cluster.snapshot_interval.ms(),
+        scrub_every_ms: config.node.scrub_every.ms(),
         erase_within_ms: config.privacy.erase_within.ms(),
         read_timeout_ms: http.request_timeout.ms(),
         stop_timeout_ms: SHARDS_STOP_TIMEOUT_MS,

@@ -19,6 +19,7 @@ pub mod codes {
 
     // Reported by a node about itself.
     pub const DISK_STALLED: &str = "disk_stalled";
+    pub const DISK_DAMAGED: &str = "disk_damaged";
     pub const BACKUP_FAILING: &str = "backup_failing";
     pub const BACKUP_OVERDUE: &str = "backup_overdue";
     pub const LEDGER_NEARLY_FULL: &str = "ledger_nearly_full";
@@ -45,7 +46,7 @@ impl HealthProblem {
     /// Whether the node that reports this problem gives up its leaderships and gets no new ones.
     #[must_use]
     pub fn prevents_leading(&self) -> bool {
-        [codes::DISK_STALLED].contains(&self.code.as_str())
+        [codes::DISK_STALLED, codes::DISK_DAMAGED].contains(&self.code.as_str())
     }
 }
 

@@ -67,6 +67,8 @@ pub struct Tuning {
     pub install_timeout_ms: u64,
     /// Time within which the data of an erased user must leave the files.
     pub erase_within_ms: u64,
+    /// Interval at which the snapshots and response stores are verified. 0 disables that.
+    pub scrub_every_ms: u64,
 }
 
 impl ShardsConfig {
@@ -133,6 +135,7 @@ impl Default for Tuning {
             change_timeout_ms: 10_000,
             install_timeout_ms: 120_000,
             erase_within_ms: 24 * 3_600_000,
+            scrub_every_ms: 24 * 3_600_000,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Removes the data of erased users from this node's files.
 //!
 //! Applying an erasure changes only the current state. The user remains in old snapshots, log entries and store files
-//! until those are rewritten, which this module calls a scrub. One scrub covers all erasures since the last one.
+//! until those are rewritten. One rewrite covers all erasures since the last one.
 
 use std::fs::File;
 use std::io;
@@ -26,7 +26,7 @@ use crate::rng::rng;
 use crate::telemetry::names;
 
 const CHECK_EVERY: Duration = Duration::from_millis(250);
-/// The part of `privacy.erase_within` that a scrub waits for more erasures. The rest is for the work and for retries.
+/// The part of `privacy.erase_within` that a rewrite waits for more erasures. The rest is for the work and for retries.
 /// It is random, so that the nodes do not all pause their log writes at the same time.
 const DELAY_FRACTION: std::ops::Range<f64> = 0.125..0.25;
 const REPORT_EVERY: Duration = Duration::from_secs(1);
@@ -34,9 +34,9 @@ const RETRY_MAX: Duration = Duration::from_secs(60);
 /// Time for the followers to receive the entries that are about to be purged. Otherwise they need a snapshot.
 const FOLLOWER_GRACE: Duration = Duration::from_millis(500);
 
-/// Tracks whether this node's files need a scrub.
+/// Tracks whether this node's files need a rewrite.
 pub struct Erasures {
-    /// A file that exists while a scrub is needed. `None` with in-memory storage, which has no files.
+    /// A file that exists while a rewrite is needed. `None` with in-memory storage, which has no files.
     marker: Option<PathBuf>,
     /// Held while the marker changes.
     marking: Mutex<()>,
@@ -47,7 +47,7 @@ pub struct Erasures {
 #[derive(Clone, Copy)]
 struct Pending {
     since: Instant,
-    /// Counts the erasures, to detect those that arrive during a scrub.
+    /// Counts the erasures, to detect those that arrive during a rewrite.
     count: u64,
     /// Whether an earlier run of this node left the marker. The erasure's real age is then unknown.
     is_inherited: bool,
@@ -62,7 +62,7 @@ impl Erasures {
         Erasures { marker, marking: Mutex::new(()), pending: Mutex::new(pending) }
     }
 
-    /// Durably records that a scrub is needed. Call this before a snapshot covers the erasure, because a restart then
+    /// Durably records that a rewrite is needed. Call this before a snapshot covers the erasure, because a restart then
     /// no longer replays it. Blocks.
     pub fn note(&self) -> io::Result<()> {
         let Some(marker) = &self.marker else { return Ok(()) };
@@ -75,7 +75,7 @@ impl Erasures {
         Ok(())
     }
 
-    /// Records that a scrub covered the erasures up to `count`. Blocks.
+    /// Records that a rewrite covered the erasures up to `count`. Blocks.
     fn finish(&self, count: u64, started: Instant) -> io::Result<()> {
         let _marking = self.marking.lock().expect("lock poisoned");
         let later = self.pending().filter(|pending| pending.count != count);
@@ -92,7 +92,7 @@ impl Erasures {
 }
 
 /// Exports the deadline and the age of the oldest pending erasure, until the node stops. This is a separate task, so
-/// that the age keeps growing while a scrub is stuck.
+/// that the age keeps growing while a rewrite is stuck.
 pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration) {
     gauge!(names::ERASE_WITHIN_SECONDS).set(erase_within.as_secs_f64());
     while let Some(pending) = erasures.upgrade().map(|erasures| *erasures.pending()) {
@@ -102,8 +102,12 @@ pub(super) async fn report_age(erasures: Weak<Erasures>, erase_within: Duration)
     }
 }
 
-/// Scrubs the node's files whenever that is due, until the groups are dropped.
-pub(super) async fn scrub_when_due(groups: Weak<Groups>, common: Weak<Common>, (erase_within, spill_folder): (Duration, Option<PathBuf>)) {
+/// Rewrites the node's files whenever that is due, until the groups are dropped.
+pub(super) async fn rewrite_when_due(
+    groups: Weak<Groups>,
+    common: Weak<Common>,
+    (erase_within, spill_folder): (Duration, Option<PathBuf>),
+) {
     let delay = erase_within.mul_f64(rng().random_range(DELAY_FRACTION));
     let mut not_before = clock::monotonic();
     loop {
@@ -112,7 +116,7 @@ pub(super) async fn scrub_when_due(groups: Weak<Groups>, common: Weak<Common>, (
         let age = pending.map_or(Duration::ZERO, |pending| started.saturating_duration_since(pending.since));
         if let Some(Pending { count, .. }) = pending.filter(|pending| (pending.is_inherited || age >= delay) && started >= not_before) {
             let erasures = common.erasures.clone();
-            let result = match scrub(&groups, &common, spill_folder.clone()).await {
+            let result = match rewrite_files(&groups, &common, spill_folder.clone()).await {
                 Ok(()) => blocking(move || erasures.finish(count, started)).await,
                 failed => failed,
             };
@@ -130,7 +134,7 @@ pub(super) async fn scrub_when_due(groups: Weak<Groups>, common: Weak<Common>, (
     }
 }
 
-async fn scrub(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) -> io::Result<()> {
+async fn rewrite_files(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) -> io::Result<()> {
     let targets: Vec<_> = groups.iter().map(|group| (group.core.machine.applied_index(), group)).collect();
     for (index, group) in &targets {
         group.core.snapshot_through(*index).await?;
@@ -144,9 +148,12 @@ async fn scrub(groups: &Groups, common: &Common, spill_folder: Option<PathBuf>) 
         disk.committer.send(Request::Rewrite { done }).await?;
         is_done.await.map_err(|_| ShardError::Stopped)??;
     }
+    // A damaged store fails, and must not delay the others.
+    let mut result = Ok(());
     for (_, group) in targets {
         let (store, ledger, folder) = (Arc::clone(&group.responses), Arc::clone(&group.ledger), spill_folder.clone());
-        blocking(move || store.scrub().and_then(|()| folder.map_or(Ok(()), |folder| spill::rewrite(&ledger, &folder)))).await?;
+        result = result
+            .and(blocking(move || store.rewrite().and_then(|()| folder.map_or(Ok(()), |folder| spill::rewrite(&ledger, &folder)))).await);
     }
-    Ok(())
+    result
 }

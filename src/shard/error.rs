@@ -121,6 +121,17 @@ fn is_out_of_files(error: &io::Error) -> bool {
 }
 
 impl ShardError {
+    /// Describes the damage, without a hint, if a copy from another replica can repair it.
+    pub(super) fn repairable_damage(&self) -> Option<String> {
+        match self {
+            ShardError::SnapshotDamaged { path, reason, .. } | ShardError::ResponsesDamaged { path, reason, .. } => {
+                Some(format!("{} is damaged: {reason}", path.display()))
+            }
+            ShardError::SnapshotMissing { path, .. } => Some(format!("{} is missing or older than the log", path.display())),
+            _ => None,
+        }
+    }
+
     /// Classifies a database error by the action that the operator must take.
     pub fn of_log(path: &Path, error: &fjall::Error) -> ShardError {
         let path = path.to_owned();
@@ -137,9 +148,8 @@ impl ShardError {
 /// Extracts the OS error from a database error. Returns `None` if the error indicates corrupt or missing files.
 fn io_of(error: &fjall::Error) -> Option<io::Error> {
     let (fjall::Error::Io(source) | fjall::Error::Storage(fjall::LsmError::Io(source))) = error else { return None };
-    let is_damage = matches!(source.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof);
     // `io::Error` is not `Clone`, so rebuild it from the OS error code.
-    if is_damage { None } else { source.raw_os_error().map(io::Error::from_raw_os_error) }
+    if super::data_dir::files::is_damage(source) { None } else { source.raw_os_error().map(io::Error::from_raw_os_error) }
 }
 
 /// The location of damage in the log.

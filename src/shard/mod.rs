@@ -13,7 +13,7 @@
 //!    `responses`.
 //! 5. The proposer returns the results in order.
 //!
-//! `erasure` rewrites the files that still contain erased users.
+//! `erasure` rewrites the files that still contain erased users. `healing` finds and repairs damaged files.
 //!
 //! Invariants:
 //!
@@ -29,6 +29,7 @@ pub mod group;
 pub mod state;
 mod responses;
 mod erasure;
+mod healing;
 pub mod backup;
 pub mod data_dir;
 pub mod config;

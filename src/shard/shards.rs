@@ -2,13 +2,14 @@
 //!
 //! Every node runs a group for every shard. Each group's membership determines which nodes hold a replica.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
+use tokio::task::AbortHandle;
 use tracing::{error, info};
 
 use super::config::ShardsConfig;
@@ -21,6 +22,7 @@ use super::group::meta_group::MetaGroup;
 use super::group::raft_group::{Common, raft_config};
 use super::group::shard_group::{Group, StartState};
 use super::hash;
+use super::healing::{self, scrub};
 use super::replication::service::RaftService;
 use super::responses::upkeep;
 use super::state::replicated::Replicated;
@@ -57,7 +59,9 @@ pub struct Shards {
     pub(super) searches: Semaphore,
     /// Limits concurrent scans of the response stores to half of the cores, but allows at least two.
     pub(super) scans: Semaphore,
-    service: Arc<RaftService>,
+    pub(super) service: Arc<RaftService>,
+    /// The tasks that scrub and repair. They must not outlive the lock on the data directory.
+    healing: OnceLock<Vec<AbortHandle>>,
     identity: Identity,
     pub(super) runtime: Handle,
     home: Home,
@@ -167,6 +171,7 @@ impl Shards {
 
     async fn stop_all(&self) {
         let timeout = stop_timeout(&self.common.config);
+        self.healing.get().into_iter().flatten().for_each(AbortHandle::abort);
         let groups: Vec<_> = self.groups.iter().collect();
         join_all(groups.iter().map(|group| group.stop(timeout))).await;
         self.groups.meta.stop(timeout).await;
@@ -297,7 +302,10 @@ async fn open(config: ShardsConfig, home: &Home, ports: ShardPorts, identity: &I
 async fn start_groups(meta: Arc<dyn Replicated>, common: &Arc<Common>) -> Result<Groups, ShardError> {
     let timeout = stop_timeout(&common.config);
     let meta = MetaGroup::start(meta, common).await?;
-    let starts = (0..common.config.shard_count).map(|shard| Group::start(ShardId(shard), StartState::First, common.clone()));
+    // A single node has no peer to repair from. It fails here, so that the operator restores a backup.
+    let has_peers = meta.core.other_nodes().await.is_ok_and(|nodes| !nodes.is_empty());
+    let start_state = if has_peers { StartState::MayBeDamaged } else { StartState::First };
+    let starts = (0..common.config.shard_count).map(|shard| Group::start(ShardId(shard), start_state, common.clone()));
     let (mut started, mut first_error) = (Vec::new(), None);
     for result in join_all(starts).await {
         match result {
@@ -329,6 +337,7 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
         searches: Semaphore::new(1),
         scans: Semaphore::new(scans_max()),
         service,
+        healing: OnceLock::new(),
         identity,
         runtime,
         home,
@@ -341,7 +350,13 @@ fn assemble(opened: OpenedGroups, home: Home, identity: Identity, runtime: Handl
     let erase_within = Duration::from_millis(shards.common.config.tuning.erase_within_ms);
     tokio::spawn(erasure::report_age(Arc::downgrade(&shards.common.erasures), erase_within));
     let options = (erase_within, shards.home.spill_folder());
-    tokio::spawn(erasure::scrub_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), options));
+    tokio::spawn(erasure::rewrite_when_due(Arc::downgrade(&shards.groups), Arc::downgrade(&shards.common), options));
+    if shards.common.config.data_dir.is_some() {
+        let every = Some(shards.common.config.tuning.scrub_every_ms).filter(|ms| *ms > 0).map(Duration::from_millis);
+        let scrubbing = every.map(|every| tokio::spawn(scrub::scrub_all(Arc::downgrade(&shards.groups), every)));
+        let tasks = scrubbing.into_iter().chain([tokio::spawn(healing::heal_all(Arc::downgrade(&shards)))]);
+        shards.healing.get_or_init(|| tasks.map(|task| task.abort_handle()).collect());
+    }
     if shards.common.is_founding {
         tokio::spawn(record_bootstrap(Arc::downgrade(&shards)));
     }

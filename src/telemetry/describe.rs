@@ -92,6 +92,7 @@ pub(super) const HELP: &[(&str, &str)] = &[
     (names::SNAPSHOTS_TOTAL, "Number of snapshots built."),
     (names::SNAPSHOTS_SENT_TOTAL, "Number of snapshots sent to other nodes."),
     (names::SNAPSHOTS_INSTALLED_TOTAL, "Number of snapshots received from other nodes and installed."),
+    (names::STORAGE_DAMAGE_TOTAL, "Number of times that this node found a damaged snapshot or response store."),
     (names::SNAPSHOT_SECONDS, "Time to build a snapshot, in seconds."),
     (names::LINK_UP, "1 if the link to the peer node is up, otherwise 0."),
     (names::LINK_OPENED_TOTAL, "Number of links established with the peer node. All but the first are reconnects."),

@@ -17,6 +17,7 @@ mod harness;
 mod one;
 mod campaigns;
 mod responses;
+mod healing;
 mod triggers;
 mod formation;
 mod kills;

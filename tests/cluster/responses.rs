@@ -51,12 +51,12 @@ async fn responses_and_erasures_reach_every_replica() {
     // Each node now owns one shard, so the export reads from all three stores.
     cluster.spread().await;
     assert_eq!(survey.responses().await, kept);
-    assert_replicas_are_equal(&cluster).await;
+    assert_replicas_are_equal(&cluster, 3).await;
     until_erased(&cluster.member(emptied).data_dir(), &markers).await;
 }
 
 /// Waits until each shard's replicas have applied the same entries, and compares their hashes.
-async fn assert_replicas_are_equal(cluster: &Cluster) {
+pub async fn assert_replicas_are_equal(cluster: &Cluster, shard_count: usize) {
     let hashes_when_level = || async {
         let mut hashes: BTreeMap<(Option<u64>, Option<u64>), BTreeSet<String>> = BTreeMap::new();
         for place in cluster.running() {
@@ -66,7 +66,7 @@ async fn assert_replicas_are_equal(cluster: &Cluster) {
                 hashes.entry(position).or_default().insert(replica["state_hash"].to_string());
             }
         }
-        (hashes.len() == 3).then_some(hashes)
+        (hashes.len() == shard_count).then_some(hashes)
     };
     let hashes = wait::until_or_tell(CHANGE_DEADLINE, hashes_when_level, || "all replicas have applied the same entries".to_owned()).await;
     assert!(hashes.values().all(|distinct| distinct.len() == 1), "{hashes:?}");

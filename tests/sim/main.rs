@@ -2,6 +2,7 @@
 
 mod arguments;
 mod asked;
+mod backups;
 mod calls;
 mod campaigner;
 mod child;

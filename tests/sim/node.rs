@@ -98,7 +98,7 @@ enum FromClient {
 }
 
 /// The HTTP handlers, whatever their type.
-trait Handler {
+pub trait Handler {
     fn handle(&self, request: Request) -> LocalBoxFuture<'static, Option<Answer>>;
 }
 
@@ -240,11 +240,16 @@ async fn run(birth: Birth, letters: UnboundedReceiver<Letter>) -> Result<Ended, 
         return Ok(Ended::Unheard(why));
     }
     inner.place(here());
-    let app = test::init_service(App::new().configure(inner.served())).await;
-    *node.app.borrow_mut() = Some(Rc::new(Rc::new(app)));
+    let app = handler_of(&inner).await;
+    *node.app.borrow_mut() = Some(app);
     *node.inner.borrow_mut() = Some(Rc::clone(&inner));
     status.borrow_mut().inner = Some(Rc::clone(&inner));
     Ok(until_the_end(&inner, &config, is_stopped).await)
+}
+
+/// Creates a node's HTTP handlers.
+pub async fn handler_of(inner: &Inner) -> Rc<dyn Handler> {
+    Rc::new(Rc::new(test::init_service(App::new().configure(inner.served())).await))
 }
 
 async fn until_the_end(inner: &Inner, config: &Config, is_stopped: oneshot::Receiver<()>) -> Ended {

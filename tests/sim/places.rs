@@ -520,7 +520,7 @@ fn place_is_in_memory(place: &Place) -> bool {
 }
 
 /// Snapshots are synced files: a disk of memory makes that cheap.
-fn shm() -> std::path::PathBuf {
+pub fn shm() -> std::path::PathBuf {
     let shm = std::path::Path::new("/dev/shm");
     if shm.is_dir() { shm.to_owned() } else { std::env::temp_dir() }
 }

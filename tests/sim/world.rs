@@ -16,6 +16,7 @@ use engage::ledger::ids::ShardId;
 use engage::ledger::limits;
 use serde::{Deserialize, Serialize};
 
+use crate::backups;
 use crate::campaigner;
 use crate::child;
 use crate::closing::{self, Checks, Left};
@@ -252,6 +253,8 @@ async fn populate(crowd: Crowd, signals: Rc<Signals>, plan: Plan) {
     publishers.push(visitor::live(&crowd, seed ^ 0x7669_7369));
     if responses.has_survey {
         publishers.push(survey::start(&crowd, seed ^ 0x7375_7276));
+    } else if seed % 2 == 1 {
+        publishers.push(backups::start(&crowd, &plan));
     }
     publishers.extend(trigger.map(|trigger| triggers::start(&crowd, trigger, seed ^ 0x7472_6967)));
     while !signals.is_calm.get() {

@@ -4,6 +4,7 @@
 pub mod api;
 pub mod cluster;
 pub mod formed;
+pub mod damage;
 pub mod device;
 pub mod hello;
 pub mod markers;

@@ -48,7 +48,7 @@ pub async fn shard(api: web::Data<Api>, cluster: web::Data<Cluster>, request: Ht
     let missing = || Problem::new(Code::BadRequest, "the parameter `shard` is required; hint: request one shard at a time").field("shard");
     let shard = ShardId(u16::try_from(shard.ok_or_else(missing)?).expect("the shard number is below the shard count"));
     let permit = Arc::clone(&cluster.backups).try_acquire_owned().map_err(too_many)?;
-    let chunks = match cut.zip(cluster.cuts.as_ref()) {
+    let chunks = match cut.zip(cluster.cuts.as_ref()).filter(|_| !mutant!(BackupWithoutCut)) {
         Some((id, cuts)) => match cuts.export(id, shard, api.read.shard_count()).await {
             Ok(chunks) => chunks,
             Err(CutError::NotOwner) => return to_owner(&cluster, shard, cut),

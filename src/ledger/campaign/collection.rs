@@ -63,11 +63,6 @@ impl Campaigns {
         self.by_id.values().map(|kept| (kept.snapshot.campaign.number, self.collects(kept)))
     }
 
-    /// Returns the numbers of the deleted campaigns.
-    pub fn deleted(&self) -> impl Iterator<Item = u64> {
-        self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| campaign.is_taken_back()).map(|campaign| campaign.number)
-    }
-
     /// Describes all campaigns for an import.
     pub fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
         self.by_id.iter().map(|(id, kept)| (id.clone(), kept.collector())).collect()

@@ -1,7 +1,5 @@
 //! Decides when a delivery creates, updates or removes its response.
 
-use std::collections::BTreeSet;
-
 use super::import::Import;
 use super::{Cause, Response, ResponseChange, ResponseKey, ResponseRecord};
 use crate::ledger::campaign::tags::Tags;
@@ -186,12 +184,6 @@ impl Ledger {
     #[must_use]
     pub fn is_response_store_full(&self) -> bool {
         self.campaigns.collection.is_full
-    }
-
-    /// Returns the numbers of the campaigns that are deleted but still readable.
-    #[must_use]
-    pub fn deleted_campaigns(&self) -> BTreeSet<u64> {
-        self.campaigns.deleted().collect()
     }
 
     /// Returns the number of each stored campaign, and whether it collects responses.

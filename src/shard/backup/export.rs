@@ -49,6 +49,7 @@ impl Backup for Shards {
 
     async fn check(&self, shard: ShardId) -> Result<(), BackupError> {
         let group = self.served_group(shard)?;
+        group.responses.check_intact().map_err(|_| BackupError::Unavailable)?;
         confirm(&group, self.read_timeout).await
     }
 

@@ -16,6 +16,7 @@ use crate::shard::log::raft_log::LogShared;
 use crate::shard::replication::rejoin_guard::RejoinGuard;
 use crate::shard::runtime;
 use crate::shard::snapshot::in_transit::Sending;
+use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::state::machine::MachineShared;
 use crate::shard::types::{Raft, group_name};
 use crate::{blocking, clock};
@@ -34,6 +35,7 @@ pub struct Maintenance {
     pub turns: Arc<Semaphore>,
     /// Outgoing snapshots. The entries after them must be kept.
     pub sending: Sending,
+    pub snapshots: Arc<SnapshotStore>,
     pub tuning: Tuning,
     pub guard: Arc<RejoinGuard>,
     /// The group's companion task. The group has failed if it exits.
@@ -102,9 +104,10 @@ impl Maintenance {
         is_stuck
     }
 
-    /// After installing a snapshot, its receiver needs the entries that follow it.
+    /// After installing a snapshot, its receiver needs the entries that follow it. So does a repair of this replica.
     fn must_wait(&self, last_snapshot: Instant) -> bool {
-        self.sending.is_any() && clock::monotonic().saturating_duration_since(last_snapshot) < SENDING_MAX
+        let is_receiving = self.snapshots.installing.try_lock().is_err();
+        is_receiving || self.sending.is_any() && clock::monotonic().saturating_duration_since(last_snapshot) < SENDING_MAX
     }
 
     fn snapshot_index(&self) -> Option<u64> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,8 +21,10 @@ use crate::ledger::model::ids::ShardId;
 use crate::ports::CarryOut;
 use crate::ports::peers::{NodeId, Peers};
 use crate::shard::config::{ShardsConfig, Tuning};
+use crate::shard::data_dir::files;
 use crate::shard::erasure::Erasures;
 use crate::shard::error::ShardError;
+use crate::shard::healing::STAGING_EXTENSION;
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::{GroupLog, LogDisk, LogShared};
 use crate::shard::log::recovery::{Recovery, is_behind};
@@ -55,6 +58,11 @@ pub struct Common {
     pub snapshot_turns: Arc<Semaphore>,
     pub refused: Arc<LogThrottle>,
     pub erasures: Arc<Erasures>,
+}
+
+/// The folder of a group's snapshot and response store.
+pub fn snapshot_folder(data_dir: &Path, group: ShardId) -> PathBuf {
+    data_dir.join("snapshots").join(group_name(group))
 }
 
 /// The state that a group replicates.
@@ -93,7 +101,8 @@ pub struct RaftGroup {
     pub tuning: Tuning,
     /// Serializes membership changes and leadership transfers.
     pub changing: tokio::sync::Mutex<()>,
-    pub(super) sending: Sending,
+    pub sending: Sending,
+    pub network: Network,
     pub(super) snapshot_turns: Arc<Semaphore>,
     is_failed: Arc<AtomicBool>,
     running: Mutex<Option<Running>>,
@@ -135,17 +144,16 @@ pub fn raft_config(tuning: &Tuning) -> Result<Arc<Config>, ShardError> {
 }
 
 impl RaftGroup {
-    /// Opens a group and loads its snapshot into the empty `state`. An in-memory group starts empty, apart from the
-    /// state in `emptied`. Nothing runs until [`RaftGroup::run`]. The returned receiver holds the term in which this
-    /// node leads, if any.
+    /// Opens a group and loads its snapshot into the empty `state`. Nothing runs until [`RaftGroup::run`]. The
+    /// returned receiver holds the term in which this node leads, if any.
     pub async fn open(
         id: ShardId,
-        (state, emptied): (GroupState, Option<Emptied>),
+        (state, source): (GroupState, Source),
         common: &Arc<Common>,
     ) -> Result<(RaftGroup, watch::Receiver<Option<u64>>), ShardError> {
         let failed = |reason: String| ShardError::Raft { shard: id, reason };
         let (opening, content) = (common.clone(), state.content());
-        let opened = blocking::run(move || Opened::open(id, (&state, emptied), &opening)).await;
+        let opened = blocking::run(move || Opened::open(id, (&state, source), &opening)).await;
         let Opened { log, leftover, snapshots, restored, guard } = opened.map_err(|error| failed(error.to_string()))??;
         if let Some(disk) = common.disk.as_ref().filter(|_| !leftover.is_empty()) {
             let request = Request::Leftover { shard: id, indexes: leftover };
@@ -155,7 +163,7 @@ impl RaftGroup {
         let (machine, shared) = Machine::new(id, snapshots.clone(), restored, content);
         let sending = Sending::default();
         let network = Network { group: id, peers: common.peers.clone(), sending: sending.clone(), refused: common.refused.clone() };
-        let raft = Raft::build(common.me.0, common.raft.clone(), network, log, machine).await;
+        let raft = Raft::build(common.me.0, common.raft.clone(), network.clone(), log, machine).await;
         let raft = raft.map_err(|error| failed(error.to_string()))?;
         let guard = Arc::new(guard);
         // A wiped replica must not lead until it has applied the change that added it again.
@@ -173,6 +181,7 @@ impl RaftGroup {
             tuning: common.config.tuning.clone(),
             changing: tokio::sync::Mutex::new(()),
             sending,
+            network,
             snapshot_turns: common.snapshot_turns.clone(),
             is_failed: Arc::default(),
             running: Mutex::new(Some(Running { maintenance: None, leader_watch })),
@@ -189,6 +198,7 @@ impl RaftGroup {
             log: self.log.clone(),
             turns: self.snapshot_turns.clone(),
             sending: self.sending.clone(),
+            snapshots: self.snapshots.clone(),
             tuning: self.tuning.clone(),
             guard: self.guard.clone(),
             part,
@@ -219,6 +229,15 @@ impl RaftGroup {
         let me = self.me.0;
         let is_alone = self.raft.with_raft_state(move |state| state.membership_state.effective().voter_ids().eq([me]));
         is_alone.await.map_err(|error| ShardError::Raft { shard: self.id, reason: error.to_string() })
+    }
+
+    /// The group's other voters and learners.
+    pub async fn other_nodes(&self) -> Result<Vec<NodeId>, ShardError> {
+        let me = self.me;
+        let nodes = self.raft.with_raft_state(move |state| {
+            state.membership_state.effective().nodes().map(|(node, _)| NodeId(*node)).filter(|node| *node != me).collect()
+        });
+        nodes.await.map_err(|error| ShardError::Raft { shard: self.id, reason: error.to_string() })
     }
 
     /// Reads openraft's metrics. `look` must be quick, because it blocks openraft.
@@ -308,6 +327,17 @@ struct Opened {
     guard: RejoinGuard,
 }
 
+/// Where a group's initial state comes from.
+#[derive(Clone, Copy)]
+pub enum Source {
+    /// The data directory. An in-memory group starts empty.
+    Stored,
+    /// Like `Stored`, for a replica that was wiped in this process.
+    Emptied(Emptied),
+    /// The group only stands in for a damaged replica. It never reads the disk and must not receive messages.
+    Nothing,
+}
+
 /// The state that a replica keeps when it is wiped.
 #[derive(Clone, Copy)]
 pub struct Emptied {
@@ -318,14 +348,17 @@ pub struct Emptied {
 
 impl Opened {
     /// Reads and verifies the log and the snapshot. Blocks.
-    fn open(id: ShardId, (state, emptied): (&GroupState, Option<Emptied>), common: &Common) -> Result<Opened, ShardError> {
-        let (Some(disk), Some(data_dir)) = (&common.disk, &common.config.data_dir) else {
+    fn open(id: ShardId, (state, source): (&GroupState, Source), common: &Common) -> Result<Opened, ShardError> {
+        let (Some(disk), Some(data_dir), Source::Stored | Source::Emptied(_)) = (&common.disk, &common.config.data_dir, source) else {
+            let emptied = if let Source::Emptied(emptied) = source { Some(emptied) } else { None };
             let vote = emptied.and_then(|emptied| emptied.vote);
             let (log, snapshots) = (GroupLog::in_memory(id, vote), state.complete(SnapshotStore::in_memory(id), common)?);
             let guard = RejoinGuard::in_memory(emptied.map(|emptied| emptied.left_at));
             return Ok(Opened { log, leftover: 0..0, snapshots, restored: None, guard });
         };
-        let folder = data_dir.join("snapshots").join(group_name(id));
+        let folder = snapshot_folder(data_dir, id);
+        let staging = folder.with_extension(STAGING_EXTENSION);
+        files::remove_folder(&staging).map_err(|source| ShardError::Io { what: "removing", path: staging, source })?;
         let (snapshots, restored) = SnapshotStore::open(id, &folder, state.content().as_ref())?;
         let (log, leftover) = GroupLog::load(id, disk.clone(), common.config.tuning.tail_bytes_max)?;
         let restored_to = restored.as_ref().and_then(|meta| meta.last_log_id);

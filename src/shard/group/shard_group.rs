@@ -8,7 +8,7 @@ use tracing::warn;
 
 use super::proposer::{Leadership, Proposer, ProposerParts};
 use super::queue::Queue;
-use super::raft_group::{Common, Emptied, GroupState, RaftGroup};
+use super::raft_group::{Common, Emptied, GroupState, RaftGroup, Source};
 use crate::clock;
 use crate::ledger::model::ids::ShardId;
 use crate::ledger::outcomes::outcome::OutcomeKind;
@@ -18,6 +18,9 @@ use crate::shard::replication::hand_over::Hold;
 use crate::shard::replication::members;
 use crate::shard::responses::ResponseStore;
 use crate::shard::state::ledger_cell::LedgerCell;
+
+/// A group that takes longer than this to stop has failed, however slow the disk is.
+const END_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A running shard group.
 pub struct Group {
@@ -43,6 +46,8 @@ struct Stopping {
 pub enum StartState {
     /// Start from the stored state.
     First,
+    /// Like `First`, but a damaged snapshot or response store gives a stopped group that waits for its repair.
+    MayBeDamaged,
     /// The replica was wiped in this process and kept only its vote.
     Emptied(Emptied),
 }
@@ -59,12 +64,21 @@ pub struct Owned {
 
 impl Group {
     pub async fn start(shard: ShardId, start_state: StartState, common: Arc<Common>) -> Result<Group, ShardError> {
-        let emptied = match start_state {
-            StartState::First => None,
-            StartState::Emptied(emptied) => Some(emptied),
+        let ledger = || Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
+        let source = if let StartState::Emptied(emptied) = start_state { Source::Emptied(emptied) } else { Source::Stored };
+        let error = match Group::run(shard, (ledger(), source), &common).await {
+            Err(error) if matches!(start_state, StartState::MayBeDamaged) => error,
+            result => return result,
         };
-        let ledger = Arc::new(LedgerCell::new(common.outcomes_changed.clone()));
-        let (core, leading) = RaftGroup::open(shard, (GroupState::Shard(ledger.clone()), emptied), &common).await?;
+        let Some(damage) = error.repairable_damage() else { return Err(error) };
+        let group = Group::run(shard, (ledger(), Source::Nothing), &common).await?;
+        group.stop_completely().await?;
+        group.responses.record_damage(damage);
+        Ok(group)
+    }
+
+    async fn run(shard: ShardId, (ledger, source): (Arc<LedgerCell>, Source), common: &Arc<Common>) -> Result<Group, ShardError> {
+        let (core, leading) = RaftGroup::open(shard, (GroupState::Shard(ledger.clone()), source), common).await?;
         let responses = core.snapshots.responses().expect("a shard has a response store").clone();
         let queue = Arc::new(Queue::new(&common.config.tuning));
         let (serving_sender, serving) = watch::channel(None);
@@ -95,10 +109,10 @@ impl Group {
         }));
         let stopping = Mutex::new(Some(Stopping { stop, proposer_done }));
         let group = Group { core, ledger, responses, queue, serving, holds, backed: Mutex::new((0, 0)), stopping };
-        let begun = match start_state {
-            StartState::First => group.core.begin(&common).await,
+        let begun = match source {
+            Source::Stored => group.core.begin(common).await,
             // A wiped replica waits to be added again.
-            StartState::Emptied(_) => Ok(()),
+            Source::Emptied(_) | Source::Nothing => Ok(()),
         };
         match begun {
             Ok(()) => Ok(group),
@@ -200,5 +214,14 @@ impl Group {
             warn!(shard = self.shard().0, "commands were still in flight when the shard was stopped");
         }
         self.core.stop(timeout).await;
+    }
+
+    /// Stops the group and waits until it can no longer acknowledge or store anything.
+    pub async fn stop_completely(&self) -> Result<(), ShardError> {
+        self.stop(Duration::from_millis(self.core.tuning.stop_timeout_ms)).await;
+        if self.core.has_ended(END_TIMEOUT).await {
+            return Ok(());
+        }
+        Err(ShardError::Raft { shard: self.shard(), reason: format!("the group did not stop within {} s", END_TIMEOUT.as_secs()) })
     }
 }

@@ -78,6 +78,10 @@ pub enum Request {
     Rewrite {
         done: oneshot::Sender<io::Result<()>>,
     },
+    /// Completes once all earlier requests can be read back from the store.
+    Barrier {
+        done: oneshot::Sender<io::Result<()>>,
+    },
     /// Writes all earlier requests and ends the thread.
     Stop,
 }
@@ -289,6 +293,7 @@ impl Worker {
             }
             Request::ForgetPurged { shard, done } => self.leaving.push((shard, done)),
             Request::Rewrite { done } => self.rewrite = Some(done),
+            Request::Barrier { done } => batch.waiting.push(AwaitsSync::Mark(done)),
             Request::Stop => {}
         }
     }

@@ -10,7 +10,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
 
 use super::rejoin_guard::RejoinGuard;
@@ -19,7 +19,8 @@ use super::wire::{GroupRefusal, Kind, WireAppendResponse, WireVoteRequest};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer, Serve};
 use crate::shard::group::groups::Groups;
-use crate::shard::snapshot::receiver::SnapshotReceiver;
+use crate::shard::healing;
+use crate::shard::snapshot::receiver::{ReceivedCopy, SnapshotReceiver};
 use crate::shard::snapshot::store::SnapshotStore;
 use crate::shard::throttle::LogThrottle;
 use crate::shard::types::{Raft, TypeConfig, group_name};
@@ -44,6 +45,11 @@ impl RaftService {
         let permits = groups.ids().map(|group| (group, Arc::new(Semaphore::new(MESSAGES_PER_GROUP)))).collect();
         let (is_full, unread) = (LogThrottle::default(), LogThrottle::default());
         RaftService(Arc::new(ServiceParts { groups, runtime, permits, snapshots: SnapshotReceiver::new(), is_full, unread }))
+    }
+
+    /// See [`SnapshotReceiver::expect_copy`].
+    pub fn expect_copy(&self, id: u64) -> oneshot::Receiver<ReceivedCopy> {
+        self.0.snapshots.expect_copy(id)
     }
 }
 
@@ -122,7 +128,11 @@ impl ServiceParts {
                 let request: TransferLeaderRequest<TypeConfig> = wire::message(message)?;
                 finish(raft.handle_transfer_leader(request).await)
             }
-            Kind::SnapshotBegin => self.snapshots.begin((from, group), message, endpoint).await,
+            Kind::SnapshotBegin | Kind::CopyBegin => self.snapshots.begin((from, group), (kind, message), endpoint).await,
+            Kind::CopyRequest => {
+                let replica = self.groups.shard(group).ok_or(GroupRefusal::NoGroup)?;
+                healing::send_copy(&replica, from, wire::message(message)?).await.map(|()| wire::answer(&()))
+            }
             Kind::SnapshotChunk | Kind::SnapshotEnd | Kind::SnapshotAbort => Err(GroupRefusal::Unreadable),
         }
     }

@@ -2,7 +2,6 @@
 //! twice in one term.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use openraft::ServerState;
 use tokio::sync::oneshot;
@@ -21,9 +20,6 @@ use crate::shard::state::machine::blocking;
 
 /// Number of entries deleted per request, so that other groups' appends are not delayed.
 const DELETIONS_AT_A_TIME: u64 = 1024;
-
-/// A group that takes longer than this to stop has failed, however slow the disk is.
-const END_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The leader's confirmation that this node is no longer a member of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,11 +89,8 @@ fn has_anything(group: &Group) -> bool {
 /// Stops the group and starts a new one. Also returns whether the replica was wiped.
 pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> Result<(Group, bool), ShardError> {
     let shard = old.shard();
-    old.stop(Duration::from_millis(common.config.tuning.stop_timeout_ms)).await;
     // Never delete the data of a running group, which could acknowledge deleted entries.
-    if !old.core.has_ended(END_TIMEOUT).await {
-        return Err(ShardError::Raft { shard, reason: format!("the group did not stop within {} s", END_TIMEOUT.as_secs()) });
-    }
+    old.stop_completely().await?;
     // The group acknowledges nothing more. If it acknowledged entries as a new member, the change that added it is in
     // its log.
     if last_change(old) != leave.last_change {
@@ -107,7 +100,7 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
             let reason = "the node rejoined the group while its replica was being wiped".to_owned();
             return Err(ShardError::Raft { shard, reason });
         }
-        return Group::start(shard, StartState::First, common.clone()).await.map(|group| (group, false));
+        return Group::start(shard, StartState::MayBeDamaged, common.clone()).await.map(|group| (group, false));
     }
     let failed = |error: std::io::Error| ShardError::Raft { shard, reason: error.to_string() };
     let (guard, left_at) = (old.core.guard.clone(), LeftAt { index: leave.owner_index, held: old.core.log.last() });
@@ -115,7 +108,7 @@ pub(crate) async fn replace(old: &Group, common: &Arc<Common>, leave: Leave) -> 
     blocking(move || guard.note(left_at)).await.map_err(failed)?;
     if let Some(disk) = &common.disk {
         // This node will not learn of later erasures, so the deleted entries must leave the log's files. The first call
-        // covers a crash, and the second a scrub that began in between.
+        // covers a crash, and the second a rewrite that began in between.
         let note_erasure = || {
             let erasures = common.erasures.clone();
             blocking(move || erasures.note())

@@ -31,10 +31,14 @@ pub enum Kind {
     SnapshotChunk = 6,
     SnapshotEnd = 7,
     SnapshotAbort = 8,
+    /// Asks for a copy of the replica, for a repair. Releases before 0.3.0 reject it.
+    CopyRequest = 9,
+    /// Announces that copy. Chunks follow as for a snapshot.
+    CopyBegin = 10,
 }
 
 impl Kind {
-    const ALL: [Kind; 8] = [
+    const ALL: [Kind; 10] = [
         Kind::Append,
         Kind::Vote,
         Kind::PreVote,
@@ -43,6 +47,8 @@ impl Kind {
         Kind::SnapshotChunk,
         Kind::SnapshotEnd,
         Kind::SnapshotAbort,
+        Kind::CopyRequest,
+        Kind::CopyBegin,
     ];
 }
 

@@ -54,13 +54,20 @@ impl Index {
 impl ResponseStore {
     /// Returns a user's records in all campaigns.
     pub(super) fn records_of(&self, totals: &Totals, user: &UserId) -> io::Result<Vec<Pair>> {
-        let mut records = Vec::new();
-        if !matches!(totals.index, Index::Complete) {
-            for campaign in totals.campaigns.keys() {
-                records.extend(self.scan(&ResponseKey::prefix(*campaign, user), None).collect::<io::Result<Vec<Pair>>>()?);
-            }
+        if matches!(totals.index, Index::Complete)
+            && let Some(records) = self.skip_damage(self.indexed_records_of(user).map(Some))?
+        {
             return Ok(records);
         }
+        let mut records = Vec::new();
+        for campaign in totals.campaigns.keys() {
+            records.extend(self.skip_damage(self.scan(&ResponseKey::prefix(*campaign, user), None).collect::<io::Result<Vec<Pair>>>())?);
+        }
+        Ok(records)
+    }
+
+    fn indexed_records_of(&self, user: &UserId) -> io::Result<Vec<Pair>> {
+        let mut records = Vec::new();
         let (table, prefix) = (self.table_for_writing()?, [&[INDEX], &ResponseKey::prefix(0, user)[CAMPAIGN_BYTES..]].concat());
         for entry in table.scan(&prefix, None) {
             let (entry, _) = entry?;

@@ -2,7 +2,7 @@
 //!
 //! Start at [`ResponseStore`], which applies the ledger's changes to a `table::Table`. `read` serves queries,
 //! `index` finds a user's records, `transfer` copies the store with a snapshot, and `upkeep` runs flushes and
-//! compactions in the background.
+//! compactions in the background. `integrity` verifies the files.
 //!
 //! The store has no journal, because the Raft log already is one:
 //!
@@ -14,6 +14,7 @@
 mod table;
 mod store;
 mod index;
+mod integrity;
 mod read;
 mod transfer;
 pub(super) mod upkeep;

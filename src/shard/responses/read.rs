@@ -47,14 +47,13 @@ impl ResponseStore {
     }
 
     fn usage(&self) -> StoreUsage {
-        let (campaigns, deleted, is_full) =
-            self.ledger.read(|ledger| (ledger.collecting_campaigns(), ledger.deleted_campaigns(), ledger.is_response_store_full()));
+        let (campaigns, is_full) = self.ledger.read(|ledger| (ledger.collecting_campaigns(), ledger.is_response_store_full()));
         let totals = self.totals();
-        let mut usage = StoreUsage { is_full, ..StoreUsage::default() };
+        // The responses of deleted campaigns count until they are gone.
+        let mut usage =
+            StoreUsage { is_full, bytes: totals.campaigns.values().map(|campaign| campaign.bytes).sum(), ..StoreUsage::default() };
         for (campaign, collects) in campaigns {
             let stored = totals.campaigns.get(&campaign).copied().unwrap_or_default();
-            // Deleting a campaign must unblock the others immediately, although its results stay readable for days.
-            usage.bytes += if deleted.contains(&campaign) { 0 } else { stored.bytes };
             usage.campaigns.push(CampaignUsage { campaign, responses: stored.responses, digest: stored.digest, collects });
         }
         usage

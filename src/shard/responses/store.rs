@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::index::{INDEX, Index};
+use super::integrity::{self, Damage};
 use super::table::{Pair, Table};
 use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
@@ -38,6 +39,16 @@ pub struct ResponseStore {
     is_closed: RwLock<bool>,
     /// The first write error. The store may then lack changes or have stray files, and only a restart repairs that.
     failure: OnceLock<String>,
+    /// A damaged store still accepts changes, and serves the reads that avoid the damaged blocks. It is never compacted
+    /// or copied.
+    damage: Arc<Damage>,
+}
+
+/// A file of a store.
+#[derive(Clone, Copy)]
+pub enum StoreFile {
+    Manifest,
+    Table(u64),
 }
 
 /// The store's own state, written with each flush.
@@ -81,6 +92,7 @@ impl ResponseStore {
             store.remove_files()?;
             return Ok(store);
         }
+        store.damage.load()?;
         if store.folder.as_deref().is_some_and(Path::exists)
             && let Some(totals) = store.table_for_writing()?.get(TOTALS_KEY)?
         {
@@ -97,6 +109,7 @@ impl ResponseStore {
     pub fn empty(ledger: Arc<LedgerCell>, folder: Option<PathBuf>) -> ResponseStore {
         ResponseStore {
             ledger,
+            damage: Arc::new(Damage::none(folder.as_deref())),
             folder,
             table: OnceLock::new(),
             totals: Mutex::default(),
@@ -124,7 +137,54 @@ impl ResponseStore {
     }
 
     fn fail(&self, error: &io::Error) {
-        self.failure.get_or_init(|| error.to_string());
+        if !self.is_known_damage(error) {
+            self.failure.get_or_init(|| error.to_string());
+        }
+    }
+
+    /// Names the damaged file and the cause, if the store is damaged. Does not block.
+    pub fn damage(&self) -> Option<&str> {
+        self.damage.reason()
+    }
+
+    /// Marks the store as damaged.
+    pub fn record_damage(&self, reason: String) {
+        self.damage.record(|| reason);
+    }
+
+    /// Fails if the store is damaged.
+    pub fn check_intact(&self) -> io::Result<()> {
+        self.damage().map_or(Ok(()), |reason| Err(damaged(reason)))
+    }
+
+    fn is_known_damage(&self, error: &io::Error) -> bool {
+        files::is_damage(error) && self.damage().is_some()
+    }
+
+    /// Treats the content of a damaged block as absent, so that the shard keeps running. Queries that cover the block
+    /// still fail.
+    pub(super) fn skip_damage<T: Default>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.or_else(|error| if self.is_known_damage(&error) { Ok(T::default()) } else { Err(error) })
+    }
+
+    /// Lists the store's files. Does not block.
+    pub fn files(&self) -> Vec<StoreFile> {
+        let Some(tree) = self.table.get().and_then(Table::tree) else { return Vec::new() };
+        integrity::table_ids(tree).into_iter().map(StoreFile::Table).chain([StoreFile::Manifest]).collect()
+    }
+
+    /// Reads a file, records any damage, and returns the number of bytes read.
+    pub fn verify(&self, file: StoreFile) -> io::Result<u64> {
+        let is_closed = self.is_closed.read().expect("lock poisoned");
+        let Some(tree) = self.table.get().and_then(Table::tree).filter(|_| !*is_closed && self.damage().is_none()) else { return Ok(0) };
+        let verified = match (file, &self.folder) {
+            (StoreFile::Table(id), _) => integrity::verify_table(tree, id),
+            (StoreFile::Manifest, folder) => folder.as_deref().map_or(Ok(()), integrity::verify_manifest).map(|()| 0),
+        };
+        if let Some(error) = verified.as_ref().err().filter(|error| files::is_damage(error)) {
+            self.record_damage(error.to_string());
+        }
+        self.skip_damage(verified)
     }
 
     fn apply(&self, totals: &mut Totals, change: ResponseChange) -> io::Result<()> {
@@ -133,7 +193,7 @@ impl ResponseStore {
             ResponseChange::Import(import) => import.responses().try_for_each(|(response, cause)| self.put(totals, response, cause)),
             ResponseChange::Remove(key) => {
                 let key = key.to_bytes();
-                let stored = self.table_for_writing()?.get(&key)?;
+                let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
                 self.replace(totals, &key, stored.as_deref(), None)
             }
             ResponseChange::EraseUser(user) => self.erase(totals, &user),
@@ -146,7 +206,7 @@ impl ResponseStore {
 
     fn put(&self, totals: &mut Totals, Response { key, record }: Response, cause: Cause) -> io::Result<()> {
         let key = key.to_bytes();
-        let stored = self.table_for_writing()?.get(&key)?;
+        let stored = self.skip_damage(self.table_for_writing()?.get(&key))?;
         let record = match &stored {
             Some(stored) => record.after(decode(stored)?, cause),
             None => record,
@@ -207,12 +267,13 @@ impl ResponseStore {
 
     /// Does a limited amount of background work: removes dropped campaigns, indexes, flushes and compacts.
     pub fn tidy(&self) -> io::Result<()> {
-        self.remove_dropped()?;
-        self.build_index()?;
         if self.table.get().is_some_and(|table| table.unsealed_bytes() > FLUSH_BYTES) {
             self.flush()?;
         }
-        self.change_files(Table::compact)
+        let intact = self.check().and_then(|()| self.check_intact());
+        self.skip_damage(
+            intact.and_then(|()| self.remove_dropped()).and_then(|()| self.build_index()).and_then(|()| self.change_files(Table::compact)),
+        )
     }
 
     /// Returns whether a write was ever attempted. If not, [`ResponseStore::tidy`] has nothing to do.
@@ -242,7 +303,8 @@ impl ResponseStore {
     }
 
     /// Rewrites the files if they may still contain removed records.
-    pub fn scrub(&self) -> io::Result<()> {
+    pub fn rewrite(&self) -> io::Result<()> {
+        self.check_intact()?;
         let Totals { removed, rewritten, .. } = *self.totals();
         if removed > rewritten {
             self.flush()?;
@@ -281,7 +343,7 @@ impl ResponseStore {
         if *is_closed {
             return Err(stopped());
         }
-        let table = Table::open(self.folder.as_deref())?;
+        let table = Table::open(self.folder.as_deref(), Arc::clone(&self.damage))?;
         self.folder.as_deref().map_or(Ok(()), files::sync_folder)?;
         Ok(self.table.get_or_init(|| table))
     }

@@ -12,6 +12,8 @@ use lsm_tree::{
     AbstractTree as _, AnyTree, Cache, CompressionType, Config, DescriptorTable, Guard as _, SeqNo, SequenceNumberCounter, Slice,
 };
 
+use super::integrity::{self, Damage, to_io};
+
 const BLOCK_BYTES: u32 = 16 * 1024;
 const FILE_BYTES: u64 = 4 * 1024 * 1024;
 /// The number of flushes that triggers a compaction. Even a tiny flush spans all keys, so a compaction rewrites the whole
@@ -30,13 +32,15 @@ pub type Pair = (Slice, Slice);
 /// A sorted map. Callers serialize their writes; reads and compactions may run concurrently with them.
 pub enum Table {
     Memory(RwLock<BTreeMap<Slice, Slice>>),
-    Disk { tree: AnyTree, seqno: SequenceNumberCounter },
+    Disk { tree: AnyTree, seqno: SequenceNumberCounter, damage: Arc<Damage> },
 }
 
 impl Table {
-    /// Opens or creates a tree in `folder`. Without a folder, creates an empty map in memory.
-    pub fn open(folder: Option<&Path>) -> io::Result<Table> {
+    /// Opens or creates a tree in `folder`. Without a folder, creates an empty map in memory. Reads record
+    /// their findings in `damage`.
+    pub fn open(folder: Option<&Path>, damage: Arc<Damage>) -> io::Result<Table> {
         let Some(folder) = folder else { return Ok(Table::Memory(RwLock::default())) };
+        integrity::verify_manifest(folder)?;
         let seqno = SequenceNumberCounter::default();
         let config = Config::new(folder, seqno.clone(), SequenceNumberCounter::default())
             .use_cache(Arc::clone(&CACHE))
@@ -45,13 +49,13 @@ impl Table {
             .data_block_compression_policy(CompressionPolicy::all(CompressionType::Lz4));
         let tree = config.open().map_err(to_io)?;
         seqno.set(tree.get_highest_persisted_seqno().map_or(1, |highest| highest + 1));
-        Ok(Table::Disk { tree, seqno })
+        Ok(Table::Disk { tree, seqno, damage })
     }
 
     pub fn get(&self, key: &[u8]) -> io::Result<Option<Slice>> {
         match self {
             Table::Memory(map) => Ok(map.read().expect("lock poisoned").get(key).cloned()),
-            Table::Disk { tree, .. } => tree.get(key, LATEST).map_err(to_io),
+            Table::Disk { tree, damage, .. } => tree.get(key, LATEST).map_err(|error| damage.observe(tree, error)),
         }
     }
 
@@ -60,8 +64,8 @@ impl Table {
         match (self, value) {
             (Table::Memory(map), Some(value)) => drop(map.write().expect("lock poisoned").insert(key.into(), value.into())),
             (Table::Memory(map), None) => drop(map.write().expect("lock poisoned").remove(key)),
-            (Table::Disk { tree, seqno }, Some(value)) => drop(tree.insert(key, value, seqno.next())),
-            (Table::Disk { tree, seqno }, None) => drop(tree.remove(key, seqno.next())),
+            (Table::Disk { tree, seqno, .. }, Some(value)) => drop(tree.insert(key, value, seqno.next())),
+            (Table::Disk { tree, seqno, .. }, None) => drop(tree.remove(key, seqno.next())),
         }
     }
 
@@ -79,7 +83,9 @@ impl Table {
                 from = Bound::Excluded(key.clone());
                 Some(Ok((key.clone(), value.clone())))
             })),
-            Table::Disk { tree, .. } => Box::new(tree.range((from, to), LATEST, None).map(|pair| pair.into_inner().map_err(to_io))),
+            Table::Disk { tree, damage, .. } => {
+                Box::new(tree.range((from, to), LATEST, None).map(|pair| pair.into_inner().map_err(|error| damage.observe(tree, error))))
+            }
         }
     }
 
@@ -88,7 +94,10 @@ impl Table {
     pub fn freeze(&self) -> Box<dyn Iterator<Item = io::Result<Pair>> + Send> {
         match self {
             Table::Memory(map) => Box::new(map.read().expect("lock poisoned").clone().into_iter().map(Ok)),
-            Table::Disk { tree, .. } => Box::new(tree.iter(LATEST, None).map(|pair| pair.into_inner().map_err(to_io))),
+            Table::Disk { tree, damage, .. } => {
+                let (pairs, tree, damage) = (tree.iter(LATEST, None), tree.clone(), Arc::clone(damage));
+                Box::new(pairs.map(move |pair| pair.into_inner().map_err(|error| damage.observe(&tree, error))))
+            }
         }
     }
 
@@ -110,22 +119,20 @@ impl Table {
     /// Merges some files if enough have accumulated.
     pub fn compact(&self) -> io::Result<()> {
         let strategy = || Arc::new(Leveled::default().with_l0_threshold(FLUSHES_PER_COMPACTION).with_table_target_size(FILE_BYTES));
-        self.tree().map_or(Ok(()), |tree| tree.compact(strategy(), LATEST).map_err(to_io))
+        self.merge_files(|tree| tree.compact(strategy(), LATEST))
     }
 
     /// Rewrites all files, leaving no trace of flushed removals or of overwritten values.
     pub fn rewrite(&self) -> io::Result<()> {
-        self.tree().map_or(Ok(()), |tree| tree.major_compact(FILE_BYTES, LATEST).map_err(to_io))
+        self.merge_files(|tree| tree.major_compact(FILE_BYTES, LATEST))
     }
 
-    fn tree(&self) -> Option<&AnyTree> {
+    fn merge_files(&self, merge: impl FnOnce(&AnyTree) -> lsm_tree::Result<()>) -> io::Result<()> {
+        let Table::Disk { tree, damage, .. } = self else { return Ok(()) };
+        merge(tree).map_err(|error| damage.observe(tree, error))
+    }
+
+    pub fn tree(&self) -> Option<&AnyTree> {
         if let Table::Disk { tree, .. } = self { Some(tree) } else { None }
-    }
-}
-
-fn to_io(error: lsm_tree::Error) -> io::Error {
-    match error {
-        lsm_tree::Error::Io(error) => error,
-        error => io::Error::new(io::ErrorKind::InvalidData, error),
     }
 }

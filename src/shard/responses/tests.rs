@@ -17,6 +17,7 @@ use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
 use crate::ledger::{Applied, Command, Ledger};
+use crate::shard::data_dir::files;
 use crate::shard::state::content::{Content, DetachedState, Proposed};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{Batch, Data, Replies};
@@ -182,4 +183,65 @@ fn dropped_campaign_is_removed_in_the_background() {
     assert_eq!((replica.digest(), replica.answers().len()), (0, 1));
     replica.store.tidy().unwrap();
     assert_eq!(replica.answers().len(), 0);
+}
+
+#[test]
+fn frozen_section_ignores_later_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut sender = Replica::with_survey(Some(&folder.path().join("responses")));
+    ["ann", "bob"].iter().for_each(|name| sender.answer(name, "1"));
+    let (snapshot, mut section) = (sender.ledger(), sender.store.frozen_section().unwrap().unwrap());
+    sender.answer("cat", "2");
+    sender.apply(Command::Forget { user: user("ann") });
+    sender.store.rewrite().unwrap();
+
+    let receiver = Replica::open(Ledger::default(), None).unwrap();
+    receiver.store.install(&snapshot, &mut section).unwrap();
+    assert_eq!(receiver.answers(), ["ann 1", "bob 1"]);
+}
+
+#[test]
+fn index_finds_records_from_before_and_after_it_was_built() {
+    let mut replica = Replica::with_survey(None);
+    ["ann", "anna"].iter().for_each(|name| replica.answer(name, "1"));
+    replica.store.tidy().unwrap();
+    assert!(matches!(replica.store.totals().index, super::index::Index::Complete));
+    replica.answer("bob", "2");
+    ["ann", "bob"].iter().for_each(|name| drop(replica.apply(Command::Forget { user: user(name) })));
+    assert_eq!(replica.answers(), ["anna 1"]);
+    assert_eq!(replica.store.table_for_writing().unwrap().scan(&[super::index::INDEX], None).count(), 1);
+}
+
+#[test]
+fn every_flipped_bit_is_detected() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("responses");
+    let mut replica = Replica::with_survey(Some(&path));
+    (0..20).for_each(|number| replica.answer(&format!("user-{number}"), "1"));
+    replica.store.flush().unwrap();
+    let ledger = replica.ledger();
+    drop(replica);
+    // Opening removes the old manifests.
+    drop(Replica::open(ledger.clone(), Some(&path)).unwrap());
+    let listed = [path.clone(), path.join("tables")].into_iter().flat_map(|folder| std::fs::read_dir(folder).unwrap());
+    let files: Vec<_> = listed.map(|entry| entry.unwrap().path()).filter(|file| file.is_file()).collect();
+    assert_eq!(files.len(), 3, "{files:?}");
+    for file in files {
+        let bytes = std::fs::read(&file).unwrap();
+        // The last byte of `current` is never read.
+        for position in (0..bytes.len() - 1).step_by(7) {
+            let mut flipped = bytes.clone();
+            flipped[position] ^= 1 << (position % 8);
+            std::fs::write(&file, flipped).unwrap();
+            match Replica::open(ledger.clone(), Some(&path)) {
+                Ok(Replica { store, .. }) => {
+                    store.files().into_iter().for_each(|file| _ = store.verify(file).unwrap());
+                    assert!(store.damage().is_some_and(|damage| damage.contains(file.to_str().unwrap())), "{file:?} at {position}");
+                }
+                Err(error) => assert!(files::is_damage(&error), "{file:?} at {position}: {error}"),
+            }
+            files::remove(&path.join("damaged")).unwrap();
+        }
+        std::fs::write(&file, bytes).unwrap();
+    }
 }

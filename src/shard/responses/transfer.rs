@@ -34,6 +34,7 @@ impl ResponseStore {
             return Ok(None);
         }
         self.catch_up()?;
+        self.check_intact()?;
         let mut pairs = self.freeze()?;
         Ok(Some(Box::new(SectionStream::new(move || encode_chunk(&mut pairs, &mut None)))))
     }
@@ -43,7 +44,8 @@ impl ResponseStore {
         if after.is_none() {
             self.catch_up()?;
         }
-        encode_chunk(self.scan(&[], after.clone().as_deref()), after)
+        let chunk = encode_chunk(self.scan(&[], after.clone().as_deref()), after)?;
+        self.check_intact().map(|()| chunk)
     }
 
     /// Replaces the contents with the section in `input`, which follows the snapshot of `ledger`, and flushes them.

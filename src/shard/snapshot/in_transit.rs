@@ -4,7 +4,7 @@
 //! snapshot. A replica that responds but lags too far is switched from entries to a snapshot.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::ports::peers::NodeId;
@@ -20,6 +20,8 @@ struct SendingParts {
     snapshots: AtomicUsize,
     /// Replicas for which the log is no longer kept.
     too_far_behind: Mutex<BTreeSet<NodeId>>,
+    /// A transfer failed in a way that a damaged snapshot file would explain.
+    is_suspect: AtomicBool,
     refused: LogThrottle,
 }
 
@@ -48,6 +50,16 @@ impl Sending {
     /// them, and falls back to a snapshot only after a send fails.
     pub fn is_given_up(&self, node: NodeId) -> bool {
         self.too_far_behind().remove(&node)
+    }
+
+    /// Requests a verification of the snapshot file.
+    pub fn suspect_damage(&self) {
+        self.0.is_suspect.store(true, Ordering::Release);
+    }
+
+    /// Whether a verification was requested. Clears the request.
+    pub fn take_suspicion(&self) -> bool {
+        self.0.is_suspect.swap(false, Ordering::AcqRel)
     }
 
     /// Rate-limits the log message for failed transfers.

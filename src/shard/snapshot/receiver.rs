@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::Snapshot;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tracing::{info, warn};
 
 use super::data::{LENGTH_MAX_BYTES, SnapshotData, Spool};
@@ -16,9 +16,9 @@ use super::format::{self, ReadError};
 use crate::ledger::model::ids::ShardId;
 use crate::ports::peers::{NodeId, PeerAnswer};
 use crate::shard::replication::service::GroupEndpoint;
-use crate::shard::replication::wire::{self, GroupRefusal, SnapshotBegin, SnapshotChunk, SnapshotEnd};
+use crate::shard::replication::wire::{self, GroupRefusal, Kind, SnapshotBegin, SnapshotChunk, SnapshotEnd};
 use crate::shard::state::machine::blocking;
-use crate::shard::types::{LogId, Raft, Vote, group_name};
+use crate::shard::types::{LogId, Raft, SnapshotMeta, Vote, group_name};
 
 /// Maximum number of concurrent transfers. Each needs as much space as a shard.
 const INCOMING_MAX: usize = 2;
@@ -33,6 +33,19 @@ pub struct SnapshotReceiver {
     permits: Arc<Semaphore>,
     /// The most recently announced transfer of each group.
     incoming: Arc<Mutex<BTreeMap<ShardId, Incoming>>>,
+    /// The copy that a repair is waiting for.
+    expected: Arc<Mutex<Option<ExpectedCopy>>>,
+}
+
+struct ExpectedCopy {
+    id: u64,
+    receiver: oneshot::Sender<ReceivedCopy>,
+}
+
+/// A verified snapshot for a repair. openraft does not install it.
+pub struct ReceivedCopy {
+    pub meta: SnapshotMeta,
+    pub data: SnapshotData,
 }
 
 /// A handle to the task that runs a [`Transfer`].
@@ -54,22 +67,45 @@ struct Transfer {
     endpoint: GroupEndpoint,
     spool: Spool,
     received_bytes: u64,
+    /// `None` for a leader's snapshot.
+    copy: Option<ExpectedCopy>,
     _permit: OwnedSemaphorePermit,
 }
 
 impl SnapshotReceiver {
     pub fn new() -> SnapshotReceiver {
-        SnapshotReceiver { permits: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default() }
+        SnapshotReceiver { permits: Arc::new(Semaphore::new(INCOMING_MAX)), incoming: Arc::default(), expected: Arc::default() }
+    }
+
+    /// Accepts one copy with this transfer ID, in place of any that was expected before.
+    pub fn expect_copy(&self, id: u64) -> oneshot::Receiver<ReceivedCopy> {
+        let (receiver, received) = oneshot::channel();
+        *self.expected.lock().expect("lock poisoned") = Some(ExpectedCopy { id, receiver });
+        received
     }
 
     /// Handles an announcement. Drops any earlier transfer for the group.
-    pub async fn begin(&self, (from, group): (NodeId, ShardId), message: &[u8], endpoint: GroupEndpoint) -> Result<Bytes, GroupRefusal> {
+    pub async fn begin(
+        &self,
+        (from, group): (NodeId, ShardId),
+        (kind, message): (Kind, &[u8]),
+        endpoint: GroupEndpoint,
+    ) -> Result<Bytes, GroupRefusal> {
         let begin: SnapshotBegin = wire::message(message)?;
         if begin.length_bytes > LENGTH_MAX_BYTES {
             return Err(GroupRefusal::Damaged);
         }
+        if kind == Kind::SnapshotBegin && has_damaged_responses(&endpoint) {
+            return Err(GroupRefusal::Busy);
+        }
         self.incoming().remove(&group);
         let permit = self.permits.clone().try_acquire_owned().map_err(|_| GroupRefusal::Busy)?;
+        let copy = match kind {
+            Kind::CopyBegin => {
+                Some(self.expected.lock().expect("lock poisoned").take_if(|copy| copy.id == begin.id).ok_or(GroupRefusal::Stopped)?)
+            }
+            _ => None,
+        };
         let snapshots = endpoint.snapshots.clone();
         let spool = blocking(move || snapshots.spool()).await.map_err(|error| {
             warn!(shard = group_name(group), %error, "cannot create a buffer for an incoming snapshot");
@@ -79,7 +115,7 @@ impl SnapshotReceiver {
         let id = begin.id;
         let bytes = Some(begin.length_bytes).filter(|bytes| *bytes < LENGTH_MAX_BYTES);
         info!(shard = group_name(group), node = from.0, bytes, "receiving snapshot");
-        let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, _permit: permit };
+        let transfer = Transfer { begin, group, endpoint, spool, received_bytes: 0, copy, _permit: permit };
         self.incoming().insert(group, Incoming { id, from, steps });
         tokio::spawn(self.clone().receive(transfer, receiver));
         Ok(wire::answer(&()))
@@ -173,7 +209,7 @@ impl Transfer {
 
     /// Verifies the snapshot first, because an invalid one would be fatal to the group inside openraft.
     async fn install(self) -> Result<Bytes, GroupRefusal> {
-        let Transfer { begin, group, endpoint, spool, received_bytes, _permit } = self;
+        let Transfer { begin, group, endpoint, spool, received_bytes, copy, _permit } = self;
         if received_bytes != begin.length_bytes && begin.length_bytes != LENGTH_MAX_BYTES {
             return Err(GroupRefusal::Damaged);
         }
@@ -189,6 +225,19 @@ impl Transfer {
             warn!(shard = group_name(group), reason, "received snapshot is damaged");
             return Err(GroupRefusal::Damaged);
         }
+        if let Some(copy) = copy {
+            copy.receiver.send(ReceivedCopy { meta: begin.meta, data }).map_err(|_| GroupRefusal::Stopped)?;
+            return Ok(wire::answer(&begin.vote));
+        }
+        // The installation reads the whole response store, so damage there would be fatal too.
+        if let Some(store) = endpoint.snapshots.responses().cloned() {
+            let verify =
+                move || store.files().into_iter().try_for_each(|file| store.verify(file).map(drop)).and_then(|()| store.check_intact());
+            blocking(verify).await.map_err(|error| {
+                warn!(shard = group_name(group), %error, "cannot install a snapshot in this response store");
+                GroupRefusal::Stopped
+            })?;
+        }
         let last = begin.meta.last_log_id;
         let snapshot = Snapshot { meta: begin.meta, snapshot: data };
         // If openraft accepts a snapshot while it is installing another, it may try to apply entries that the new one
@@ -203,6 +252,10 @@ impl Transfer {
         }
         Ok(wire::answer(&vote))
     }
+}
+
+fn has_damaged_responses(endpoint: &GroupEndpoint) -> bool {
+    endpoint.snapshots.responses().is_some_and(|responses| responses.damage().is_some())
 }
 
 /// Waits until the log is synced through the committed entry `last`, and returns this node's vote. Uses an empty append

@@ -11,10 +11,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metrics::counter;
-use openraft::StorageError;
-use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::raft::SnapshotResponse;
-use openraft::type_config::TypeConfigExt;
 use serde::de::DeserializeOwned;
 use tracing::info;
 
@@ -36,6 +34,8 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(5);
 const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 const BUSY_PAUSE_FIRST: Duration = Duration::from_millis(50);
 const BUSY_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Pause after a failure that may be due to damage. The replica is repaired meanwhile.
+const DAMAGE_PAUSE: Duration = Duration::from_secs(3);
 
 /// One snapshot transfer to one node.
 pub struct SnapshotSender {
@@ -44,13 +44,20 @@ pub struct SnapshotSender {
     /// Random, to distinguish this attempt's messages from those of earlier attempts.
     id: u64,
     install_timeout: Duration,
+    /// The type of the announcement.
+    kind: Kind,
 }
 
 type Sent = Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>>;
 
 impl SnapshotSender {
     pub fn new(network: Network, target: NodeId, install_timeout: Duration) -> SnapshotSender {
-        SnapshotSender { network, target, id: rng().random(), install_timeout }
+        SnapshotSender { network, target, id: rng().random(), install_timeout, kind: Kind::SnapshotBegin }
+    }
+
+    /// Creates the sender of a copy that `target` has requested for a repair.
+    pub fn of_copy(network: Network, target: NodeId, install_timeout: Duration, id: u64) -> SnapshotSender {
+        SnapshotSender { network, target, id, install_timeout, kind: Kind::CopyBegin }
     }
 
     /// Sends the whole snapshot, unless `cancel` completes first.
@@ -87,10 +94,13 @@ impl SnapshotSender {
         let started = clock::monotonic();
         let length_bytes = data.length().map_err(unreadable)?;
         let begin = SnapshotBegin { id: self.id, vote, meta, length_bytes };
-        self.announce(wire::question(self.network.group, Kind::SnapshotBegin, &begin)).await?;
+        self.announce(wire::question(self.network.group, self.kind, &begin)).await?;
         let bytes = self.send_chunks(data.into_reader()).await?;
         let end = wire::question(self.network.group, Kind::SnapshotEnd, &SnapshotEnd { id: self.id });
-        let vote = self.ask(end, self.install_timeout).await?;
+        let vote = match self.network.ask((self.target, Lane::Snapshot), end, self.install_timeout).await {
+            Err(AskError::Refused(refusal @ GroupRefusal::Damaged)) => return Err(self.pause_for_repair(io::Error::other(refusal)).await),
+            response => response.map_err(RPCError::from)?,
+        };
         let took_ms = clock::monotonic().saturating_duration_since(started).as_millis() as u64;
         info!(shard = group_name(self.network.group), node = self.target.0, bytes, took_ms, "snapshot sent");
         Ok(SnapshotResponse::new(vote))
@@ -114,13 +124,16 @@ impl SnapshotSender {
     async fn send_chunks(&self, mut input: Box<dyn Read + Send>) -> Result<u64, StreamingError<TypeConfig>> {
         let mut offset_bytes = 0;
         loop {
-            let (rest, chunk) = blocking(move || {
+            let read = blocking(move || {
                 let mut chunk = Vec::with_capacity(CHUNK_BYTES);
                 input.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
                 Ok((input, chunk))
             })
-            .await
-            .map_err(unreadable)?;
+            .await;
+            let (rest, chunk) = match read {
+                Ok(read) => read,
+                Err(error) => return Err(self.pause_for_repair(error).await),
+            };
             if chunk.is_empty() {
                 return Ok(offset_bytes);
             }
@@ -131,12 +144,22 @@ impl SnapshotSender {
         }
     }
 
+    async fn pause_for_repair(&self, error: io::Error) -> StreamingError<TypeConfig> {
+        self.network.sending.suspect_damage();
+        // The node that requested a copy has other nodes to ask, and its own pauses.
+        if self.kind == Kind::SnapshotBegin {
+            tokio::time::sleep(DAMAGE_PAUSE).await;
+        }
+        unreadable(error)
+    }
+
     async fn ask<R: DeserializeOwned>(&self, body: Bytes, timeout: Duration) -> Result<R, StreamingError<TypeConfig>> {
         let answer = self.network.ask((self.target, Lane::Snapshot), body, timeout).await;
         answer.map_err(|error| RPCError::from(error).into())
     }
 }
 
+/// Not reported as a storage error, because openraft would stop the group.
 fn unreadable(error: io::Error) -> StreamingError<TypeConfig> {
-    StreamingError::StorageError(StorageError::read_snapshot(None, TypeConfig::err_from_error(&error)))
+    RPCError::Unreachable(Unreachable::new(&error)).into()
 }

@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
+use metrics::counter;
+use tracing::error;
 
 use super::data::{SnapshotData, Spool};
 use super::format::{self, Header, ReadError};
@@ -17,7 +19,8 @@ use crate::shard::error::ShardError;
 use crate::shard::responses::ResponseStore;
 use crate::shard::state::content::{Content, DetachedState, Rebuild};
 use crate::shard::state::ledger_cell::LedgerCell;
-use crate::shard::types::SnapshotMeta;
+use crate::shard::types::{SnapshotMeta, group_name};
+use crate::telemetry::names;
 
 /// The folder of a shard's response store, next to its snapshot.
 pub const RESPONSES_FOLDER: &str = "responses";
@@ -34,8 +37,8 @@ pub struct SnapshotStore {
     writing: Mutex<bool>,
     /// `None` for the metadata group.
     user_data: Option<UserData>,
-    /// Held while openraft installs a received snapshot.
-    pub(super) installing: tokio::sync::Mutex<()>,
+    /// Held while openraft installs a received snapshot, and during a repair.
+    pub(in crate::shard) installing: tokio::sync::Mutex<()>,
 }
 
 /// The parts of a shard's storage that the metadata group does not have.
@@ -49,6 +52,8 @@ struct Current {
     meta: SnapshotMeta,
     /// `None` if the snapshot is in the file.
     bytes: Option<Bytes>,
+    /// Names the file and the cause, if the file failed verification.
+    damage: Option<String>,
 }
 
 impl SnapshotStore {
@@ -82,7 +87,7 @@ impl SnapshotStore {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(source) => return Err(io("opening")(source)),
         };
-        let current = restored.clone().map(|meta| Current { meta, bytes: None });
+        let current = restored.clone().map(|meta| Current { meta, bytes: None, damage: None });
         let (current, file, writing) = (Mutex::new(current), Mutex::new(()), Mutex::new(false));
         Ok((SnapshotStore { shard, path: Some(path), current, file, writing, user_data: None, installing: Default::default() }, restored))
     }
@@ -91,11 +96,12 @@ impl SnapshotStore {
     pub fn with_responses(self, ledger: Arc<LedgerCell>, erasures: Arc<Erasures>) -> Result<SnapshotStore, ShardError> {
         let folder = self.path.as_ref().map(|path| path.with_file_name(RESPONSES_FOLDER));
         let path = folder.clone().unwrap_or_default();
-        let responses = ResponseStore::open(ledger, folder).map_err(|source| match source.kind() {
-            io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof => {
+        let responses = ResponseStore::open(ledger, folder).map_err(|source| {
+            if files::is_damage(&source) {
                 ShardError::ResponsesDamaged { path, shard: self.shard, reason: source.to_string() }
+            } else {
+                ShardError::Io { what: "opening", path, source }
             }
-            _ => ShardError::Io { what: "opening", path, source },
         })?;
         Ok(SnapshotStore { user_data: Some(UserData { responses: Arc::new(responses), erasures }), ..self })
     }
@@ -110,14 +116,14 @@ impl SnapshotStore {
         self.responses().is_some_and(|responses| responses.ledger.has_storage_effects())
     }
 
-    /// Applies the ledger's response changes, and schedules a scrub if it has erased a user.
+    /// Applies the ledger's response changes, and schedules a rewrite of the files if it has erased a user.
     pub fn persist_storage_effects(&self) -> io::Result<()> {
         let Some(responses) = self.responses() else { return Ok(()) };
         responses.catch_up().map_err(|source| self.write_failed(source))?;
         if responses.ledger.take_erasure() { self.note_erasure() } else { Ok(()) }
     }
 
-    /// Schedules a scrub of the node's files.
+    /// Schedules a rewrite of the node's files.
     pub fn note_erasure(&self) -> io::Result<()> {
         self.user_data.as_ref().map_or(Ok(()), |data| data.erasures.note())
     }
@@ -138,7 +144,7 @@ impl SnapshotStore {
     /// Opens the current snapshot for a transfer, if there is one.
     pub fn read_current(&self) -> io::Result<Option<(SnapshotMeta, SnapshotData)>> {
         let _file = self.file.lock().expect("lock poisoned");
-        let Some(Current { meta, bytes }) = self.current().clone() else { return Ok(None) };
+        let Some(Current { meta, bytes, .. }) = self.current().clone() else { return Ok(None) };
         let data = match (bytes, &self.path) {
             (Some(bytes), _) => SnapshotData::Memory(bytes),
             (None, Some(path)) => SnapshotData::File(File::open(path)?),
@@ -148,6 +154,42 @@ impl SnapshotStore {
             Some(section) => (meta, SnapshotData::Stream(Box::new(data.into_reader().chain(section)))),
             None => (meta, data),
         }))
+    }
+
+    /// Reads the snapshot file, records any damage, and returns the file's size.
+    pub fn verify(&self) -> io::Result<u64> {
+        let (path, opened) = {
+            let _file = self.file.lock().expect("lock poisoned");
+            let is_stored = self.current().as_ref().is_some_and(|current| current.damage.is_none());
+            let Some(path) = self.path.as_deref().filter(|_| is_stored) else { return Ok(0) };
+            (path, files::open_uncached(path))
+        };
+        let verified = opened.map_err(ReadError::Io).and_then(|file| {
+            format::verify(&mut BufReader::with_capacity(256 * 1024, &file), self.shard)?;
+            Ok(file.metadata()?.len())
+        });
+        let damage = match verified {
+            Ok(bytes) => return Ok(bytes),
+            Err(ReadError::Io(error)) if !files::is_damage(&error) => return Err(error),
+            Err(error) => format!("{} is damaged: {error}", path.display()),
+        };
+        counter!(names::STORAGE_DAMAGE_TOTAL).increment(1);
+        error!(shard = group_name(self.shard), damage, "snapshot is damaged; writing it again from memory");
+        if let Some(current) = &mut *self.current() {
+            current.damage = Some(damage);
+        }
+        Ok(0)
+    }
+
+    /// Whether the snapshot file failed verification.
+    pub fn is_file_damaged(&self) -> bool {
+        self.current().as_ref().is_some_and(|current| current.damage.is_some())
+    }
+
+    /// Describes the damage to the response store or the snapshot. Does not block.
+    pub fn damage(&self) -> Option<String> {
+        let of_responses = self.responses().and_then(|responses| responses.damage());
+        of_responses.map(str::to_owned).or_else(|| self.current().as_ref()?.damage.clone())
     }
 
     /// Saves a snapshot, unless the current one is newer.
@@ -209,7 +251,7 @@ impl SnapshotStore {
     pub fn change_file(&self, holds: Option<SnapshotMeta>, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         let _file = self.file.lock().expect("lock poisoned");
         change()?;
-        *self.current() = holds.map(|meta| Current { meta, bytes: None });
+        *self.current() = holds.map(|meta| Current { meta, bytes: None, damage: None });
         Ok(())
     }
 
@@ -224,7 +266,7 @@ impl SnapshotStore {
         let Some(path) = &self.path else {
             let mut bytes = Vec::new();
             let length = write(&mut bytes)?;
-            *self.current() = Some(Current { meta: meta.clone(), bytes: Some(Bytes::from(bytes)) });
+            *self.current() = Some(Current { meta: meta.clone(), bytes: Some(Bytes::from(bytes)), damage: None });
             return Ok(length);
         };
         let (unfinished, length) = files::Unfinished::write(path, |out| write(out))?;

@@ -205,7 +205,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         *self.shared.marks() = Marks::of(meta.clone());
         self.shared.content.applied();
         self.shared.tell_applied();
-        // Noted again, because a scrub that began during the installation does not cover the new snapshot's index.
+        // Noted again, because a rewrite that began during the installation does not cover the new snapshot's index.
         let snapshots = self.snapshots.clone();
         let responses = blocking(move || snapshots.note_erasure().map(|()| snapshots.responses().map(|store| store.count()))).await?;
         counter!(names::SNAPSHOTS_INSTALLED_TOTAL).increment(1);

@@ -4,11 +4,14 @@ use std::path::{Path, PathBuf};
 
 use super::support::*;
 use crate::ledger::Command;
+use crate::ledger::campaign::registry::CampaignFilter;
+use crate::ledger::campaign::{Audience, CampaignSpec, Change};
 use crate::ledger::model::command::{Ack, By};
+use crate::ledger::model::engagement::{Engagement, Payload};
 use crate::ledger::model::ids::{DeviceId, EdgeId, EngagementId, ShardId};
 use crate::ledger::model::reply::State;
-use crate::ports::Read;
 use crate::ports::backup::{Backup, BackupError};
+use crate::ports::{Propose, Read};
 use crate::shard::backup::file::{BackupHeader, Writer};
 use crate::shard::backup::restore::{self, NewNode, RestoreError};
 use crate::shard::data_dir::set_aside;
@@ -166,4 +169,30 @@ async fn restore_finishes_an_interrupted_set_aside_first() {
     set_aside::finish(new.path()).unwrap();
     assert_eq!(std::fs::read_to_string(new.path().join("set-aside/1/node.json")).unwrap(), "old");
     assert!(Home::open(Some(new.path())).unwrap().is_founding());
+}
+
+/// Released versions copied shard after shard, so a later shard can have a newer edit than shard 0.
+#[tokio::test(flavor = "multi_thread")]
+async fn restore_brings_every_shard_to_the_newest_edit() {
+    let (new, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let shards = start(config(None)).await.unwrap();
+    let id = EngagementId::parse("nps").unwrap();
+    for (shard, payloads) in [(0, &["1"][..]), (1, &["1", "2"])] {
+        for payload in payloads {
+            let spec = CampaignSpec::new(Engagement::new(id.clone(), Payload((*payload).into())), Audience::Everyone);
+            let (done, is_done) = tokio::sync::oneshot::channel();
+            let command = Command::ChangeCampaign { id: id.clone(), change: Change::Put(Box::new(spec)) };
+            shards.propose_to(ShardId(shard), command, Box::new(|result| drop(done.send(result))));
+            is_done.await.unwrap().unwrap();
+        }
+    }
+    let campaign = async |shards: &Shards, shard| shards.campaigns(ShardId(shard), &CampaignFilter::All).await.unwrap().remove(0).campaign;
+    let newest = campaign(&shards, 1).await;
+    let path = back_up(&shards, folder.path()).await;
+    shards.stop().await;
+
+    restore::restore(&path, &new_node(new.path()), |_| {}).unwrap();
+    let shards = start(config(Some(new.path()))).await.unwrap();
+    assert_eq!([campaign(&shards, 0).await, campaign(&shards, 1).await], [newest.clone(), newest]);
+    shards.stop().await;
 }

@@ -36,11 +36,16 @@ async fn full_store_blocks_only_new_respondents() {
     assert_eq!(bob.ack_with_data(&open, 2, &json!({"nps": 7})).await["state"], "completed");
     assert_eq!((old.responses().await.len(), survey.responses().await.len()), (1, 1));
 
-    // Reusing the ID of a deleted campaign frees its space without waiting for `outcomes.keep`.
+    // A full store removes a deleted campaign without waiting for `outcomes.keep`.
     old.delete().await.ok(200);
-    old.put(&old.spec(1)).await.ok(201);
     until_blocked_by(&survey, Value::Null).await;
     assert_eq!(cid.expect("offer").await["id"], "nps");
+    assert_eq!(old.get("").await.status, 404);
+
+    // Otherwise its responses stay readable, and still count.
+    let bytes = async || api.get("/v1/campaigns").await.ok(200)["storage"]["bytes"].as_u64().unwrap();
+    survey.delete().await.ok(200);
+    assert!(survey.responses().await.len() == 1 && bytes().await > 0);
 }
 
 #[tokio::test]

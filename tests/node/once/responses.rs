@@ -1,13 +1,16 @@
 //! Confirmed responses survive snapshots, crashes, backup and restore (G11).
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use engage::node::backup::{BackupHeader, Writer};
+use reqwest::Method;
 use serde_json::json;
 
 use crate::nodes::dedicated;
 use crate::support::api::Api;
+use crate::support::damage::{flip_bit, largest_file};
 use crate::support::node::{ADMIN_KEY, Node};
 use crate::support::process::tail;
 use crate::support::runner::run;
@@ -100,4 +103,95 @@ async fn responses_survive_backup_and_restore() {
     node.kill();
     node.start_again();
     assert_eq!(survey.responses().await, responses, "the restored store is durable");
+}
+
+#[tokio::test]
+async fn single_node_names_damage_and_serves_the_rest() {
+    let mut node = dedicated(&[("cluster.snapshot_interval", "1s")]);
+    let (damaged, intact) = (Survey::start(node.address_of(), "first").await, Survey::start(node.address_of(), "second").await);
+    for number in 0..30 {
+        damaged.respond(&damaged.user(&format!("user-{number}")), 2, &json!({"nps": 1, "why": "x".repeat(3_000)})).await;
+    }
+    until_snapshot_is_current(&node).await;
+    node.stop_and_start_again();
+    let table = largest_file(&store_folder(&node).join("tables"));
+    flip_bit(&table, |_| 100, 0);
+
+    let api = Api::admin(&node);
+    assert_eq!(damaged.get("/summary").await.status, 503);
+    intact.respond(&intact.user("ann"), 2, &json!({"nps": 9})).await;
+    for _ in 0..2 {
+        let problem = wait::until("the damage is reported", || async {
+            let problems = api.get("/v1/cluster").await.ok(200)["health"]["problems"].clone();
+            problems
+                .as_array()
+                .unwrap()
+                .iter()
+                .find(|problem| problem["code"] == "disk_damaged")
+                .map(|problem| problem["detail"].to_string())
+        });
+        let problem = problem.await;
+        assert!(problem.contains("shard 0") && problem.contains(table.to_str().unwrap()), "{problem}");
+        assert_eq!(intact.responses().await.len(), 1);
+        node.stop_and_start_again();
+    }
+}
+
+#[tokio::test]
+async fn surviving_disk_restores_everything_in_its_log() {
+    let (mut node, survey) = node_with_snapshot().await;
+    survey.respond(&survey.user("cid"), 2, &json!({"nps": 7})).await;
+    let responses = survey.responses().await;
+    let folder = tempfile::tempdir().unwrap();
+    let (file, data_dir) = (folder.path().join("backup"), node.data_dir());
+    let (file, data_dir) = (file.to_str().unwrap(), data_dir.to_str().unwrap());
+    let recover = || run(&["backup", file, "--from-data-dir", data_dir], &[]);
+    let fails_with = |cause: &str| {
+        let ran = recover();
+        assert!(ran.code == 1 && ran.stderr.contains(cause) && !Path::new(file).exists(), "{}", ran.stderr);
+    };
+    fails_with("in use");
+
+    node.kill();
+    let snapshot = node.data_dir().join("snapshots/0/snapshot");
+    flip_bit(&snapshot, |_| 100, 0);
+    fails_with("shard 0");
+    flip_bit(&snapshot, |_| 100, 0);
+    let ran = recover();
+    assert!(ran.code == 0 && ran.stderr.contains("may have confirmed more"), "{}", ran.stderr);
+    std::fs::remove_dir_all(data_dir).unwrap();
+    run(&["restore", file], &[("ENGAGE_CLUSTER__SHARDS", "1"), ("ENGAGE_NODE__DATA_DIR", data_dir)]).succeeds();
+    node.start_again();
+    assert_eq!(survey.responses().await, responses);
+}
+
+#[tokio::test]
+async fn merges_during_a_backup_lose_and_duplicate_nothing() {
+    let mut node = dedicated(&[("cluster.shards", "2")]);
+    let (api, survey) = (Api::admin(&node), Survey::start(node.address_of(), "nps").await);
+    for number in 0..10 {
+        survey.respond(&survey.user(&format!("guest-{number}")), 2, &json!({"nps": number})).await;
+    }
+    let responses = survey.responses().await;
+    let folder = tempfile::tempdir().unwrap();
+    let (file, data_dir) = (folder.path().join("backup"), node.data_dir());
+    let header = BackupHeader { cluster_id: "test".to_owned(), shards: 2, made_at_ms: 1 };
+    let mut writer = Writer::begin(std::fs::File::create(&file).unwrap(), &header).unwrap();
+    for shard in 0..2 {
+        let response = api.request(Method::GET, &format!("/v1/cluster/backup?cut=7&shard={shard}")).send().await.unwrap();
+        writer.piece(&response.error_for_status().unwrap().bytes().await.unwrap()).unwrap();
+        writer.end_shard().unwrap();
+        for number in 0..10 {
+            api.post(&format!("/v1/users/member-{number}/merge"), &json!({"from": format!("guest-{number}")})).await.ok(200);
+        }
+    }
+    writer.finish().unwrap();
+    assert_eq!(api.get("/v1/cluster/backup?cut=8&shard=1").await.status, 404, "only shard 0 starts a cut");
+
+    node.kill();
+    std::fs::remove_dir_all(&data_dir).unwrap();
+    let environment = [("ENGAGE_CLUSTER__SHARDS", "2"), ("ENGAGE_NODE__DATA_DIR", data_dir.to_str().unwrap())];
+    run(&["restore", file.to_str().unwrap()], &environment).succeeds();
+    node.start_again();
+    assert_eq!(survey.responses().await, responses);
 }

@@ -82,6 +82,7 @@ pub const PATHS: &[(&str, u64)] = &[
     ("response_dismissed", 1),
     ("answer_corrected", 5),
     ("respondent_merged", 5),
+    ("backup_restored", 5),
     ("user_erased", 20),
     ("outcomes_evicted", 1),
     ("response_store_full", 1),
