@@ -241,7 +241,7 @@ impl World {
 
 /// Brings people and publishers to life, and waits for the end.
 async fn populate(crowd: Crowd, signals: Rc<Signals>, plan: Plan) {
-    let Plan { seed, responses, trigger, .. } = plan;
+    let Plan { seed, responses, trigger, .. } = plan.clone();
     let _people = person::live(&crowd, seed ^ 0x7065_6f70);
     // Its messages and their commits take as long as all else of a run.
     let has_webhook = seed.is_multiple_of(2);

@@ -109,7 +109,8 @@ async fn route_table_is_current() {
 fn access(method: &str, path: &str, operation: &Value) -> String {
     let route = ROUTES.iter().find(|route| route.path == path && route.method.as_str() == method);
     match route.map(|route| route.access) {
-        Some(Access::Roles(roles)) => roles.iter().map(|role| format!("{role:?}").to_lowercase()).collect::<Vec<_>>().join(", "),
+        // An editor may call every route that `read` may.
+        Some(Access::Roles(roles)) => format!("{roles:?}").trim_matches(['[', ']']).to_lowercase().replace("read", "read, editor"),
         _ if operation["security"].to_string().contains("token") => "token".to_owned(),
         _ => "public".to_owned(),
     }

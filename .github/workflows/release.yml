@@ -1,0 +1,71 @@
+# Builds the release artefacts from a tag such as v0.3.0, and attaches them to a draft release.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  server:
+    # The packages work with this system's glibc and newer ones.
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    strategy:
+      matrix:
+        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check that the tag names the crate's version
+        run: grep --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - run: cargo build --locked --profile dist
+      - name: Package
+        run: |
+          mkdir artefacts
+          packaging/deb target/dist/engage artefacts
+          tar -czf "artefacts/engage-${GITHUB_REF_NAME#v}-$(uname -m)-linux.tar.gz" LICENSE README.md -C target/dist engage
+      - uses: actions/upload-artifact@v4
+        with:
+          name: server-${{ matrix.runner }}
+          path: artefacts
+
+  clients:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - name: Package
+        run: |
+          mkdir artefacts
+          for client in js react-native; do
+            (cd "clients/$client" && npm ci && npm pack --pack-destination ../../artefacts)
+          done
+          helm package packaging/helm/engage --destination artefacts
+      - uses: actions/upload-artifact@v4
+        with:
+          name: clients
+          path: artefacts
+
+  draft:
+    needs: [server, clients]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          merge-multiple: true
+      - run: sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See docs/changelog.md." -- *
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
