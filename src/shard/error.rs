@@ -145,11 +145,16 @@ impl ShardError {
     }
 }
 
+/// Whether an error from reading a file means that its content is wrong, incomplete or missing.
+pub(super) fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
+}
+
 /// Extracts the OS error from a database error. Returns `None` if the error indicates corrupt or missing files.
 fn io_of(error: &fjall::Error) -> Option<io::Error> {
     let (fjall::Error::Io(source) | fjall::Error::Storage(fjall::LsmError::Io(source))) = error else { return None };
     // `io::Error` is not `Clone`, so rebuild it from the OS error code.
-    if super::data_dir::files::is_damage(source) { None } else { source.raw_os_error().map(io::Error::from_raw_os_error) }
+    if is_damage(source) { None } else { source.raw_os_error().map(io::Error::from_raw_os_error) }
 }
 
 /// The location of damage in the log.

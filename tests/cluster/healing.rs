@@ -21,7 +21,9 @@ async fn cluster_with_responses(plan: Plan) -> (Cluster, Survey, Vec<Value>) {
     let cluster = Cluster::start(plan.with("privacy.erase_within", "10s")).await;
     let survey = Survey::start(cluster.member(0).address(), "nps").await;
     for number in 0..32 {
-        survey.respond(&survey.user(&format!("user-{number}")), 2, &json!({"nps": number % 10, "why": marker("text")})).await;
+        // The padding spreads the responses over several blocks.
+        let data = json!({"nps": number % 10, "why": marker(&number.to_string()), "padding": "x".repeat(3_000)});
+        survey.respond(&survey.user(&format!("user-{number}")), 2, &data).await;
     }
     let responses = survey.responses().await;
     // An erasure makes every node write snapshots and purge its logs.
@@ -59,20 +61,24 @@ async fn flipped_bits_in_every_kind_of_file_heal() {
     let mut rng = StdRng::seed_from_u64(seed);
     // The first 6 bytes of a snapshot name its format, and another format is not treated as damage.
     let mut flip = |path: PathBuf| flip_bit(&path, |length| rng.random_range(6..length), 3);
-    let (mut cluster, survey, responses) = cluster_with_responses(Plan::of(3).with("cluster.shards", "4")).await;
-    let folder = cluster.member(1).data_dir().join("snapshots");
+    let (mut cluster, survey, responses) =
+        cluster_with_responses(Plan::of(3).with("cluster.shards", "4").with("node.scrub_every", "10s")).await;
+
+    // Damage on a running node, which only a scrub finds.
+    let folder = cluster.member(2).data_dir().join("snapshots");
+    flip(folder.join("0/snapshot"));
+    flip(largest_file(&folder.join("1/responses/tables")));
+    until_healed(&mut cluster, 2, 2.0).await;
 
     // Damage that the node finds when it starts, or else with its first scrub.
     cluster.stop(1).await;
+    let folder = cluster.member(1).data_dir().join("snapshots");
     flip(folder.join("0/snapshot"));
     flip(largest_file(&folder.join("1/responses/tables")));
     flip(manifest(&folder.join("2/responses")));
     flip(folder.join("3/responses/current"));
-    cluster.member_mut(1).set("node.scrub_every", "10s");
     cluster.restart(1).await;
-    // Damage that only a scrub finds.
-    flip(folder.join("meta/snapshot"));
-    until_healed(&mut cluster, 1, 5.0).await;
+    until_healed(&mut cluster, 1, 4.0).await;
     assert!(!cluster.member(1).data_dir().join("set-aside").exists());
     cluster.spread().await;
     assert_eq!(survey.responses().await, responses);

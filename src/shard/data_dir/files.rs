@@ -66,11 +66,6 @@ pub fn open_uncached(path: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// Whether an error from reading a file means that its content is wrong, incomplete or missing.
-pub fn is_damage(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
-}
-
 fn beside(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_os_string();
     name.push(".unfinished");

@@ -42,7 +42,10 @@ impl Shards {
     /// Returns [`ShardError::Raft`] if a group has failed.
     pub async fn is_alone(&self) -> Result<bool, ShardError> {
         for group in self.groups.iter() {
-            if !group.core.is_alone().await? {
+            // A group that waits for its repair is stopped, which happens only on a node with peers.
+            if group.responses.damage().is_some() && !self.groups.meta.core.other_nodes().await?.is_empty()
+                || !group.core.is_alone().await?
+            {
                 return Ok(false);
             }
         }

@@ -28,6 +28,9 @@ use crate::ports::{Read, ReadError, ShardStatus};
 use crate::shard::hash;
 use crate::shard::shards::Shards;
 
+/// Callers retry a failed read. This gives a damaged replica time to hand over its leadership.
+const FAILED_READ_PAUSE: std::time::Duration = std::time::Duration::from_secs(1);
+
 impl Shards {
     async fn read_user<T>(&self, user: &UserId, read: impl FnOnce(&Ledger) -> T) -> Result<T, ReadError> {
         let group = self.served(self.shard_of(user))?;
@@ -158,12 +161,15 @@ impl Read for Shards {
                 return Ok(ResponseReply::NoStore);
             }
             let is_scan = matches!(query, ResponseQuery::Campaign { .. } | ResponseQuery::Summary { .. });
-            let _turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
+            let turn = if is_scan { Some(self.scans.acquire().await.map_err(|_| ReadError)?) } else { None };
             let store = group.responses.clone();
-            blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?.map_err(|error| {
+            let reply = blocking::run(move || store.query(&query)).await.map_err(|_| ReadError)?;
+            drop(turn);
+            if let Err(error) = &reply {
                 error!(shard = shard.0, %error, "cannot read the response store");
-                ReadError
-            })
+                tokio::time::sleep(FAILED_READ_PAUSE).await;
+            }
+            reply.map_err(|_| ReadError)
         };
         tokio::time::timeout(self.read_timeout, reading).await.unwrap_or(Err(ReadError))
     }

@@ -16,7 +16,6 @@ use std::time::Duration;
 use openraft::storage::RaftLogStorage as _;
 use openraft::{RaftLogReader as _, Snapshot};
 use rand::RngExt as _;
-use serde::{Deserialize, Serialize};
 use tokio::sync::{oneshot, watch};
 use tracing::{debug, error};
 
@@ -32,7 +31,7 @@ use crate::shard::group::shard_group::{Group, StartState};
 use crate::shard::log::committer::Request;
 use crate::shard::log::raft_log::GroupLog;
 use crate::shard::log::recovery::is_behind;
-use crate::shard::replication::wire::{self, GroupRefusal, Kind};
+use crate::shard::replication::wire::{self, CopyRequest, GroupRefusal, Kind};
 use crate::shard::snapshot::receiver::ReceivedCopy;
 use crate::shard::snapshot::sender::SnapshotSender;
 use crate::shard::snapshot::store::SnapshotStore;
@@ -45,15 +44,6 @@ use crate::shard::types::{LogId, Vote};
 pub const STAGING_EXTENSION: &str = "repair";
 /// The limit for a whole transfer. It ends earlier if the link breaks or a chunk times out.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3_600);
-
-/// Asks a replica for a copy of its state. The response follows the transfer.
-#[derive(Serialize, Deserialize)]
-pub struct CopyRequest {
-    /// The ID of the transfer.
-    id: u64,
-    /// The copy must cover this entry.
-    index_min: u64,
-}
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum RepairError {

@@ -145,6 +145,15 @@ pub struct SnapshotBegin {
     pub length_bytes: u64,
 }
 
+/// Asks a replica for a copy of its state. The response follows the transfer.
+#[derive(Serialize, serde::Deserialize)]
+pub struct CopyRequest {
+    /// The ID of the transfer.
+    pub id: u64,
+    /// The copy must cover this entry.
+    pub index_min: u64,
+}
+
 /// Ends or aborts a transfer.
 #[derive(Serialize, serde::Deserialize)]
 pub struct SnapshotEnd {

@@ -15,6 +15,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::store::damaged;
 use crate::shard::data_dir::files;
+use crate::shard::error::is_damage;
 use crate::telemetry::names;
 
 /// The file that marks a store as damaged. It holds the reason.
@@ -67,7 +68,7 @@ impl Damage {
     /// Converts an error of `tree`, and records it if it indicates damage. Blocks.
     pub fn observe(&self, tree: &AnyTree, error: lsm_tree::Error) -> io::Error {
         let error = to_io(error);
-        if files::is_damage(&error) {
+        if is_damage(&error) {
             // The error does not name the file.
             self.record(|| match table_ids(tree).into_iter().find_map(|id| verify_table(tree, id).err()) {
                 Some(found) => found.to_string(),
@@ -131,5 +132,5 @@ fn verify_file(path: &Path, expected: u128) -> io::Result<u64> {
     };
     files::open_uncached(path)
         .and_then(read)
-        .map_err(|error| if files::is_damage(&error) { damaged(format!("{} is damaged: {error}", path.display())) } else { error })
+        .map_err(|error| if is_damage(&error) { damaged(format!("{} is damaged: {error}", path.display())) } else { error })
 }

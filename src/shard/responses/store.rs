@@ -16,6 +16,7 @@ use crate::ledger::Ledger;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::responses::{Cause, Response, ResponseChange, ResponseRecord};
 use crate::shard::data_dir::files;
+use crate::shard::error::is_damage;
 use crate::shard::state::ledger_cell::LedgerCell;
 
 /// The key of the [`Totals`]. It sorts after all responses, whose keys start with a small campaign number.
@@ -158,7 +159,7 @@ impl ResponseStore {
     }
 
     fn is_known_damage(&self, error: &io::Error) -> bool {
-        files::is_damage(error) && self.damage().is_some()
+        is_damage(error) && self.damage().is_some()
     }
 
     /// Treats the content of a damaged block as absent, so that the shard keeps running. Queries that cover the block
@@ -181,7 +182,7 @@ impl ResponseStore {
             (StoreFile::Table(id), _) => integrity::verify_table(tree, id),
             (StoreFile::Manifest, folder) => folder.as_deref().map_or(Ok(()), integrity::verify_manifest).map(|()| 0),
         };
-        if let Some(error) = verified.as_ref().err().filter(|error| files::is_damage(error)) {
+        if let Some(error) = verified.as_ref().err().filter(|error| is_damage(error)) {
             self.record_damage(error.to_string());
         }
         self.skip_damage(verified)

@@ -18,6 +18,7 @@ use crate::ledger::model::version::Version;
 use crate::ledger::responses::query::{ResponseQuery, ResponseReply, TimeRange};
 use crate::ledger::{Applied, Command, Ledger};
 use crate::shard::data_dir::files;
+use crate::shard::error::is_damage;
 use crate::shard::state::content::{Content, DetachedState, Proposed};
 use crate::shard::state::ledger_cell::LedgerCell;
 use crate::shard::types::{Batch, Data, Replies};
@@ -238,7 +239,7 @@ fn every_flipped_bit_is_detected() {
                     store.files().into_iter().for_each(|file| _ = store.verify(file).unwrap());
                     assert!(store.damage().is_some_and(|damage| damage.contains(file.to_str().unwrap())), "{file:?} at {position}");
                 }
-                Err(error) => assert!(files::is_damage(&error), "{file:?} at {position}: {error}"),
+                Err(error) => assert!(is_damage(&error), "{file:?} at {position}: {error}"),
             }
             files::remove(&path.join("damaged")).unwrap();
         }

@@ -39,7 +39,8 @@ pub fn raft_message(data: &[u8]) {
         Kind::Append => asked::<AppendEntriesRequest<TypeConfig>>(group, kind, &message),
         Kind::Vote | Kind::PreVote => asked::<WireVoteRequest>(group, kind, &message),
         Kind::TransferLeader => asked::<TransferLeaderRequest<TypeConfig>>(group, kind, &message),
-        Kind::SnapshotBegin => asked::<SnapshotBegin>(group, kind, &message),
+        Kind::CopyRequest => asked::<wire::CopyRequest>(group, kind, &message),
+        Kind::SnapshotBegin | Kind::CopyBegin => asked::<SnapshotBegin>(group, kind, &message),
         Kind::SnapshotEnd | Kind::SnapshotAbort => asked::<SnapshotEnd>(group, kind, &message),
         Kind::SnapshotChunk => {
             if let Ok(chunk) = SnapshotChunk::decode(&message) {

@@ -107,7 +107,7 @@ async fn responses_survive_backup_and_restore() {
 
 #[tokio::test]
 async fn single_node_names_damage_and_serves_the_rest() {
-    let mut node = dedicated(&[("cluster.snapshot_interval", "1s")]);
+    let mut node = dedicated(&[("cluster.snapshot_interval", "1s"), ("http.request_timeout", "10s")]);
     let (damaged, intact) = (Survey::start(node.address_of(), "first").await, Survey::start(node.address_of(), "second").await);
     for number in 0..30 {
         damaged.respond(&damaged.user(&format!("user-{number}")), 2, &json!({"nps": 1, "why": "x".repeat(3_000)})).await;
