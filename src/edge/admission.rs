@@ -43,10 +43,10 @@ pub struct HelloOrigin<'a> {
 ///
 /// # Errors
 /// The [`Refusal`] to send before the connection is closed.
-pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Result<Admitted, Refusal> {
-    let claims = match (&hello.token, arrival.bearer) {
-        (Some(token), _) => verifier.verify(&token.0, arrival.wall_ms).map_err(refusal)?,
-        (None, Some(claims)) if claims.expires_at_ms <= arrival.wall_ms => return Err(refusal(TokenError::Expired)),
+pub fn admit(verifier: &Verifier, hello: Hello, origin: &HelloOrigin<'_>) -> Result<Admitted, Refusal> {
+    let claims = match (&hello.token, origin.bearer) {
+        (Some(token), _) => verifier.verify(&token.0, origin.wall_ms).map_err(refusal)?,
+        (None, Some(claims)) if claims.expires_at_ms <= origin.wall_ms => return Err(refusal(TokenError::Expired)),
         (None, Some(claims)) => claims.clone(),
         (None, None) => return Err(Refusal::new(Code::Unauthorized, "the token is missing; hint: include it in the hello")),
     };
@@ -54,17 +54,17 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
         return Err(Refusal::new(Code::Forbidden, "the token is for another device"));
     }
     let mut acks = Vec::with_capacity(hello.acks.len() + hello.dismissals.len());
-    let mut answers = HelloAcks { dismissal_count: hello.dismissals.len(), ..HelloAcks::default() };
+    let mut hello_acks = HelloAcks { dismissal_count: hello.dismissals.len(), ..HelloAcks::default() };
     for (index, HelloAck { ack, reference }) in hello.acks.into_iter().chain(hello.dismissals).enumerate() {
-        answers.references.push(reference);
+        hello_acks.references.push(reference);
         match ack {
             Ok(ack) => acks.push(ack),
-            Err(refusal) => answers.refused.push((index, refusal)),
+            Err(refusal) => hello_acks.refused.push((index, refusal)),
         }
     }
     let attach = Attach {
         device: hello.device,
-        connection: arrival.connection,
+        connection: origin.connection,
         visibility: hello.visibility,
         max_in_flight: hello.max_in_flight,
         acks,
@@ -76,7 +76,7 @@ pub fn admit(verifier: &Verifier, hello: Hello, arrival: &HelloOrigin<'_>) -> Re
         revisions: hello.revisions,
         context: hello.context,
     };
-    Ok(Admitted { user: claims.user, attach, acks: answers, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
+    Ok(Admitted { user: claims.user, attach, acks: hello_acks, expires_at_ms: claims.expires_at_ms, can_defer: hello.can_defer })
 }
 
 /// Converts a token error into a protocol `error`.

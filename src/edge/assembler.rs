@@ -21,8 +21,8 @@ pub enum Incoming {
 /// Whether binary messages are accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Binary {
-    Refused,
-    Taken,
+    Rejected,
+    Accepted,
 }
 
 /// Assembles fragments into messages.
@@ -41,13 +41,13 @@ struct Message {
 impl Assembler {
     /// Accepts text messages of up to `message_max_bytes`. The first frame of a binary message is a violation.
     pub fn new(message_max_bytes: usize) -> Assembler {
-        Assembler { message_max_bytes, binary: Binary::Refused, message: None }
+        Assembler { message_max_bytes, binary: Binary::Rejected, message: None }
     }
 
     /// Also accepts binary messages.
     #[must_use]
     pub fn taking_binary(self) -> Assembler {
-        Assembler { binary: Binary::Taken, ..self }
+        Assembler { binary: Binary::Accepted, ..self }
     }
 
     pub fn message_max_bytes(&self) -> usize {
@@ -64,16 +64,16 @@ impl Assembler {
             FrameKind::Pong => Ok(Some(Incoming::Pong)),
             FrameKind::Close => close_code(&frame.payload).map(|code| Some(Incoming::Close(code))),
             FrameKind::Text | FrameKind::Binary if self.message.is_some() => Err(Violation::Protocol),
-            FrameKind::Binary if self.binary == Binary::Refused => Err(Violation::Binary),
-            FrameKind::Text | FrameKind::Binary => self.fragment(Message { kind: frame.kind, bytes: BytesMut::new() }, frame),
+            FrameKind::Binary if self.binary == Binary::Rejected => Err(Violation::Binary),
+            FrameKind::Text | FrameKind::Binary => self.add_fragment(Message { kind: frame.kind, bytes: BytesMut::new() }, frame),
             FrameKind::Continuation => {
-                let so_far = self.message.take().ok_or(Violation::Protocol)?;
-                self.fragment(so_far, frame)
+                let partial = self.message.take().ok_or(Violation::Protocol)?;
+                self.add_fragment(partial, frame)
             }
         }
     }
 
-    fn fragment(&mut self, mut message: Message, frame: Frame) -> Result<Option<Incoming>, Violation> {
+    fn add_fragment(&mut self, mut message: Message, frame: Frame) -> Result<Option<Incoming>, Violation> {
         if message.bytes.len() + frame.payload.len() > self.message_max_bytes {
             return Err(Violation::TooLarge);
         }

@@ -23,7 +23,7 @@ use crate::protocol::refusal::Refusal;
 /// Batches are combined into frames of about this size.
 const FRAME_BYTES: usize = 32 * 1024;
 /// Time that a client needs to send its hello after connecting. Any further time counts as transit delay.
-const GREETING_MS: u64 = 200;
+const HELLO_GRACE_MS: u64 = 200;
 /// Number of silent heartbeat intervals after which a client counts as gone.
 const SILENT_HEARTBEATS: u64 = 2;
 /// Time within which a client must respond to a probe.
@@ -56,13 +56,13 @@ pub struct ClientQueue {
     queue: Mutex<Queue>,
     waker: AtomicWaker,
     opened_at_ms: u64,
-    heard_at_ms: AtomicU64,
+    last_activity_ms: AtomicU64,
     pinged_at_ms: AtomicU64,
     /// When an unanswered probe times out, or `u64::MAX` if there is none.
     probe_due_ms: AtomicU64,
     /// The token's expiry by the wall clock, or `u64::MAX` if unknown.
     expires_at_ms: AtomicU64,
-    has_greeted: AtomicBool,
+    has_hello: AtomicBool,
     is_cut: AtomicBool,
 }
 
@@ -75,7 +75,7 @@ struct Queue {
     is_welcomed: bool,
     /// Messages held back until then, because nothing may precede that response.
     held: Batch,
-    ping_waits: bool,
+    is_ping_pending: bool,
     end: End,
 }
 
@@ -121,11 +121,11 @@ impl ClientQueue {
             queue: Mutex::default(),
             waker: AtomicWaker::new(),
             opened_at_ms: now_ms,
-            heard_at_ms: AtomicU64::new(now_ms),
+            last_activity_ms: AtomicU64::new(now_ms),
             pinged_at_ms: AtomicU64::new(now_ms),
             probe_due_ms: AtomicU64::new(u64::MAX),
             expires_at_ms: AtomicU64::new(u64::MAX),
-            has_greeted: AtomicBool::new(false),
+            has_hello: AtomicBool::new(false),
             is_cut: AtomicBool::new(false),
         }
     }
@@ -137,18 +137,18 @@ impl ClientQueue {
         if self.handle.as_ref().is_some_and(|socket| socket.is_left()) {
             return Millis(self.limits.lease_ms);
         }
-        Millis(now_ms.saturating_sub(self.opened_at_ms).saturating_sub(GREETING_MS))
+        Millis(now_ms.saturating_sub(self.opened_at_ms).saturating_sub(HELLO_GRACE_MS))
     }
 
     /// Records activity from the client.
     pub fn heard(&self) {
-        self.heard_at_ms.store(clock::monotonic_ms(), Relaxed);
+        self.last_activity_ms.store(clock::monotonic_ms(), Relaxed);
         self.probe_due_ms.store(u64::MAX, Relaxed);
     }
 
     /// Stops the hello timeout, because the hello is valid or its token's key is being fetched.
     pub fn greeted(&self) {
-        self.has_greeted.store(true, Relaxed);
+        self.has_hello.store(true, Relaxed);
     }
 
     #[must_use]
@@ -173,7 +173,7 @@ impl ClientQueue {
             }
             other => {
                 queue.end = other;
-                if std::mem::take(&mut queue.ping_waits) { Poll::Ready(Outgoing::Ping) } else { Poll::Pending }
+                if std::mem::take(&mut queue.is_ping_pending) { Poll::Ready(Outgoing::Ping) } else { Poll::Pending }
             }
         }
     }
@@ -186,7 +186,7 @@ impl ClientQueue {
     /// Returns the action that is due, if any.
     #[must_use]
     pub fn due(&self, now_ms: u64, wall_ms: u64) -> Option<Due> {
-        let silent_ms = now_ms.saturating_sub(self.heard_at_ms.load(Relaxed));
+        let silent_ms = now_ms.saturating_sub(self.last_activity_ms.load(Relaxed));
         match self.queue().end {
             End::Closing(_, since_ms) | End::Sent(since_ms) => {
                 return (now_ms.saturating_sub(since_ms) >= self.limits.close_timeout_ms).then_some(Due::Cut);
@@ -197,7 +197,7 @@ impl ClientQueue {
         if self.probe_due_ms.load(Relaxed) <= now_ms {
             return Some(Due::Cut);
         }
-        if !self.has_greeted.load(Relaxed) {
+        if !self.has_hello.load(Relaxed) {
             let is_late = now_ms.saturating_sub(self.opened_at_ms) >= self.limits.hello_timeout_ms;
             return is_late.then_some(Due::HelloTimeout);
         }
@@ -217,7 +217,7 @@ impl ClientQueue {
         match due {
             Due::Ping => {
                 self.pinged_at_ms.store(now_ms, Relaxed);
-                self.queue().ping_waits = true;
+                self.queue().is_ping_pending = true;
                 self.waker.wake();
             }
             Due::HelloTimeout => self.close(Ending::refused(&Refusal::new(Code::HelloTimeout, "timed out waiting for a hello"))),
@@ -262,32 +262,32 @@ impl Outbox for ClientQueue {
         }
         let messages_count: usize = batches.iter().map(Batch::count).sum();
         let bytes: usize = batches.iter().map(Batch::len_bytes).sum();
-        let is_over =
+        let is_over_limit =
             queue.messages_count + messages_count > self.limits.outbox_messages_max || queue.bytes + bytes > self.limits.outbox_bytes_max;
         // A single step always fits into an empty queue. Its size is limited by the hello and by the ledger's per-user
         // limits. Rejecting it would fail the client again on every reconnect.
-        if is_over && queue.messages_count > 0 {
+        if is_over_limit && queue.messages_count > 0 {
             return Err(OutboxError::Full);
         }
         queue.is_welcomed = true;
         let held = std::mem::take(&mut queue.held);
         batches.extend(Some(held).filter(|held| !held.is_empty()));
-        batches.into_iter().for_each(|batch| queue.put(batch));
+        batches.into_iter().for_each(|batch| queue.push(batch));
         drop(queue);
         self.waker.wake();
         Ok(())
     }
 
-    fn answer(&self, answers: Batch) -> Result<(), OutboxError> {
+    fn answer(&self, responses: Batch) -> Result<(), OutboxError> {
         let mut queue = self.queue();
         if queue.is_welcomed || !matches!(queue.end, End::Open) {
             drop(queue);
-            return self.try_send(vec![answers]);
+            return self.try_send(vec![responses]);
         }
-        if queue.held.count() + answers.count() > self.limits.outbox_messages_max {
+        if queue.held.count() + responses.count() > self.limits.outbox_messages_max {
             return Err(OutboxError::Full);
         }
-        queue.held.append(&answers);
+        queue.held.append(&responses);
         Ok(())
     }
 
@@ -301,7 +301,7 @@ impl Outbox for ClientQueue {
             (queue.messages_count, queue.bytes) = (0, 0);
         }
         if let Some(last) = ending.last.take() {
-            queue.put(last);
+            queue.push(last);
         }
         queue.end = End::Closing(Box::new(ending), clock::monotonic_ms());
         drop(queue);
@@ -321,7 +321,7 @@ impl Outbox for ClientQueue {
 }
 
 impl Queue {
-    fn put(&mut self, mut batch: Batch) {
+    fn push(&mut self, mut batch: Batch) {
         batch.fit();
         self.messages_count += batch.count();
         self.bytes += batch.len_bytes();

@@ -14,7 +14,7 @@ pub(super) struct ConnectRate {
     bucket: Bucket,
     interval_us: u64,
     /// The monotonic time at which the last rejected client was asked to return.
-    booked_until_us: u64,
+    last_slot_us: u64,
 }
 
 impl ConnectRate {
@@ -24,7 +24,7 @@ impl ConnectRate {
         Some(ConnectRate {
             bucket: Bucket::new(Rate { per_second, burst: per_second, owed_max: 0 }, now_ms),
             interval_us,
-            booked_until_us: 0,
+            last_slot_us: 0,
         })
     }
 
@@ -34,12 +34,12 @@ impl ConnectRate {
         if self.bucket.take(now_ms) == Verdict::Taken {
             return None;
         }
-        let slot_us = self.booked_until_us.max(now_ms * 1_000) + self.interval_us;
+        let slot_us = self.last_slot_us.max(now_ms * 1_000) + self.interval_us;
         let delay_ms = slot_us.div_ceil(1_000) - now_ms;
         if delay_ms > DELAY_MAX_MS {
             return Some(rng().random_range(DELAY_MAX_MS / 2..=DELAY_MAX_MS));
         }
-        self.booked_until_us = slot_us;
+        self.last_slot_us = slot_us;
         Some(delay_ms)
     }
 }

@@ -1,4 +1,4 @@
-//! The actor of one WebSocket. It connects a [`Conversation`] to the frame handling in [`socket`].
+//! The actor of one WebSocket. It connects a [`ClientHandler`] to the frame handling in [`socket`].
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, StreamHandler};
 use actix_web_actors::ws::{self, WebsocketContext};
@@ -6,22 +6,22 @@ use std::task::{Context, Poll};
 
 use super::client_queue::Outgoing;
 use super::connections::Closing;
-use super::conversation::Conversation;
+use super::client_handler::ClientHandler;
 use super::frames::{Frames, Incoming, Received};
 use super::socket::{self, Socket, Writer};
 use super::wire::Violation;
 
 /// A client's WebSocket. Holds no user state.
 pub struct Connection {
-    conversation: Conversation,
+    handler: ClientHandler,
     /// The incoming bytes, until the actor starts.
     received: Option<Received>,
 }
 
 impl Connection {
     #[must_use]
-    pub fn new(conversation: Conversation, received: Received) -> Connection {
-        Connection { conversation, received: Some(received) }
+    pub fn new(handler: ClientHandler, received: Received) -> Connection {
+        Connection { handler, received: Some(received) }
     }
 }
 
@@ -30,7 +30,7 @@ impl Actor for Connection {
 
     fn started(&mut self, context: &mut Self::Context) {
         if let Some(received) = self.received.take() {
-            context.add_stream(Frames::new(received, self.conversation.frame_max_bytes()));
+            context.add_stream(Frames::new(received, self.handler.frame_max_bytes()));
         }
         context.spawn(Writer);
     }
@@ -38,31 +38,31 @@ impl Actor for Connection {
 
 impl Socket for Connection {
     fn heard(&self) {
-        self.conversation.heard();
+        self.handler.heard();
     }
 
     fn is_closing(&self) -> bool {
-        self.conversation.is_closing()
+        self.handler.is_closing()
     }
 
     fn may_pong(&mut self) -> bool {
-        self.conversation.may_pong()
+        self.handler.may_pong()
     }
 
     fn text(&mut self, text: String, _: &mut Self::Context) {
-        self.conversation.text(&text);
+        self.handler.text(&text);
     }
 
     fn bad(&mut self, violation: Violation) {
-        self.conversation.bad(violation);
+        self.handler.bad(violation);
     }
 
     fn closed_by_client(&mut self) -> Closing {
-        self.conversation.closed_by_client()
+        self.handler.closed_by_client()
     }
 
     fn poll_next(&mut self, task: &mut Context<'_>) -> Poll<Outgoing> {
-        self.conversation.poll_next(task)
+        self.handler.poll_next(task)
     }
 }
 

@@ -31,7 +31,7 @@ const SWEEP_INTERVAL_PER_CONNECTION: Duration = Duration::from_micros(100);
 /// How often a drain closes a group of connections and checks whether all are gone.
 const DRAIN_POLL: Duration = Duration::from_millis(20);
 /// Gap between two closes when there are few connections. Other nodes easily absorb reconnects at this rate.
-const DRAIN_APART: Duration = Duration::from_millis(4);
+const DRAIN_CLOSE_INTERVAL: Duration = Duration::from_millis(4);
 
 /// Why a new connection is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -47,22 +47,22 @@ pub enum AdmissionError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct DrainSchedule {
     /// Time until the last connection is closed.
-    over: Duration,
+    duration: Duration,
     /// Maximum reconnect delay. Non-zero only if there are too many connections to close gradually in time.
-    away_max: Duration,
+    reconnect_delay_max: Duration,
 }
 
 impl DrainSchedule {
     fn plan(count: usize, spread: Duration, timeout: Duration) -> DrainSchedule {
-        let needed = DRAIN_APART.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)).min(spread);
+        let needed = DRAIN_CLOSE_INTERVAL.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)).min(spread);
         // Leave the other half of the timeout for the last connections to finish closing.
-        let over = needed.min(timeout / 2);
-        DrainSchedule { over, away_max: needed - over }
+        let duration = needed.min(timeout / 2);
+        DrainSchedule { duration, reconnect_delay_max: needed - duration }
     }
 
     fn bye(&self) -> Bye {
-        let away_max_ms = u64::try_from(self.away_max.as_millis()).unwrap_or(u64::MAX);
-        Bye { code: Code::Draining, reason: "the node is draining", after_ms: rng().random_range(0..=away_max_ms) }
+        let delay_max_ms = u64::try_from(self.reconnect_delay_max.as_millis()).unwrap_or(u64::MAX);
+        Bye { code: Code::Draining, reason: "the node is draining", after_ms: rng().random_range(0..=delay_max_ms) }
     }
 }
 
@@ -218,26 +218,26 @@ impl Connections {
     /// Waits until all are gone or `timeout` passes, then forcibly closes the rest and returns their number.
     pub async fn drain(&self, spread: Duration, timeout: Duration) -> usize {
         self.is_draining.store(true, Relaxed);
-        let began = clock::monotonic();
+        let started = clock::monotonic();
         let schedule = DrainSchedule::plan(self.count(), spread, timeout);
-        let mut staying = self.all();
-        while self.count() > 0 && clock::monotonic() < began + timeout {
-            if staying.is_empty() {
+        let mut remaining = self.all();
+        while self.count() > 0 && clock::monotonic() < started + timeout {
+            if remaining.is_empty() {
                 // Pick up connections that were being opened when the flag was set.
-                staying = self.all();
-                staying.retain(|queue| !queue.is_closing());
+                remaining = self.all();
+                remaining.retain(|queue| !queue.is_closing());
             }
-            let left = schedule.over.saturating_sub(clock::monotonic() - began);
-            let polls = usize::try_from(left.as_millis() / DRAIN_POLL.as_millis()).unwrap_or(usize::MAX).saturating_add(1);
-            let staying_count = staying.len() - staying.len().div_ceil(polls);
-            for queue in staying.drain(staying_count..).filter(|queue| !queue.is_closing()) {
+            let time_left = schedule.duration.saturating_sub(clock::monotonic() - started);
+            let polls = usize::try_from(time_left.as_millis() / DRAIN_POLL.as_millis()).unwrap_or(usize::MAX).saturating_add(1);
+            let remaining_count = remaining.len() - remaining.len().div_ceil(polls);
+            for queue in remaining.drain(remaining_count..).filter(|queue| !queue.is_closing()) {
                 queue.close(Ending::bye(schedule.bye()));
             }
             tokio::time::sleep(DRAIN_POLL).await;
         }
-        let late = self.all();
-        late.iter().for_each(|queue| queue.cut());
-        late.len()
+        let unclosed = self.all();
+        unclosed.iter().for_each(|queue| queue.cut());
+        unclosed.len()
     }
 
     /// Returns the IDs of the connections that are not closing.
@@ -260,7 +260,7 @@ impl Connections {
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::AdmissionError as NoRoom;
 
@@ -272,12 +272,12 @@ mod tests {
     fn drain_adds_reconnect_delay_only_for_many_connections() {
         let (spread, timeout) = (Duration::from_secs(5), Duration::from_millis(2_500));
         let plan = |count| DrainSchedule::plan(count, spread, timeout);
-        assert_eq!(plan(300), DrainSchedule { over: Duration::from_millis(1_200), away_max: Duration::ZERO });
+        assert_eq!(plan(300), DrainSchedule { duration: Duration::from_millis(1_200), reconnect_delay_max: Duration::ZERO });
         assert_eq!(
             plan(10_000),
-            DrainSchedule { over: Duration::from_millis(1_250), away_max: Duration::from_millis(3_750) },
+            DrainSchedule { duration: Duration::from_millis(1_250), reconnect_delay_max: Duration::from_millis(3_750) },
             "all clients reconnect within the spread"
         );
-        assert_eq!(DrainSchedule::plan(300, Duration::ZERO, timeout), DrainSchedule { over: Duration::ZERO, away_max: Duration::ZERO });
+        assert_eq!(DrainSchedule::plan(300, Duration::ZERO, timeout), DrainSchedule { duration: Duration::ZERO, reconnect_delay_max: Duration::ZERO });
     }
 }

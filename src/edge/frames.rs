@@ -23,13 +23,13 @@ pub struct Frames<S> {
     assembler: Assembler,
     buffer: BytesMut,
     /// Set after a Close frame or a violation.
-    is_over: bool,
+    is_finished: bool,
 }
 
 impl<S> Frames<S> {
     /// Accepts text messages of up to `message_max_bytes`. The first frame of a binary message is a violation.
     pub fn new(bytes: S, message_max_bytes: usize) -> Frames<S> {
-        Frames { bytes, assembler: Assembler::new(message_max_bytes), buffer: BytesMut::new(), is_over: false }
+        Frames { bytes, assembler: Assembler::new(message_max_bytes), buffer: BytesMut::new(), is_finished: false }
     }
 
     /// Also accepts binary messages.
@@ -51,8 +51,8 @@ impl<S> Frames<S> {
                 Err(violation) => break Some(Incoming::Bad(violation)),
             }
         };
-        self.is_over = matches!(next, Some(Incoming::Bad(_) | Incoming::Close(_)));
-        if self.is_over || self.buffer.is_empty() {
+        self.is_finished = matches!(next, Some(Incoming::Bad(_) | Incoming::Close(_)));
+        if self.is_finished || self.buffer.is_empty() {
             // Free the buffer so that an idle connection holds no memory for it.
             self.buffer = BytesMut::new();
         }
@@ -65,13 +65,13 @@ impl<S: Stream<Item = Result<Bytes, PayloadError>> + Unpin> Stream for Frames<S>
 
     fn poll_next(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<Incoming>> {
         loop {
-            if !self.is_over
+            if !self.is_finished
                 && let Some(incoming) = self.next()
             {
                 return Poll::Ready(Some(incoming));
             }
             match ready!(Pin::new(&mut self.bytes).poll_next(task)) {
-                Some(Ok(_)) if self.is_over => {}
+                Some(Ok(_)) if self.is_finished => {}
                 Some(Ok(chunk)) => self.buffer.extend_from_slice(&chunk),
                 // Treat a read error like a disconnect without a Close frame.
                 Some(Err(_)) | None => return Poll::Ready(None),
@@ -93,11 +93,11 @@ mod tests {
             let chunks: Vec<Result<Bytes, PayloadError>> = bytes.chunks(size).map(|chunk| Ok(Bytes::copy_from_slice(chunk))).collect();
             Frames::new(stream::iter(chunks), 1_000).collect::<Vec<_>>().now_or_never().expect("the stream is always ready")
         };
-        let whole = in_chunks(bytes.len().max(1));
+        let unsplit = in_chunks(bytes.len().max(1));
         for size in [1, 3, 7] {
-            assert_eq!(in_chunks(size), whole);
+            assert_eq!(in_chunks(size), unsplit);
         }
-        whole
+        unsplit
     }
 
     fn text(text: &str) -> Incoming {

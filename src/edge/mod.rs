@@ -4,7 +4,7 @@
 //! From the socket inwards:
 //!
 //! - [`connection`] reads and writes a WebSocket.
-//! - [`conversation`] handles the client's messages and drains the outgoing [`client_queue`].
+//! - [`client_handler`] handles the client's messages and drains the outgoing [`client_queue`].
 //! - [`session`] tracks held deliveries and pending requests, translates the owner's messages, and re-attaches when the
 //!   owner changes. Start reading here.
 //! - [`session_handle`] gives shared access to a session, and [`sessions`] is the table of all sessions.
@@ -37,7 +37,7 @@ pub mod schedule;
 pub mod session_handle;
 pub mod sessions;
 pub mod shed;
-pub mod conversation;
+pub mod client_handler;
 pub mod tracking;
 pub mod connection;
 pub mod stream;
@@ -55,3 +55,7 @@ pub struct Edge {
     pub limits: Arc<Limits>,
     pub events: Arc<Events>,
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::client_handler as conversation;

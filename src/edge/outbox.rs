@@ -20,7 +20,7 @@ pub trait Outbox: Send + Sync {
     ///
     /// # Errors
     /// [`OutboxError`]. The messages are dropped.
-    fn answer(&self, answers: Batch) -> Result<(), OutboxError>;
+    fn answer(&self, responses: Batch) -> Result<(), OutboxError>;
 
     /// Closes the connection. Only the first call has an effect.
     fn close(&self, ending: Ending);

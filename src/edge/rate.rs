@@ -46,58 +46,58 @@ pub struct Bucket {
     filled_at_ms: u64,
 }
 
-const ONE: i64 = 1000;
+const ONE_TOKEN: i64 = 1000;
 
 impl Bucket {
     /// Creates a full bucket.
     #[must_use]
     pub fn new(rate: Rate, now_ms: u64) -> Bucket {
-        Bucket { rate, level: ONE * i64::from(rate.burst), filled_at_ms: now_ms }
+        Bucket { rate, level: ONE_TOKEN * i64::from(rate.burst), filled_at_ms: now_ms }
     }
 
     /// Takes one token.
     pub fn take(&mut self, now_ms: u64) -> Verdict {
         self.level = self.level_at(now_ms);
         self.filled_at_ms = now_ms;
-        if self.level >= ONE {
-            self.level -= ONE;
+        if self.level >= ONE_TOKEN {
+            self.level -= ONE_TOKEN;
             return Verdict::Taken;
         }
         if self.rate.owed_max == 0 {
             return Verdict::Refused;
         }
-        if self.level <= -ONE * i64::from(self.rate.owed_max) {
+        if self.level <= -ONE_TOKEN * i64::from(self.rate.owed_max) {
             return Verdict::Ended;
         }
-        self.level -= ONE;
+        self.level -= ONE_TOKEN;
         Verdict::Refused
     }
 
     /// Removes tokens without checking the level. Later calls to [`Bucket::take`] fail until the debt is repaid.
     pub(crate) fn charge(&mut self, count: u32) {
-        self.level = self.level.saturating_sub(ONE * i64::from(count));
+        self.level = self.level.saturating_sub(ONE_TOKEN * i64::from(count));
     }
 
     /// Returns the time from the last [`Bucket::take`] until a token is available.
     #[must_use]
     pub fn wait(&self) -> Duration {
-        let missing = u64::try_from(ONE - self.level).unwrap_or(0);
+        let missing = u64::try_from(ONE_TOKEN - self.level).unwrap_or(0);
         Duration::from_millis(missing.div_ceil(u64::from(self.rate.per_second.max(1))))
     }
 
     fn level_at(&self, now_ms: u64) -> i64 {
-        let passed_ms = i64::try_from(now_ms.saturating_sub(self.filled_at_ms)).unwrap_or(i64::MAX);
-        let filled = self.level.saturating_add(passed_ms.saturating_mul(i64::from(self.rate.per_second)));
-        filled.min(ONE * i64::from(self.rate.burst))
+        let elapsed_ms = i64::try_from(now_ms.saturating_sub(self.filled_at_ms)).unwrap_or(i64::MAX);
+        let filled = self.level.saturating_add(elapsed_ms.saturating_mul(i64::from(self.rate.per_second)));
+        filled.min(ONE_TOKEN * i64::from(self.rate.burst))
     }
 
     fn is_full_at(&self, now_ms: u64) -> bool {
-        self.level_at(now_ms) == ONE * i64::from(self.rate.burst)
+        self.level_at(now_ms) == ONE_TOKEN * i64::from(self.rate.burst)
     }
 }
 
 /// Number of buckets above which full ones are evicted.
-const BUCKETS_KEPT: usize = 10_000;
+const EVICTION_THRESHOLD: usize = 10_000;
 /// Maximum number of buckets, and therefore of users who can post within one refill period.
 const BUCKETS_MAX: usize = 200_000;
 /// Minimum interval between evictions.
@@ -122,7 +122,7 @@ impl Buckets {
         if let Some(mut bucket) = self.buckets.get_mut(user) {
             return bucket.take(now_ms);
         }
-        if self.buckets.len() >= BUCKETS_KEPT && self.is_sweep_due(now_ms) {
+        if self.buckets.len() >= EVICTION_THRESHOLD && self.is_sweep_due(now_ms) {
             self.buckets.retain(|_, bucket| !bucket.is_full_at(now_ms));
         }
         if self.buckets.len() >= BUCKETS_MAX {

@@ -74,7 +74,7 @@ impl Routes {
     pub fn say_goodbye(&self, shard: ShardId, owner: Owner, gone: ToOwner) {
         let detach = PendingDetach { shard, owner, gone };
         if let Some(detach) = self.try_detach(detach) {
-            self.keep(detach);
+            self.queue_detach(detach);
         }
     }
 
@@ -83,7 +83,7 @@ impl Routes {
         let waiting = std::mem::take(&mut *self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner));
         for detach in waiting {
             if let Some(detach) = self.try_detach(detach) {
-                self.keep(detach);
+                self.queue_detach(detach);
             }
         }
     }
@@ -101,7 +101,7 @@ impl Routes {
         }
     }
 
-    fn keep(&self, detach: PendingDetach) {
+    fn queue_detach(&self, detach: PendingDetach) {
         let mut waiting = self.pending_detaches.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() >= self.limits.connections_max {
             // The ledger keeps that device attached until it reconnects or the shard changes owner.

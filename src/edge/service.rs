@@ -35,12 +35,12 @@ impl SessionService {
     }
 
     /// Passes a message to its session. If the payload is unknown, the session re-attaches and is offered it again.
-    fn take_cached(&self, from: NodeId, payload: PayloadId, message: ToEdge) {
+    fn receive_cached(&self, from: NodeId, payload: PayloadId, message: ToEdge) {
         let items = self.received_payloads.receive(from, message.items, payload).unwrap_or_else(|| vec![Item::NotNow]);
         self.sessions.take(ToEdge { items, ..message });
     }
 
-    fn take(&self, from: NodeId, message: ToOwner) {
+    fn pass_to_owner(&self, from: NodeId, message: ToOwner) {
         let attempt = attempt_of(&message);
         let (shard, term) = self.registry.reign_over(message.user());
         let sender = || Arc::new(LinkSender::new(Arc::clone(&self.peers), Arc::clone(&self.sent_payloads), from)) as Arc<dyn EdgeSender>;
@@ -54,7 +54,7 @@ impl SessionService {
     /// Adds the transit delay to an attach, because the client of a delayed hello may have reconnected elsewhere. The
     /// delay is capped at one lease: the clock of a suspended machine appears late, and that must not lock a device out
     /// for longer.
-    fn dated(&self, from: NodeId, sent_at_ms: u64, message: ToOwner) -> ToOwner {
+    fn add_transit_delay(&self, from: NodeId, sent_at_ms: u64, message: ToOwner) -> ToOwner {
         let ToOwner::Attach { attach, .. } = &message else { return message };
         let delay = self.owners.delay_of(from, attach.connection.edge, sent_at_ms).min(Millis(self.registry.limits().lease_ms));
         if delay < DELAY_MIN { message } else { message.after(delay) }
@@ -64,10 +64,10 @@ impl SessionService {
 impl Serve for SessionService {
     fn told(&self, from: NodeId, body: Bytes) {
         match SessionMessage::decode(&body) {
-            Ok(SessionMessage::ToOwner(message)) => self.take(from, message),
-            Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => self.take(from, self.dated(from, sent_at_ms, message)),
+            Ok(SessionMessage::ToOwner(message)) => self.pass_to_owner(from, message),
+            Ok(SessionMessage::ToOwnerAt { sent_at_ms, message }) => self.pass_to_owner(from, self.add_transit_delay(from, sent_at_ms, message)),
             Ok(SessionMessage::ToEdge(to_edge)) => self.sessions.take(to_edge),
-            Ok(SessionMessage::ToEdgeCached { payload, message }) => self.take_cached(from, payload, message),
+            Ok(SessionMessage::ToEdgeCached { payload, message }) => self.receive_cached(from, payload, message),
             Err(error) => warn!(node = from.0, %error, "dropped an undecodable session message"),
         }
     }

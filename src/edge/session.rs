@@ -4,15 +4,15 @@
 //!
 //! - [`held`] tracks the deliveries that the client holds.
 //! - [`pending`] tracks the requests that await a response.
-//! - `told` handles messages from the owner.
-//! - `tending` handles timeouts and owner changes.
-//! - `late` handles requests left over after a merge.
+//! - `owner_messages` handles messages from the owner.
+//! - `maintenance` handles timeouts and owner changes.
+//! - `late_requests` handles requests left over after a merge.
 
 pub mod held;
-mod late;
+mod late_requests;
 pub mod pending;
-mod tending;
-mod told;
+mod maintenance;
+mod owner_messages;
 
 use metrics::counter;
 use std::time::{Duration, Instant};
@@ -32,8 +32,8 @@ use crate::telemetry::names;
 use held::HeldDeliveries;
 use pending::Pending;
 
-pub use tending::ShardObservation;
-pub use told::TellContext;
+pub use maintenance::ShardObservation;
+pub use owner_messages::EdgeContext;
 
 /// The state machine of one connection.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ pub struct Session {
     attempt: u32,
     stage: Stage,
     /// The owner that the last attach was sent to.
-    asked: Option<Owner>,
+    requested_owner: Option<Owner>,
     /// The last owner that accepted an attach.
     vouched: Option<Owner>,
     /// Consecutive failed attaches.
@@ -66,13 +66,13 @@ pub struct Session {
     /// No current owner has accepted the session.
     is_ownerless: bool,
     /// When the client loses its held deliveries if the session stays without an owner.
-    kept_until: Option<Instant>,
+    lease_deadline: Option<Instant>,
     held: HeldDeliveries,
     pending: Pending,
     /// The items being processed follow a re-attach.
     is_resuming: bool,
     /// The last ledger time received, and when it was received.
-    heard_at: (LedgerTime, Instant),
+    last_ledger_time: (LedgerTime, Instant),
 }
 
 /// The parts of a hello that are needed to resend it and to respond to it.
@@ -81,8 +81,8 @@ struct Hello {
     acks: Vec<Ack>,
     open: Vec<Key>,
     revisions: Vec<u64>,
-    answers: HelloAcks,
-    came_at: Instant,
+    hello_acks: HelloAcks,
+    received_at: Instant,
     /// The client was welcomed early. The ledger may not know the connection yet, so the hello is still needed.
     is_welcomed: bool,
 }
@@ -110,8 +110,8 @@ pub struct ClientRequest {
 }
 
 impl From<DeviceMessage> for ClientRequest {
-    fn from(said: DeviceMessage) -> ClientRequest {
-        ClientRequest { said, reference: None }
+    fn from(message: DeviceMessage) -> ClientRequest {
+        ClientRequest { said: message, reference: None }
     }
 }
 
@@ -128,7 +128,7 @@ impl Session {
     /// Creates a session for an admitted hello. Its first attach is due immediately.
     #[must_use]
     pub fn new(admitted: Admitted, now: Instant) -> Session {
-        let Admitted { user, attach, acks: answers, can_defer, .. } = admitted;
+        let Admitted { user, attach, acks: hello_acks, can_defer, .. } = admitted;
         let Attach { device, connection, visibility, max_in_flight, acks, open, revisions, tags, issued_at, waited, context, .. } = attach;
         Session {
             user,
@@ -140,19 +140,19 @@ impl Session {
             tags,
             issued_at,
             visibility,
-            hello: Some(Box::new(Hello { acks, open, revisions, answers, came_at: now, is_welcomed: false })),
+            hello: Some(Box::new(Hello { acks, open, revisions, hello_acks, received_at: now, is_welcomed: false })),
             attempt: 0,
             stage: Stage::Detached { retry_at: now },
-            asked: None,
+            requested_owner: None,
             vouched: None,
             tries: 0,
             opened_at: now.checked_sub(Duration::from_millis(waited.0)).unwrap_or(now),
             is_ownerless: true,
-            kept_until: None,
+            lease_deadline: None,
             held: HeldDeliveries::default(),
             pending: Pending::default(),
             is_resuming: false,
-            heard_at: (LedgerTime(0), now),
+            last_ledger_time: (LedgerTime(0), now),
         }
     }
 
@@ -164,10 +164,10 @@ impl Session {
     /// Whether the owner has responded to the hello. No other message may be sent to the client before that.
     #[must_use]
     pub fn is_welcomed(&self) -> bool {
-        self.unwelcomed().is_none()
+        self.hello_awaiting_welcome().is_none()
     }
 
-    fn unwelcomed(&self) -> Option<&Hello> {
+    fn hello_awaiting_welcome(&self) -> Option<&Hello> {
         self.hello.as_deref().filter(|hello| !hello.is_welcomed)
     }
 
@@ -185,7 +185,7 @@ impl Session {
         }
     }
 
-    fn is_over(&self) -> bool {
+    fn is_closed(&self) -> bool {
         matches!(self.stage, Stage::Ended | Stage::Merged)
     }
 
@@ -210,7 +210,7 @@ impl Session {
     pub fn attach(&mut self, owner: Owner, now: Instant) -> ToOwner {
         self.attempt += 1;
         self.stage = Stage::Attaching { owner, since: now };
-        self.asked = Some(owner);
+        self.requested_owner = Some(owner);
         let attach = Attach {
             visibility: self.visibility,
             max_in_flight: self.max_in_flight,
@@ -232,33 +232,33 @@ impl Session {
     }
 
     /// Handles client messages. At most `pending_max` requests may await a response.
-    pub fn say(&mut self, heard: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
+    pub fn say(&mut self, requests: Vec<ClientRequest>, now: Instant, pending_max: usize) -> RequestOutcome {
         let mut outcome = RequestOutcome::default();
         if self.stage == Stage::Ended {
             return outcome;
         }
-        let mut said = Vec::with_capacity(heard.len());
-        for ClientRequest { said: one, reference } in heard {
-            if let DeviceMessage::Visible(visibility) = one {
+        let mut messages = Vec::with_capacity(requests.len());
+        for ClientRequest { said: message, reference } in requests {
+            if let DeviceMessage::Visible(visibility) = message {
                 self.visibility = visibility;
             }
-            if one.number().is_none() {
-                said.push(one);
+            if message.number().is_none() {
+                messages.push(message);
                 continue;
             }
-            match self.pending.ask(one, reference, now, pending_max) {
-                Ok(numbered) => said.push(numbered),
-                Err(refused) => {
-                    let refusal = too_much_waits().with_reference(reference);
-                    outcome.refusals.push(match refused.key() {
+            match self.pending.ask(message, reference, now, pending_max) {
+                Ok(numbered) => messages.push(numbered),
+                Err(rejected) => {
+                    let refusal = too_many_pending().with_reference(reference);
+                    outcome.refusals.push(match rejected.key() {
                         Some(key) => refusal.with_key(&key.id, key.window),
                         None => refusal,
                     });
                 }
             }
         }
-        if let Some(owner) = self.owner().filter(|_| !said.is_empty()) {
-            outcome.to_owner = Some((owner, ToOwner::Said { user: self.user.clone(), attempt: self.attempt(), said }));
+        if let Some(owner) = self.owner().filter(|_| !messages.is_empty()) {
+            outcome.to_owner = Some((owner, ToOwner::Said { user: self.user.clone(), attempt: self.attempt(), said: messages }));
         }
         outcome
     }
@@ -277,35 +277,35 @@ impl Session {
     /// Closes the session. Returns the `Gone` message for the owner that got the last attach, whose ledger may still
     /// have the connection.
     pub fn close(&mut self, departure: Departure) -> Option<(Owner, ToOwner)> {
-        if self.is_over() {
+        if self.is_closed() {
             return None;
         }
         self.stage = Stage::Ended;
         let gone = ToOwner::Gone { user: self.user.clone(), device: self.device.clone(), attempt: self.attempt(), departure };
-        self.asked.map(|owner| (owner, gone))
+        self.requested_owner.map(|owner| (owner, gone))
     }
 
     /// Closes the session when the owner already knows that the connection ended.
     pub fn end(&mut self) {
-        if !self.is_over() {
+        if !self.is_closed() {
             self.stage = Stage::Ended;
         }
     }
 
     /// Estimates the current ledger time.
     fn ledger_time(&self, now: Instant) -> LedgerTime {
-        let (at, heard_at) = self.heard_at;
-        at.plus(Millis::from(now.saturating_duration_since(heard_at)))
+        let (at, received_at) = self.last_ledger_time;
+        at.plus(Millis::from(now.saturating_duration_since(received_at)))
     }
 }
 
-fn too_much_waits() -> Refusal {
+fn too_many_pending() -> Refusal {
     Refusal::new(Code::RateLimited, "too many pending requests for this user; hint: retry in a second")
 }
 
-// Type names of version 0.1.0.
-#[doc(hidden)]
-pub use self::{ClientRequest as Heard, RequestOutcome as Spoken, ShardObservation as Sight};
-
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{ClientRequest as Heard, EdgeContext as TellContext, RequestOutcome as Spoken, ShardObservation as Sight};

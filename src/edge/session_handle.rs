@@ -12,7 +12,7 @@ use super::admission::Admitted;
 use super::outbox::Output;
 use super::outbox::{Ending, Outbox, OutboxError};
 use super::routes::Routes;
-use super::session::{ClientRequest, Session, ShardObservation, TellContext};
+use super::session::{ClientRequest, Session, ShardObservation, EdgeContext};
 use crate::clock;
 use crate::ledger::campaign::tags::Tags;
 use crate::ledger::model::command::Departure;
@@ -40,7 +40,7 @@ pub struct SessionHandle {
 }
 
 impl SessionHandle {
-    /// Creates the handle for an admitted hello. The first [`SessionHandle::tend`] sends the attach.
+    /// Creates the handle for an admitted hello. The first [`SessionHandle::maintain`] sends the attach.
     pub(super) fn new(routes: Arc<Routes>, outbox: Arc<dyn Outbox>, admitted: Admitted) -> Arc<SessionHandle> {
         let (connection, shard) = (admitted.attach.connection, routes.owners.shard_of(&admitted.user));
         let session = Mutex::new(Session::new(admitted, clock::monotonic()));
@@ -59,18 +59,18 @@ impl SessionHandle {
 
     /// Handles the messages of one client frame. Returns the errors to send immediately.
     #[must_use]
-    pub fn say(self: &Arc<Self>, heard: Vec<ClientRequest>) -> Vec<Refusal> {
+    pub fn say(self: &Arc<Self>, requests: Vec<ClientRequest>) -> Vec<Refusal> {
         let now = clock::monotonic();
         let mut session = self.session();
         let had_late = session.has_late();
-        let outcome = session.say(heard, now, self.routes.limits.user_queue_max);
+        let outcome = session.say(requests, now, self.routes.limits.user_queue_max);
         match outcome.to_owner {
             Some(to_owner) => self.send(&mut session, to_owner, now),
             // If late requests already existed, their task forwards the new ones too.
             None if session.has_late() && !had_late => self.forward_late(),
             None => {}
         }
-        self.note_due(&session);
+        self.update_schedule(&session);
         outcome.refusals
     }
 
@@ -86,25 +86,25 @@ impl SessionHandle {
     }
 
     /// Applies the `tags` and `iat` claims of a renewed token.
-    pub fn renew(self: &Arc<Self>, said: (Tags, u64)) {
-        self.session().renew(said, clock::monotonic());
-        self.tend_now();
+    pub fn renew(self: &Arc<Self>, claims: (Tags, u64)) {
+        self.session().renew(claims, clock::monotonic());
+        self.maintain_now();
     }
 
     /// Handles a message from an owner on another node.
-    pub(super) fn take_remote(&self, to_edge: ToEdge) {
+    pub(super) fn receive_remote(&self, to_edge: ToEdge) {
         let mut detach = None;
-        self.take(to_edge, |session| detach = session.close(Departure::Lost));
-        self.say_goodbye(detach);
+        self.receive(to_edge, |session| detach = session.close(Departure::Lost));
+        self.send_detach(detach);
     }
 
-    /// Handles a message from the owner. Calls `cut` if the client is not reading.
-    fn take(&self, to_edge: ToEdge, cut: impl FnOnce(&mut Session)) {
+    /// Handles a message from the owner. Calls `on_slow_client` if the client is not reading.
+    fn receive(&self, to_edge: ToEdge, on_slow_client: impl FnOnce(&mut Session)) {
         let now = clock::monotonic();
         let ToEdge { attempt, shard, term, items } = to_edge;
         let mut session = self.session();
         if !session.is_current(attempt) {
-            return dropped("attempt");
+            return count_dropped("attempt");
         }
         // Skip the term check, because a node that does not own the shard has no term.
         if items == [Item::NotNow] {
@@ -112,20 +112,20 @@ impl SessionHandle {
         } else if !(session.is_of_term(term) || mutant!(OldTermIsHeard))
             || !(self.routes.owners.is_valid(shard, term) || mutant!(OwnerWithoutLeaseIsHeard))
         {
-            dropped("lease");
+            count_dropped("lease");
             session.back_off(now);
-        } else if self.tell(&mut session, items, now) == ConnectionAction::Slow {
-            cut(&mut session);
+        } else if self.handle_items(&mut session, items, now) == ConnectionState::Slow {
+            on_slow_client(&mut session);
         }
-        self.note_due(&session);
+        self.update_schedule(&session);
     }
 
     /// Handles timeouts and owner changes, given the shard's current owner.
-    pub(super) fn tend(self: &Arc<Self>, owner: Option<Owner>) {
+    pub(super) fn maintain(self: &Arc<Self>, owner: Option<Owner>) {
         let now = clock::monotonic();
         let mut session = self.session();
-        let of = |vouched: Owner| self.routes.owners.lease_left(self.shard, vouched.term);
-        let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(of).unwrap_or_default();
+        let lease_of = |accepted_by: Owner| self.routes.owners.lease_left(self.shard, accepted_by.term);
+        let lease_left = session.vouched().filter(|_| session.is_on_lease()).map(lease_of).unwrap_or_default();
         let mut output = Output::default();
         // Until its turn, a session behaves as if the shard had no owner.
         let owner = owner.filter(|owner| !session.may_queue_to_reattach(*owner) || self.take_slot());
@@ -133,24 +133,24 @@ impl SessionHandle {
         if let Some(to_owner) = session.tend(&observed, &mut output) {
             self.send(&mut session, to_owner, now);
         }
-        if self.send_output(&session, output) != ConnectionAction::Open {
-            self.say_goodbye(session.close(Departure::Lost));
+        if self.send_output(&session, output) != ConnectionState::Open {
+            self.send_detach(session.close(Departure::Lost));
         }
-        self.note_due(&session);
+        self.update_schedule(&session);
     }
 
-    /// Looks up the current owner and calls [`SessionHandle::tend`].
-    pub(super) fn tend_now(self: &Arc<Self>) {
-        self.tend(self.routes.owners.owner_of(self.shard));
+    /// Looks up the current owner and calls [`SessionHandle::maintain`].
+    pub(super) fn maintain_now(self: &Arc<Self>) {
+        self.maintain(self.routes.owners.owner_of(self.shard));
     }
 
     /// Closes the session and notifies the owner.
     pub(super) fn close(&self, departure: Departure) {
         let mut session = self.session();
         let detach = session.close(departure);
-        self.note_due(&session);
+        self.update_schedule(&session);
         drop(session);
-        self.say_goodbye(detach);
+        self.send_detach(detach);
     }
 
     /// Records that a deadline has left the schedule. Returns `false` if an earlier deadline had replaced it.
@@ -178,21 +178,21 @@ impl SessionHandle {
     fn send(self: &Arc<Self>, session: &mut Session, (owner, message): (Owner, ToOwner), now: Instant) {
         let sender = || Arc::clone(self) as Arc<dyn EdgeSender>;
         if let Err(items) = self.routes.send(owner.node, &sender, message)
-            && self.tell(session, items, now) != ConnectionAction::Open
+            && self.handle_items(session, items, now) != ConnectionState::Open
         {
-            self.say_goodbye(session.close(Departure::Lost));
+            self.send_detach(session.close(Departure::Lost));
         }
     }
 
-    fn say_goodbye(&self, detach: Option<(Owner, ToOwner)>) {
+    fn send_detach(&self, detach: Option<(Owner, ToOwner)>) {
         if let Some((owner, gone)) = detach {
             self.routes.say_goodbye(self.shard, owner, gone);
         }
     }
 
-    fn tell(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> ConnectionAction {
+    fn handle_items(&self, session: &mut Session, items: Vec<Item>, now: Instant) -> ConnectionState {
         let mut output = Output::default();
-        session.take(items, &TellContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
+        session.take(items, &EdgeContext { node: &self.routes.node, limits: &self.routes.limits, now }, &mut output);
         if session.has_late() {
             self.forward_late();
         }
@@ -202,20 +202,20 @@ impl SessionHandle {
     /// Forwards late requests to the user's new ID, one at a time because a dismiss may follow an ack. The previous
     /// owner may have forwarded some already, which is harmless because they are idempotent.
     fn forward_late(&self) {
-        let (Some(me), Some(everyone)) = (self.me.upgrade(), self.routes.registry.everyone()) else { return };
+        let (Some(me), Some(users)) = (self.me.upgrade(), self.routes.registry.everyone()) else { return };
         tokio::spawn(async move {
             let mut done = None;
             loop {
                 let next = me.session().next_late(done, clock::monotonic(), &me.routes.limits);
                 let Some((number, command)) = next else { return };
                 // The connection has ended, so the result is discarded.
-                let _ = everyone.call(command).await;
+                let _ = users.call(command).await;
                 done = Some(number);
             }
         });
     }
 
-    fn send_output(&self, session: &Session, output: Output) -> ConnectionAction {
+    fn send_output(&self, session: &Session, output: Output) -> ConnectionState {
         let Output { batches, ending, expires_at_ms, needs_probe } = output;
         if needs_probe {
             self.outbox.probe();
@@ -231,19 +231,19 @@ impl SessionHandle {
         };
         if queued == Err(OutboxError::Full) {
             self.outbox.close(Ending::slow_consumer());
-            return ConnectionAction::Slow;
+            return ConnectionState::Slow;
         }
         match ending {
             Some(ending) => {
                 self.outbox.close(ending);
-                ConnectionAction::Closed
+                ConnectionState::Closed
             }
-            None => ConnectionAction::Open,
+            None => ConnectionState::Open,
         }
     }
 
     /// Updates the schedule after a change. A postponed deadline stays in it, and is renewed when it fires.
-    fn note_due(&self, session: &Session) {
+    fn update_schedule(&self, session: &Session) {
         if !session.is_attaching() && self.has_slot.swap(false, Relaxed) {
             self.routes.schedule.release_slot(self.shard);
         }
@@ -265,7 +265,7 @@ impl SessionHandle {
 impl EdgeSender for SessionHandle {
     fn deliver(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
         let mut delivered = Ok(());
-        self.take(to_edge, |session| {
+        self.receive(to_edge, |session| {
             // The error tells the owner that the connection ended.
             session.end();
             delivered = Err(NotDelivered::Cut);
@@ -276,12 +276,12 @@ impl EdgeSender for SessionHandle {
 
 /// The state of a connection after output was queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ConnectionAction {
+enum ConnectionState {
     Open,
     Closed,
     Slow,
 }
 
-fn dropped(reason: &'static str) {
+fn count_dropped(reason: &'static str) {
     counter!(names::SESSION_DROPPED_TOTAL, "reason" => reason).increment(1);
 }

@@ -21,25 +21,25 @@ use crate::ports::session::{ToEdge, ToOwner};
 use crate::telemetry::names;
 
 /// Maximum and minimum interval between maintenance passes.
-const TEND_EVERY: Duration = Duration::from_millis(200);
-const TEND_AT_MOST_EVERY: Duration = Duration::from_millis(10);
+const MAINTENANCE_INTERVAL_MAX: Duration = Duration::from_millis(200);
+const MAINTENANCE_INTERVAL_MIN: Duration = Duration::from_millis(10);
 /// Number of sessions processed before yielding to other tasks.
-const CHUNK: usize = 128;
+const SESSIONS_PER_YIELD: usize = 128;
 
 /// All sessions of this node.
 pub struct Sessions {
     routes: Arc<Routes>,
     handles: DashMap<ConnectionId, Arc<SessionHandle>>,
     /// The owner of each shard during the last maintenance pass.
-    seen: Mutex<Vec<Option<Owner>>>,
+    last_owners: Mutex<Vec<Option<Owner>>>,
 }
 
 impl Sessions {
     /// Creates an empty table. The caller must run [`Sessions::tend`].
     #[must_use]
     pub fn new(routes: Routes, shard_count: u16) -> Arc<Sessions> {
-        let seen = Mutex::new(vec![None; usize::from(shard_count)]);
-        Arc::new(Sessions { routes: Arc::new(routes), handles: DashMap::new(), seen })
+        let last_owners = Mutex::new(vec![None; usize::from(shard_count)]);
+        Arc::new(Sessions { routes: Arc::new(routes), handles: DashMap::new(), last_owners })
     }
 
     /// Opens a session for an admitted hello, and attaches it as soon as its shard has an owner.
@@ -47,7 +47,7 @@ impl Sessions {
         let handle = SessionHandle::new(Arc::clone(&self.routes), outbox, admitted);
         // Insert before looking up the owner, so that the maintenance task sees the session if the owner changes.
         self.handles.insert(handle.connection, Arc::clone(&handle));
-        handle.tend_now();
+        handle.maintain_now();
         handle
     }
 
@@ -71,7 +71,7 @@ impl Sessions {
     /// Routes a message from another node to its session. Drops it if the session is gone.
     pub fn take(&self, to_edge: ToEdge) {
         if let Some(handle) = self.get(to_edge.attempt.connection) {
-            handle.take_remote(to_edge);
+            handle.receive_remote(to_edge);
         }
     }
 
@@ -89,9 +89,9 @@ impl Sessions {
             let wait = strong.tend_once().await;
             let routes = Arc::clone(&strong.routes);
             drop(strong);
-            tokio::time::sleep(TEND_AT_MOST_EVERY).await;
+            tokio::time::sleep(MAINTENANCE_INTERVAL_MIN).await;
             tokio::select! {
-                () = tokio::time::sleep(wait.saturating_sub(TEND_AT_MOST_EVERY)) => {}
+                () = tokio::time::sleep(wait.saturating_sub(MAINTENANCE_INTERVAL_MIN)) => {}
                 () = owners_changed(&mut changed) => {}
                 () = routes.woken() => {}
             }
@@ -101,19 +101,19 @@ impl Sessions {
     /// Processes the sessions whose owner changed or whose deadline passed. Returns the delay until the next pass.
     pub async fn tend_once(&self) -> Duration {
         let (schedule, now_ms) = (&self.routes.schedule, self.routes.ms(clock::monotonic()));
-        let (owners, has_changed) = self.look_at_owners();
+        let (owners, has_changed) = self.poll_owners();
         let mut due: Vec<_> = schedule.take_waiting().into_iter().filter_map(|id| self.get(id)).collect();
         due.iter().for_each(|handle| handle.stop_waiting());
         due.extend(schedule.take_due(now_ms).into_iter().filter_map(|(ms, id)| self.get(id).filter(|handle| handle.take_deadline(ms))));
         if has_changed.contains(&true) {
             due.extend(self.handles.iter().filter(|handle| has_changed[usize::from(handle.shard.0)]).map(|handle| Arc::clone(&handle)));
         }
-        for chunk in due.chunks(CHUNK) {
-            chunk.iter().for_each(|handle| handle.tend(owners[usize::from(handle.shard.0)]));
+        for chunk in due.chunks(SESSIONS_PER_YIELD) {
+            chunk.iter().for_each(|handle| handle.maintain(owners[usize::from(handle.shard.0)]));
             tokio::task::yield_now().await;
         }
         self.routes.say_goodbyes();
-        Duration::from_millis(schedule.next_ms().saturating_sub(now_ms)).min(TEND_EVERY)
+        Duration::from_millis(schedule.next_ms().saturating_sub(now_ms)).min(MAINTENANCE_INTERVAL_MAX)
     }
 
     /// Returns a clone, so that the caller does not hold the table's lock.
@@ -122,13 +122,13 @@ impl Sessions {
     }
 
     /// Returns each shard's owner, and whether it changed since the last call.
-    fn look_at_owners(&self) -> (Vec<Option<Owner>>, Vec<bool>) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        let owners: Vec<Option<Owner>> = (0..seen.len())
+    fn poll_owners(&self) -> (Vec<Option<Owner>>, Vec<bool>) {
+        let mut last_owners = self.last_owners.lock().unwrap_or_else(PoisonError::into_inner);
+        let owners: Vec<Option<Owner>> = (0..last_owners.len())
             .map(|shard| self.routes.owners.owner_of(ShardId(u16::try_from(shard).expect("the shard count fits in a u16"))))
             .collect();
-        let has_changed = owners.iter().zip(seen.iter()).map(|(now, before)| now != before).collect();
-        seen.clone_from(&owners);
+        let has_changed = owners.iter().zip(last_owners.iter()).map(|(now, before)| now != before).collect();
+        last_owners.clone_from(&owners);
         (owners, has_changed)
     }
 

@@ -17,14 +17,14 @@ use socket2::{SockRef, Socket};
 #[derive(Clone, Debug)]
 pub struct SocketHandles {
     in_use: Arc<AtomicUsize>,
-    most: usize,
+    count_max: usize,
 }
 
 impl SocketHandles {
-    /// Allows at most `most` handles at a time.
+    /// Allows at most `count_max` handles at a time.
     #[must_use]
-    pub fn new(most: usize) -> SocketHandles {
-        SocketHandles { in_use: Arc::default(), most }
+    pub fn new(count_max: usize) -> SocketHandles {
+        SocketHandles { in_use: Arc::default(), count_max }
     }
 
     /// Duplicates a socket. Returns `None` if the limit is reached.
@@ -32,12 +32,12 @@ impl SocketHandles {
     /// # Errors
     /// The OS error, for example if no file descriptors are left.
     pub fn second(&self, socket: &SockRef<'_>) -> io::Result<Option<SocketHandle>> {
-        if self.in_use.fetch_add(1, Relaxed) >= self.most {
+        if self.in_use.fetch_add(1, Relaxed) >= self.count_max {
             self.in_use.fetch_sub(1, Relaxed);
             return Ok(None);
         }
         // Create the guard first, so that the slot is released if cloning fails.
-        let slot = SocketState { in_use: Arc::clone(&self.in_use) };
+        let slot = SlotGuard { in_use: Arc::clone(&self.in_use) };
         Ok(Some(SocketHandle { socket: socket.try_clone()?, _slot: slot }))
     }
 }
@@ -46,7 +46,7 @@ impl SocketHandles {
 #[derive(Debug)]
 pub struct SocketHandle {
     socket: Socket,
-    _slot: SocketState,
+    _slot: SlotGuard,
 }
 
 impl SocketHandle {
@@ -89,11 +89,11 @@ impl SocketHandle {
 }
 
 #[derive(Debug)]
-struct SocketState {
+struct SlotGuard {
     in_use: Arc<AtomicUsize>,
 }
 
-impl Drop for SocketState {
+impl Drop for SlotGuard {
     fn drop(&mut self) {
         self.in_use.fetch_sub(1, Relaxed);
     }

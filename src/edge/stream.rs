@@ -15,19 +15,19 @@ use super::sessions::OpenSession;
 pub struct Events {
     open: OpenConnection,
     /// Dropping this reports the connection to the owner as lost.
-    _attached: Option<OpenSession>,
+    _session: Option<OpenSession>,
 }
 
 impl Events {
     #[must_use]
-    pub fn new(open: OpenConnection, attached: OpenSession) -> Events {
-        Events { open, _attached: Some(attached) }
+    pub fn new(open: OpenConnection, session: OpenSession) -> Events {
+        Events { open, _session: Some(session) }
     }
 
     /// Creates the stream of a connection that was closed before its hello. It carries only the reason.
     #[must_use]
     pub fn closed(open: OpenConnection) -> Events {
-        Events { open, _attached: None }
+        Events { open, _session: None }
     }
 }
 

@@ -13,9 +13,9 @@ use crate::clock;
 use crate::protocol::token::{Claims, TokenError, Verifier};
 
 /// Minimum interval between refreshes triggered by unknown keys.
-pub const ASK_EVERY: Duration = Duration::from_secs(30);
+pub const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(30);
 /// Maximum time that a client waits for a refresh.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The current verifier and its refresh state.
 pub struct TokenKeys {
@@ -27,15 +27,15 @@ pub struct TokenKeys {
 struct Refresh {
     requested: Notify,
     /// Number of completed fetches.
-    answered: watch::Sender<u64>,
+    fetch_count: watch::Sender<u64>,
     /// When an unknown key last triggered a refresh, in monotonic ms, or 0 if never.
-    asked_ms: AtomicU64,
+    requested_at_ms: AtomicU64,
     /// A triggered refresh is in flight.
-    is_open: AtomicBool,
+    is_in_flight: AtomicBool,
 }
 
 /// Resolves when a refresh completes or times out.
-pub type Answered = Pin<Box<dyn Future<Output = ()> + Send>>;
+pub type RefreshDone = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 impl TokenKeys {
     /// Uses keys from the configuration.
@@ -50,9 +50,9 @@ impl TokenKeys {
     pub fn of_address(verifier: Verifier) -> TokenKeys {
         let refresh = Refresh {
             requested: Notify::new(),
-            answered: watch::Sender::new(0),
-            asked_ms: AtomicU64::new(0),
-            is_open: AtomicBool::new(false),
+            fetch_count: watch::Sender::new(0),
+            requested_at_ms: AtomicU64::new(0),
+            is_in_flight: AtomicBool::new(false),
         };
         TokenKeys { refresh: Some(refresh), ..TokenKeys::new(verifier) }
     }
@@ -77,21 +77,21 @@ impl TokenKeys {
 
     /// If the token's key is unknown and a refresh may supply it, returns a future to await before verifying the token.
     #[must_use]
-    pub fn until_known(&self, token: &str) -> Option<Answered> {
+    pub fn until_known(&self, token: &str) -> Option<RefreshDone> {
         let refresh = self.refresh.as_ref().filter(|_| !self.verifier.load().knows_key_of(token))?;
-        let mut answered = refresh.answered.subscribe();
-        let is_in_flight = *answered.borrow() == 0 || refresh.is_open.load(Ordering::Acquire);
+        let mut fetch_count = refresh.fetch_count.subscribe();
+        let is_in_flight = *fetch_count.borrow() == 0 || refresh.is_in_flight.load(Ordering::Acquire);
         if !is_in_flight {
-            let (asked_ms, now_ms) = (refresh.asked_ms.load(Ordering::Acquire), clock::monotonic_ms().max(1));
-            if asked_ms > 0 && now_ms.saturating_sub(asked_ms) < ASK_EVERY.as_millis() as u64 {
+            let (requested_at_ms, now_ms) = (refresh.requested_at_ms.load(Ordering::Acquire), clock::monotonic_ms().max(1));
+            if requested_at_ms > 0 && now_ms.saturating_sub(requested_at_ms) < REFRESH_INTERVAL_MIN.as_millis() as u64 {
                 return None;
             }
-            refresh.asked_ms.store(now_ms, Ordering::Release);
-            refresh.is_open.store(true, Ordering::Release);
+            refresh.requested_at_ms.store(now_ms, Ordering::Release);
+            refresh.is_in_flight.store(true, Ordering::Release);
             refresh.requested.notify_one();
         }
         // After the timeout, the token is verified with the existing keys.
-        Some(Box::pin(async move { drop(tokio::time::timeout(ANSWER_TIMEOUT, answered.changed()).await) }))
+        Some(Box::pin(async move { drop(tokio::time::timeout(REFRESH_TIMEOUT, fetch_count.changed()).await) }))
     }
 
     /// Waits until a token with an unknown key triggers a refresh.
@@ -105,8 +105,12 @@ impl TokenKeys {
     /// Reports that a fetch succeeded or failed, and releases the waiting clients.
     pub fn answered(&self) {
         if let Some(refresh) = &self.refresh {
-            refresh.is_open.store(false, Ordering::Release);
-            refresh.answered.send_modify(|count| *count += 1);
+            refresh.is_in_flight.store(false, Ordering::Release);
+            refresh.fetch_count.send_modify(|count| *count += 1);
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{REFRESH_INTERVAL_MIN as ASK_EVERY, RefreshDone as Answered};

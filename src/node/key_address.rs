@@ -16,7 +16,7 @@ use tracing::{info, warn};
 
 use crate::config::shown_address;
 use crate::edge::Edge;
-use crate::edge::token_keys::ASK_EVERY;
+use crate::edge::token_keys::REFRESH_INTERVAL_MIN;
 use crate::protocol::token::{Rules, Verifier};
 use crate::telemetry::names;
 
@@ -74,7 +74,7 @@ impl KeyAddress {
                         warn!(url, error, "cannot fetch JWKS; cached keys stay in use, and without any no client can connect");
                     }
                     last_error = Some(error);
-                    ASK_EVERY
+                    REFRESH_INTERVAL_MIN
                 }
             };
             record_state(&edge, last_error.as_deref());

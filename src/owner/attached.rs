@@ -38,8 +38,8 @@ pub struct AttachedConnection {
 
 impl AttachedConnection {
     /// Creates the entry for an attach that is about to be proposed.
-    pub fn new(shard: ShardId, arrival: &AttachRequest) -> AttachedConnection {
-        let AttachRequest { node, sender, term, attempt, attach, .. } = arrival;
+    pub fn new(shard: ShardId, request: &AttachRequest) -> AttachedConnection {
+        let AttachRequest { node, sender, term, attempt, attach, .. } = request;
         AttachedConnection {
             connection: attach.connection,
             device: attach.device.clone(),
@@ -84,10 +84,10 @@ impl AttachedConnection {
     }
 
     /// Drops the connection and asks its edge to re-attach. Returns a handle for retrying if the request was not sent.
-    pub fn send_back(mut self) -> Option<SentBack> {
+    pub fn send_back(mut self) -> Option<PendingReattach> {
         self.has_left = true;
-        let back = SentBack { sender: Arc::clone(&self.sender), to_edge: not_now(self.attempt(), self.shard, self.term), tries: 0 };
-        back.tell()
+        let reattach = PendingReattach { sender: Arc::clone(&self.sender), to_edge: reattach_request(self.attempt(), self.shard, self.term), tries: 0 };
+        reattach.tell()
     }
 }
 
@@ -107,29 +107,29 @@ impl Drop for AttachedConnection {
 }
 
 /// A re-attach request that could not be sent to an edge yet.
-pub struct SentBack {
+pub struct PendingReattach {
     sender: Arc<dyn EdgeSender>,
     to_edge: ToEdge,
     tries: u32,
 }
 
-impl SentBack {
+impl PendingReattach {
     /// Returns the number of failed sends.
     pub fn tries(&self) -> u32 {
         self.tries
     }
 
     /// Sends the request. Returns it if it must be retried.
-    pub fn tell(self) -> Option<SentBack> {
+    pub fn tell(self) -> Option<PendingReattach> {
         match self.sender.deliver(self.to_edge.clone()) {
-            Err(NotDelivered::NotSent) => Some(SentBack { tries: self.tries + 1, ..self }),
+            Err(NotDelivered::NotSent) => Some(PendingReattach { tries: self.tries + 1, ..self }),
             Ok(()) | Err(NotDelivered::Cut) => None,
         }
     }
 }
 
 /// Builds the message that asks an edge to re-attach.
-pub fn not_now(attempt: Attempt, shard: ShardId, term: u64) -> ToEdge {
+pub fn reattach_request(attempt: Attempt, shard: ShardId, term: u64) -> ToEdge {
     ToEdge { attempt, shard, term, items: vec![Item::NotNow] }
 }
 
@@ -146,14 +146,14 @@ impl AttachedConnections {
         self.order += 1;
         (attached.connect_order, attached.visible_order) = (self.order, self.order);
         match self.all.iter().position(|earlier| earlier.connection == attached.connection) {
-            Some(at) if self.all[at].attempt > attached.attempt => {
+            Some(index) if self.all[index].attempt > attached.attempt => {
                 attached.leave();
                 return false;
             }
-            Some(at) => {
+            Some(index) => {
                 // A re-attach keeps the device's position in both orders.
-                (attached.connect_order, attached.visible_order) = (self.all[at].connect_order, self.all[at].visible_order);
-                std::mem::replace(&mut self.all[at], attached).leave();
+                (attached.connect_order, attached.visible_order) = (self.all[index].connect_order, self.all[index].visible_order);
+                std::mem::replace(&mut self.all[index], attached).leave();
             }
             None => {
                 // Most users have one device, so avoid over-allocating.
@@ -165,8 +165,8 @@ impl AttachedConnections {
     }
 
     pub fn remove(&mut self, connection: ConnectionId) -> Option<AttachedConnection> {
-        let at = self.all.iter().position(|attached| attached.connection == connection)?;
-        Some(self.all.swap_remove(at))
+        let index = self.all.iter().position(|attached| attached.connection == connection)?;
+        Some(self.all.swap_remove(index))
     }
 
     /// Removes and returns all connections.
@@ -213,9 +213,9 @@ impl AttachedConnections {
             attached.visible_order = order;
         }
         // Only one command is in flight. When it completes, another follows if the visibility has changed again.
-        let tell = !std::mem::replace(&mut attached.is_telling, true);
+        let must_propose = !std::mem::replace(&mut attached.is_telling, true);
         self.order = order;
-        tell
+        must_propose
     }
 
     /// Returns the recipients of a notice. For `active`, that is the device that most recently became visible or, if
@@ -241,3 +241,7 @@ impl AttachedConnections {
         self.all.is_empty()
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{PendingReattach as SentBack, reattach_request as not_now};

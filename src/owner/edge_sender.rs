@@ -46,7 +46,7 @@ impl LinkSender {
         LinkSender { peers, payloads, node }
     }
 
-    fn tell(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
+    fn send_chunk(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
         let ToEdge { attempt, shard, term, items } = to_edge;
         let send = |items, payload| {
             let message = ToEdge { attempt, shard, term, items };
@@ -63,19 +63,19 @@ impl LinkSender {
 impl EdgeSender for LinkSender {
     fn deliver(&self, to_edge: ToEdge) -> Result<(), NotDelivered> {
         let ToEdge { attempt, shard, term, items } = to_edge;
-        let mut part = Vec::with_capacity(items.len());
-        let mut part_bytes = 0;
+        let mut chunk = Vec::with_capacity(items.len());
+        let mut chunk_bytes = 0;
         for item in items {
             let Some(item) = for_version(item, self.peers.version_of(self.node)) else { continue };
-            let bytes = size(&item);
-            if part_bytes > 0 && part_bytes + bytes > MESSAGE_BYTES {
-                self.tell(ToEdge { attempt, shard, term, items: std::mem::take(&mut part) })?;
-                part_bytes = 0;
+            let bytes = estimated_size(&item);
+            if chunk_bytes > 0 && chunk_bytes + bytes > MESSAGE_BYTES {
+                self.send_chunk(ToEdge { attempt, shard, term, items: std::mem::take(&mut chunk) })?;
+                chunk_bytes = 0;
             }
-            part_bytes += bytes;
-            part.push(item);
+            chunk_bytes += bytes;
+            chunk.push(item);
         }
-        if part.is_empty() { Ok(()) } else { self.tell(ToEdge { attempt, shard, term, items: part }) }
+        if chunk.is_empty() { Ok(()) } else { self.send_chunk(ToEdge { attempt, shard, term, items: chunk }) }
     }
 }
 
@@ -96,13 +96,13 @@ fn for_version(item: Item, version: Version) -> Option<Item> {
 }
 
 /// Estimates the encoded size of an item.
-fn size(item: &Item) -> usize {
-    let own = match item {
+fn estimated_size(item: &Item) -> usize {
+    let content_bytes = match item {
         Item::Welcome { acks, .. } | Item::Refused { acks, .. } => acks.len() * ITEM_BYTES,
         Item::Do(Action::Offer(offer)) => offer.payload.0.len() + offer.data.as_ref().map_or(0, |data| data.0.len()),
         Item::Do(Action::Progress { data, .. }) => data.as_ref().map_or(0, |data| data.0.len()),
         Item::Notice { payload, .. } | Item::Do(Action::Update { payload, .. }) => payload.0.len(),
         _ => 0,
     };
-    ITEM_BYTES + own
+    ITEM_BYTES + content_bytes
 }

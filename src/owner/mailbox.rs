@@ -46,7 +46,7 @@ impl Mailbox {
             self.entered();
             return Err(NotSent::Full(message));
         }
-        self.put(message)
+        self.enqueue(message)
     }
 
     /// Sends a message that must not be rejected: a result, effects or the end of a connection.
@@ -63,7 +63,7 @@ impl Mailbox {
     /// [`NotSent::Gone`].
     pub fn insist(&self, message: ToUser) -> Result<(), NotSent> {
         self.waiting_count.fetch_add(1, Ordering::AcqRel);
-        self.put(message)
+        self.enqueue(message)
     }
 
     /// Whether a node may have connections of this user.
@@ -71,9 +71,9 @@ impl Mailbox {
         self.edges.load(Ordering::Acquire) & edge_bit(node) != 0
     }
 
-    fn put(&self, message: ToUser) -> Result<(), NotSent> {
-        if let ToUser::Attach(arrival) = &message {
-            self.edges.fetch_or(edge_bit(arrival.node), Ordering::AcqRel);
+    fn enqueue(&self, message: ToUser) -> Result<(), NotSent> {
+        if let ToUser::Attach(request) = &message {
+            self.edges.fetch_or(edge_bit(request.node), Ordering::AcqRel);
         }
         self.addr.try_send(message).map_err(|error| {
             self.entered();

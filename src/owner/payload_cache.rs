@@ -67,9 +67,9 @@ impl PayloadCache {
         let (index, now_ms) = (xxh3_64(&payload.0) as usize % SLOT_COUNT, clock::monotonic_ms());
         let mut tables = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let slot = &mut table_of(&mut tables, node, now_ms)[index];
-        if let Some(known) = slot.as_ref().filter(|known| known.payload == *payload && now_ms < known.stored_ms + RESEND_AFTER_MS) {
+        if let Some(cached) = slot.as_ref().filter(|cached| cached.payload == *payload && now_ms < cached.stored_ms + RESEND_AFTER_MS) {
             payload.0.clear();
-            return send(items, Some(known.id));
+            return send(items, Some(cached.id));
         }
         let new = Slot { id: PayloadId { slot: index as u8, serial: rng().random() }, payload: payload.clone(), stored_ms: now_ms };
         send(items, Some(new.id))?;
@@ -84,7 +84,7 @@ impl PayloadCache {
         let mut tables = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let slot = table_of(&mut tables, node, now_ms).get_mut(usize::from(id.slot))?;
         if payload.0.is_empty() {
-            *payload = slot.as_ref().filter(|known| known.id == id)?.payload.clone();
+            *payload = slot.as_ref().filter(|cached| cached.id == id)?.payload.clone();
         } else {
             *slot = Some(Slot { id, payload: payload.clone(), stored_ms: now_ms });
         }

@@ -10,7 +10,7 @@ use crate::ledger::model::ids::{DeviceId, EngagementId, WindowId};
 use crate::ledger::model::reply::Confirm;
 
 /// Maximum length of each list.
-const REMEMBERED_MAX: usize = 64;
+const ENTRIES_MAX: usize = 64;
 
 /// The keys most recently confirmed as settled, each with the device that got the confirm.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ impl RecentlySettled {
         if !confirm.state.is_settled() {
             return;
         }
-        if self.keys.len() >= REMEMBERED_MAX {
+        if self.keys.len() >= ENTRIES_MAX {
             self.keys.pop_front();
         }
         self.keys.push_back((confirm.window, confirm.id.clone(), device.clone()));
@@ -46,7 +46,7 @@ pub struct UnseenNotices {
 impl UnseenNotices {
     /// Records a sent notice. Sending the same ID again adds another entry.
     pub fn sent(&mut self, id: EngagementId, device: DeviceId) {
-        if self.unseen.len() >= REMEMBERED_MAX {
+        if self.unseen.len() >= ENTRIES_MAX {
             self.unseen.pop_front();
         }
         self.unseen.push_back((id, device));
@@ -55,7 +55,7 @@ impl UnseenNotices {
     /// Removes a pending notice. Returns `false` if there was none.
     pub fn seen(&mut self, id: &EngagementId, device: &DeviceId) -> bool {
         match self.unseen.iter().position(|(unseen, sent_to)| unseen == id && sent_to == device) {
-            Some(at) => self.unseen.remove(at).is_some(),
+            Some(index) => self.unseen.remove(index).is_some(),
             None => false,
         }
     }

@@ -98,13 +98,13 @@ impl Registry {
     ///
     /// Each HTTP worker calls this from its application factory with `Arbiter::current()`. If no thread is registered,
     /// an actor starts on the thread that first needs it.
-    pub fn place(&self, place: impl ActorThread + 'static) {
-        self.threads.write().unwrap_or_else(PoisonError::into_inner).push((thread::current().id(), Arc::new(place)));
+    pub fn place(&self, actor_thread: impl ActorThread + 'static) {
+        self.threads.write().unwrap_or_else(PoisonError::into_inner).push((thread::current().id(), Arc::new(actor_thread)));
     }
 
     /// Sets where commands for merged IDs are forwarded.
-    pub fn lead_to(&self, everyone: &Arc<dyn Users>) {
-        self.shared.everyone.lead_to(everyone);
+    pub fn lead_to(&self, users: &Arc<dyn Users>) {
+        self.shared.everyone.lead_to(users);
     }
 
     /// Returns the users of the whole cluster. See [`ClusterUsers::users`].
@@ -125,26 +125,26 @@ impl Registry {
     /// The items to send to the connection if the message is rejected. They are returned instead of sent because the
     /// edge may be running on this thread.
     pub fn take(&self, node: NodeId, sender: &dyn Fn() -> Arc<dyn EdgeSender>, message: ToOwner) -> Result<(), Vec<Item>> {
-        let Some(term) = self.reign_over(message.user()).1 else { return not_owned(&message) };
+        let Some(term) = self.reign_over(message.user()).1 else { return reject_when_not_owner(&message) };
         match message {
-            ToOwner::Attach { user, attempt, attach, said } => {
-                let arrival = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said };
-                self.send(&user, ToUser::Attach(Box::new(arrival))).map_err(|_| vec![Item::NotNow])
+            ToOwner::Attach { user, attempt, attach, said: messages } => {
+                let request = AttachRequest { node, sender: sender(), term, attempt: attempt.number, attach: *attach, said: messages };
+                self.send(&user, ToUser::Attach(Box::new(request))).map_err(|_| vec![Item::NotNow])
             }
-            ToOwner::Said { user, attempt, said } => match self.if_live(&user, ToUser::Said { attempt, said }, Mailbox::try_send) {
+            ToOwner::Said { user, attempt, said: messages } => match self.with_mailbox(&user, ToUser::Said { attempt, said: messages }, Mailbox::try_send) {
                 Ok(()) => Ok(()),
-                Err(NotSent::Full(ToUser::Said { said, .. })) => Err(not_taken(&said)),
+                Err(NotSent::Full(ToUser::Said { said: messages, .. })) => Err(reject_when_full(&messages)),
                 // No actor, so no connection of this user.
                 Err(_) => Err(vec![Item::NotNow]),
             },
             ToOwner::Gone { user, device, attempt, departure } => {
-                self.insist(&user, ToUser::Gone { device, attempt, departure }).map_err(|_| vec![Item::NotNow])
+                self.force_send(&user, ToUser::Gone { device, attempt, departure }).map_err(|_| vec![Item::NotNow])
             }
-            ToOwner::Posted { user, device, said } => self.try_tell(&user, ToUser::Posted { device, said }),
+            ToOwner::Posted { user, device, said: messages } => self.send_if_running(&user, ToUser::Posted { device, said: messages }),
             ToOwner::Renew { user, device, expires_at_ms } => {
-                self.try_tell(&user, ToUser::Renew { device, item: Item::Renew { expires_at_ms } })
+                self.send_if_running(&user, ToUser::Renew { device, item: Item::Renew { expires_at_ms } })
             }
-            ToOwner::NewToken { user, device, token } => self.try_tell(&user, ToUser::Renew { device, item: Item::NewToken(token) }),
+            ToOwner::NewToken { user, device, token } => self.send_if_running(&user, ToUser::Renew { device, item: Item::NewToken(token) }),
         }
     }
 
@@ -180,8 +180,8 @@ impl Registry {
     }
 
     /// Sends to an existing actor. Without an actor the message would have no effect.
-    fn try_tell(&self, user: &UserId, message: ToUser) -> Result<(), Vec<Item>> {
-        match self.if_live(user, message, Mailbox::try_send) {
+    fn send_if_running(&self, user: &UserId, message: ToUser) -> Result<(), Vec<Item>> {
+        match self.with_mailbox(user, message, Mailbox::try_send) {
             Ok(()) | Err(NotSent::Gone(_)) => Ok(()),
             Err(NotSent::Full(_)) => Err(vec![Item::NotNow]),
         }
@@ -195,45 +195,45 @@ impl Registry {
         if owned_for_ms >= self.shared.limits.request_timeout_ms / 2 {
             return Ok(false);
         }
-        let known = self.shared.read.user(user).await.map_err(|_| CallError::Unavailable)?;
-        Ok(known.is_some_and(|known| known.devices.iter().any(|device| device.lease_until.is_some())))
+        let view = self.shared.read.user(user).await.map_err(|_| CallError::Unavailable)?;
+        Ok(view.is_some_and(|view| view.devices.iter().any(|device| device.lease_until.is_some())))
     }
 
     fn send(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
-        self.start_and(user, message, Mailbox::try_send)
+        self.start_and_send(user, message, Mailbox::try_send)
     }
 
     /// Sends a message that must not be rejected.
-    fn insist(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
-        self.start_and(user, message, Mailbox::insist)
+    fn force_send(&self, user: &UserId, message: ToUser) -> Result<(), CallError> {
+        self.start_and_send(user, message, Mailbox::insist)
     }
 
-    fn start_and(&self, user: &UserId, message: ToUser, how: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), CallError> {
+    fn start_and_send(&self, user: &UserId, message: ToUser, send_fn: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), CallError> {
         let mut message = message;
         for _ in 0..ATTEMPTS_MAX {
-            match self.if_live(user, message, how) {
+            match self.with_mailbox(user, message, send_fn) {
                 Ok(()) => return Ok(()),
                 Err(NotSent::Full(_)) => return Err(CallError::Overloaded),
-                Err(NotSent::Gone(back)) => message = back,
+                Err(NotSent::Gone(returned)) => message = returned,
             }
             // Run the actor on the thread of its first connection, so that offers, acks and confirms wake no other
             // thread. Connections are spread evenly over threads, but all calls may arrive on one connection.
-            let beside = matches!(message, ToUser::Attach(_)).then(|| thread::current().id());
-            self.start(user, beside)?;
+            let preferred = matches!(message, ToUser::Attach(_)).then(|| thread::current().id());
+            self.start(user, preferred)?;
         }
         Err(CallError::Unavailable)
     }
 
     /// Sends while holding the entry's guard, so that the actor cannot be removed in between.
-    fn if_live(&self, user: &UserId, message: ToUser, how: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), NotSent> {
+    fn with_mailbox(&self, user: &UserId, message: ToUser, send_fn: fn(&Mailbox, ToUser) -> Result<(), NotSent>) -> Result<(), NotSent> {
         let Some(mailbox) = self.mailboxes.get(user) else { return Err(NotSent::Gone(message)) };
-        match how(&mailbox, message) {
-            Err(NotSent::Gone(back)) => {
+        match send_fn(&mailbox, message) {
+            Err(NotSent::Gone(returned)) => {
                 // The actor died without deregistering: it panicked or its thread exited.
                 let dead = Arc::clone(&mailbox);
                 drop(mailbox);
                 self.remove_if(user, |entry| Arc::ptr_eq(entry, &dead));
-                Err(NotSent::Gone(back))
+                Err(NotSent::Gone(returned))
             }
             other => other,
         }
@@ -248,11 +248,11 @@ impl Registry {
         was_removed
     }
 
-    fn start(&self, user: &UserId, beside: Option<ThreadId>) -> Result<(), CallError> {
+    fn start(&self, user: &UserId, preferred: Option<ThreadId>) -> Result<(), CallError> {
         if self.count.load(Relaxed) >= self.shared.limits.actors_max {
             return Err(CallError::Overloaded);
         }
-        let place = self.thread_for(user, beside).ok_or(CallError::Unavailable)?;
+        let actor_thread = self.thread_for(user, preferred).ok_or(CallError::Unavailable)?;
         if let Entry::Vacant(vacant) = self.mailboxes.entry(user.clone()) {
             // 0 disables actix's limit. `Mailbox` enforces its own.
             let (sender, receiver) = channel::<User>(0);
@@ -262,7 +262,7 @@ impl Registry {
             self.count.fetch_add(1, Relaxed);
             gauge!(names::ACTORS).increment(1.0);
             let (user, registry, shared) = (user.clone(), self.me.clone(), Arc::clone(&self.shared));
-            place.start(Box::new(move || {
+            actor_thread.start(Box::new(move || {
                 let actor = User::new(user, mailbox, registry, shared);
                 actix_rt::spawn(Context::with_receiver(receiver).into_future(actor));
             }));
@@ -270,16 +270,16 @@ impl Registry {
         Ok(())
     }
 
-    /// Returns the thread `beside` if it is registered, otherwise a thread chosen by the hash of the user.
-    fn thread_for(&self, user: &UserId, beside: Option<ThreadId>) -> Option<Arc<dyn ActorThread>> {
+    /// Returns the thread `preferred` if it is registered, otherwise a thread chosen by the hash of the user.
+    fn thread_for(&self, user: &UserId, preferred: Option<ThreadId>) -> Option<Arc<dyn ActorThread>> {
         let threads = self.threads.read().unwrap_or_else(PoisonError::into_inner);
-        let alive: Vec<_> = threads.iter().filter(|(_, place)| place.is_alive()).collect();
+        let alive: Vec<_> = threads.iter().filter(|(_, actor_thread)| actor_thread.is_alive()).collect();
         if alive.is_empty() {
             return Arbiter::try_current().map(|here| Arc::new(here) as Arc<dyn ActorThread>);
         }
-        let at = xxh3_64(user.as_str().as_bytes()) % alive.len() as u64;
-        let (_, place) = alive.iter().find(|(thread, _)| Some(*thread) == beside).unwrap_or(&alive[at as usize]);
-        Some(Arc::clone(place))
+        let index = xxh3_64(user.as_str().as_bytes()) % alive.len() as u64;
+        let (_, actor_thread) = alive.iter().find(|(thread, _)| Some(*thread) == preferred).unwrap_or(&alive[index as usize]);
+        Some(Arc::clone(actor_thread))
     }
 }
 
@@ -288,16 +288,16 @@ impl Users for Registry {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
         // Shard commands must use `call_shard`.
         let Some(user) = command.user().cloned() else { return Err(CallError::Unavailable) };
-        let (answer, answered) = oneshot::channel();
-        self.send(&user, ToUser::Call(Box::new(Call { command, answer })))?;
-        answered.await.unwrap_or(Err(CallError::Unknown))
+        let (responder, response) = oneshot::channel();
+        self.send(&user, ToUser::Call(Box::new(Call { command, answer: responder })))?;
+        response.await.unwrap_or(Err(CallError::Unknown))
     }
 
     async fn call_shard(&self, shard: ShardId, command: Command) -> Result<Applied, CallError> {
-        let (answer, answered) = oneshot::channel();
+        let (responder, response) = oneshot::channel();
         // The caller may be gone.
-        self.shared.propose.propose_to(shard, command, Box::new(|result| drop(answer.send(result))));
-        answered.await.map_or(Err(CallError::Unknown), |result| result.map_err(CallError::from))
+        self.shared.propose.propose_to(shard, command, Box::new(|result| drop(responder.send(result))));
+        response.await.map_or(Err(CallError::Unknown), |result| result.map_err(CallError::from))
     }
 
     /// A user without an actor has no connected devices, except just after a takeover.
@@ -305,13 +305,13 @@ impl Users for Registry {
         if self.waits_for_devices_of(&user).await? {
             return Err(CallError::Unavailable);
         }
-        let (answer, answered) = oneshot::channel();
-        match self.if_live(&user, ToUser::Notice(Box::new(Notice { id, payload, targets, answer })), Mailbox::try_send) {
+        let (responder, response) = oneshot::channel();
+        match self.with_mailbox(&user, ToUser::Notice(Box::new(Notice { id, payload, targets, answer: responder })), Mailbox::try_send) {
             Ok(()) => {}
             Err(NotSent::Full(_)) => return Err(CallError::Overloaded),
             Err(NotSent::Gone(_)) => return Ok(0),
         }
-        answered.await.unwrap_or(Err(CallError::Unknown))
+        response.await.unwrap_or(Err(CallError::Unknown))
     }
 }
 
@@ -349,17 +349,17 @@ impl CarryOut for Registry {
 }
 
 /// The response when this node does not own the shard. `Gone` is ignored. Other messages must go to the next owner.
-fn not_owned(message: &ToOwner) -> Result<(), Vec<Item>> {
+fn reject_when_not_owner(message: &ToOwner) -> Result<(), Vec<Item>> {
     if matches!(message, ToOwner::Gone { .. }) { Ok(()) } else { Err(vec![Item::NotNow]) }
 }
 
 /// The response when the mailbox is full. A visibility change must not be lost, so it triggers a re-attach.
-fn not_taken(said: &[DeviceMessage]) -> Vec<Item> {
+fn reject_when_full(messages: &[DeviceMessage]) -> Vec<Item> {
     let mut items = Vec::new();
-    for said in said {
-        items.extend(said.number().map(|number| Item::NotTaken { number }));
+    for message in messages {
+        items.extend(message.number().map(|number| Item::NotTaken { number }));
     }
-    if said.iter().any(|said| matches!(said, DeviceMessage::Visible(_))) {
+    if messages.iter().any(|message| matches!(message, DeviceMessage::Visible(_))) {
         items.push(Item::NotNow);
     }
     items
@@ -427,15 +427,15 @@ impl OwnedShards {
     }
 
     fn set(&self, shard: ShardId, term: u64) {
-        if let Some(place) = self.terms.get(usize::from(shard.0)) {
-            place.store(term, Ordering::Release);
+        if let Some(slot) = self.terms.get(usize::from(shard.0)) {
+            slot.store(term, Ordering::Release);
         }
     }
 }
 
-// Type names of version 0.1.0.
-#[doc(hidden)]
-pub use self::ClusterUsers as Everyone;
-
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::ClusterUsers as Everyone;

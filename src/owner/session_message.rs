@@ -28,7 +28,7 @@ pub enum SessionMessage {
 
 /// Why a session message could not be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotReadable {
+pub enum DecodeError {
     #[error("unsupported session message version {0}; hint: run the same release on all nodes")]
     Version(u8),
     #[error("malformed session message")]
@@ -44,15 +44,19 @@ impl SessionMessage {
     /// Decodes the output of [`SessionMessage::encode`].
     ///
     /// # Errors
-    /// [`NotReadable`].
-    pub fn decode(bytes: &[u8]) -> Result<SessionMessage, NotReadable> {
+    /// [`DecodeError`].
+    pub fn decode(bytes: &[u8]) -> Result<SessionMessage, DecodeError> {
         match bytes.split_first() {
-            Some((&VERSION, body)) => postcard::from_bytes(body).map_err(|_| NotReadable::Damaged),
-            Some((&other, _)) => Err(NotReadable::Version(other)),
-            None => Err(NotReadable::Damaged),
+            Some((&VERSION, body)) => postcard::from_bytes(body).map_err(|_| DecodeError::Damaged),
+            Some((&other, _)) => Err(DecodeError::Version(other)),
+            None => Err(DecodeError::Damaged),
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DecodeError as NotReadable;
 
 #[cfg(test)]
 mod tests {
@@ -87,7 +91,7 @@ mod tests {
             for cut in 0..bytes.len() {
                 assert!(SessionMessage::decode(&bytes[..cut]).is_err());
             }
-            assert_eq!(SessionMessage::decode(&[&[9], &bytes[1..]].concat()), Err(NotReadable::Version(9)));
+            assert_eq!(SessionMessage::decode(&[&[9], &bytes[1..]].concat()), Err(DecodeError::Version(9)));
         }
     }
 }

@@ -4,10 +4,10 @@
 //! commands in order, with a limit on the number in flight. For each result it responds to the requester and then runs
 //! the effects, before it handles another message.
 //!
-//! `asks` handles incoming requests, `answers` handles ledger results, and `effects` sends to connections.
+//! `requests` handles edges and callers, `results` handles ledger results, and `effects` sends to connections.
 
-mod asks;
-mod answers;
+mod requests;
+mod results;
 mod effects;
 
 use actix::{Actor, ActorContext as _, AsyncContext as _, Context, Handler};
@@ -16,13 +16,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use super::attached::AttachedConnections;
-use super::attached::SentBack;
+use super::attached::PendingReattach;
 use super::mailbox::Mailbox;
 use super::recent::RecentlySettled;
 use super::recent::UnseenNotices;
 use super::registry::{Registry, Shared};
-use super::work::Step;
-use super::work::{AttachNotice, ReplyGuard, ReplyTo, ToUser, Work};
+use super::work::StepOutput;
+use super::work::{AttachResponse, ReplyGuard, ReplyTo, ToUser, QueuedCommand};
 use crate::ledger::model::command::Departure;
 use crate::ledger::model::ids::{ConnectionId, DeviceId, UserId};
 use crate::ledger::model::time::LedgerTime;
@@ -36,7 +36,7 @@ use crate::traces::Commit;
 const RETRY_MS: u64 = 100;
 const RETRY_MAX_MS: u64 = 5_000;
 /// After this many retries, a link that is up will have had free capacity.
-const SENT_BACK_TRIES_MAX: u32 = 12;
+const REATTACH_TRIES_MAX: u32 = 12;
 
 /// The actor of one user.
 pub struct User {
@@ -48,22 +48,22 @@ pub struct User {
     /// Incremented whenever the shard is lost. Results from an earlier epoch do not affect current connections.
     epoch: u32,
     /// Re-attach requests that could not be sent yet.
-    unsent_reattaches: Vec<SentBack>,
+    unsent_reattaches: Vec<PendingReattach>,
     /// Commands waiting to be proposed. External requests are rejected above `user_queue_max`. Commands that the ledger
     /// must receive (one per connection that ended or changed visibility) may exceed it.
-    queue: VecDeque<Work>,
+    queue: VecDeque<QueuedCommand>,
     /// Commands of this epoch that await a result. Invariant: at most `user_in_flight_max`.
     in_flight: usize,
     /// The number of results up to that of the last command that was not quiet.
-    urgent_left: usize,
+    urgent_results_left: usize,
     /// Number of scheduled retries.
     retries: usize,
     settled: RecentlySettled,
     notices: UnseenNotices,
     /// Ledger time of the last result.
     last_at: LedgerTime,
-    has_timer: bool,
-    was_touched: bool,
+    has_idle_timer: bool,
+    was_active: bool,
     /// While this is true, the actor stops without waiting for the idle timeout. An import of millions of users would
     /// otherwise use up `limits.users`.
     has_only_set_attributes: bool,
@@ -73,7 +73,7 @@ impl Actor for User {
     type Context = Context<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
-        self.leave_when_idle(context);
+        self.stop_when_idle(context);
     }
 }
 
@@ -82,31 +82,31 @@ impl Handler<ToUser> for User {
 
     fn handle(&mut self, message: ToUser, context: &mut Self::Context) {
         self.mailbox.entered();
-        self.was_touched = true;
+        self.was_active = true;
         self.has_only_set_attributes &= match &message {
             ToUser::Call(call) => matches!(call.command, Command::SetAttributes { .. } | Command::SetAnonymousAttributes { .. }),
             message => matches!(message, ToUser::Decided(_)),
         };
         match message {
-            ToUser::Attach(arrival) => self.attach(*arrival),
-            ToUser::Said { attempt, said } => self.said(attempt, said),
-            ToUser::Gone { device, attempt, departure } => self.gone(device, attempt, departure),
-            ToUser::Call(call) => self.call(*call),
-            ToUser::Decided(decided) => self.decided(*decided, context),
+            ToUser::Attach(request) => self.handle_attach(*request),
+            ToUser::Said { attempt, said: messages } => self.handle_messages(attempt, messages),
+            ToUser::Gone { device, attempt, departure } => self.handle_detach(device, attempt, departure),
+            ToUser::Call(call) => self.handle_call(*call),
+            ToUser::Decided(result) => self.handle_result(*result, context),
             ToUser::Effects(effects) => {
-                let mut step = Step::default();
-                self.carry_out(&mut step, effects);
-                self.send_step(step);
+                let mut output = StepOutput::default();
+                self.add_effects(&mut output, effects);
+                self.send_output(output);
             }
-            ToUser::Notice(notice) => self.notice(*notice),
-            ToUser::Posted { device, said } => self.posted(&device, said),
-            ToUser::Renew { device, item } => self.renew(&device, item),
-            ToUser::Disowned => self.disowned(),
-            ToUser::EdgeLost(node) => self.edge_lost(node),
+            ToUser::Notice(notice) => self.handle_notice(*notice),
+            ToUser::Posted { device, said: messages } => self.handle_posted(&device, messages),
+            ToUser::Renew { device, item } => self.handle_renewal(&device, item),
+            ToUser::Disowned => self.handle_shard_lost(),
+            ToUser::EdgeLost(node) => self.handle_edge_lost(node),
         }
         self.retry_reattaches(context);
-        self.propose_waiting();
-        if self.has_only_set_attributes && self.try_unregister() { context.stop() } else { self.leave_when_idle(context) }
+        self.propose_queued();
+        if self.has_only_set_attributes && self.try_unregister() { context.stop() } else { self.stop_when_idle(context) }
     }
 }
 
@@ -122,13 +122,13 @@ impl User {
             unsent_reattaches: Vec::new(),
             queue: VecDeque::new(),
             in_flight: 0,
-            urgent_left: 0,
+            urgent_results_left: 0,
             retries: 0,
             settled: RecentlySettled::default(),
             notices: UnseenNotices::default(),
             last_at: LedgerTime(0),
-            has_timer: false,
-            was_touched: false,
+            has_idle_timer: false,
+            was_active: false,
             has_only_set_attributes: true,
         }
     }
@@ -137,17 +137,17 @@ impl User {
         self.queue.len() >= self.shared.limits.user_queue_max
     }
 
-    fn propose_waiting(&mut self) {
+    fn propose_queued(&mut self) {
         while self.in_flight < self.shared.limits.user_in_flight_max {
-            let Some(Work { command, asker }) = self.queue.pop_front() else {
+            let Some(QueuedCommand { command, asker: reply_to }) = self.queue.pop_front() else {
                 // Free the buffer so that an idle user holds no memory for it.
                 self.queue = VecDeque::new();
                 return;
             };
             self.in_flight += 1;
-            let quiet = self.preview_quiet(&command, &asker);
-            let early = if let ReplyTo::Attach { attempt, word: AttachNotice::Welcome } = asker { Some(attempt) } else { None };
-            let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, asker);
+            let quiet = self.preview_quiet(&command, &reply_to);
+            let early_welcome = if let ReplyTo::Attach { attempt, word: AttachResponse::Welcome } = reply_to { Some(attempt) } else { None };
+            let guard = ReplyGuard::new(Arc::clone(&self.mailbox), self.epoch, reply_to);
             let commit = Commit::begin(&command);
             let done = move |result: Result<Applied, ProposeError>| {
                 if let (Some(commit), Ok(applied)) = (commit, &result) {
@@ -156,81 +156,81 @@ impl User {
                 guard.done(result);
             };
             let Some((window, at)) = quiet else {
-                self.urgent_left = self.in_flight;
+                self.urgent_results_left = self.in_flight;
                 self.shared.propose.propose(command, Box::new(done));
                 continue;
             };
             // Queue the command first, so that whatever the client does next is ordered after it.
             self.shared.propose.propose_quiet(command, Box::new(done));
-            if let Some(attempt) = early {
-                self.tell_one(attempt, Item::EarlyWelcome { window, at });
+            if let Some(attempt) = early_welcome {
+                self.send_item(attempt, Item::EarlyWelcome { window, at });
             }
         }
     }
 
     /// Returns the session window and the time if a command's commit may wait. That requires that it concerns the user's
     /// only connection, and that no command in flight could create a delivery.
-    fn preview_quiet(&self, command: &Command, asker: &ReplyTo) -> Option<(Window, LedgerTime)> {
-        let is_alone = match asker {
+    fn preview_quiet(&self, command: &Command, reply_to: &ReplyTo) -> Option<(Window, LedgerTime)> {
+        let is_alone = match reply_to {
             ReplyTo::Attach { attempt, .. } => self.attached.len() == 1 && self.attached.of_attempt(*attempt).is_some(),
             ReplyTo::Visible { .. } => self.attached.len() == 1,
             ReplyTo::Gone { .. } => self.attached.is_empty(),
             ReplyTo::Device { .. } | ReplyTo::Call { .. } | ReplyTo::Nobody => false,
         };
-        if is_alone && self.urgent_left == 0 { self.shared.propose.preview_quiet(command) } else { None }
+        if is_alone && self.urgent_results_left == 0 { self.shared.propose.preview_quiet(command) } else { None }
     }
 
     /// Queues the command that detaches a connection.
-    fn tell_gone(&mut self, device: DeviceId, connection: ConnectionId, departure: Departure, tries: u32) {
+    fn queue_detach(&mut self, device: DeviceId, connection: ConnectionId, departure: Departure, tries: u32) {
         let command = Command::Detach { user: self.user.clone(), device: device.clone(), connection, departure };
-        self.queue.push_back(Work { command, asker: ReplyTo::Gone { device, connection, departure, tries } });
+        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Gone { device, connection, departure, tries } });
     }
 
     /// Queues a command with the device's latest visibility.
-    fn tell_visible(&mut self, connection: ConnectionId, tries: u32) {
+    fn queue_visibility(&mut self, connection: ConnectionId, tries: u32) {
         let Some(attached) = self.attached.get(connection) else { return };
         let visibility = attached.visibility;
         let command = Command::Visible { user: self.user.clone(), device: attached.device.clone(), connection, visibility };
-        self.queue.push_back(Work { command, asker: ReplyTo::Visible { connection, visibility, tries } });
+        self.queue.push_back(QueuedCommand { command, asker: ReplyTo::Visible { connection, visibility, tries } });
     }
 
     /// Retries a failed detach or visibility command after a backoff.
-    fn tell_again(&mut self, asker: ReplyTo, context: &mut Context<Self>) {
-        let tries = match &asker {
+    fn retry_command(&mut self, reply_to: ReplyTo, context: &mut Context<Self>) {
+        let tries = match &reply_to {
             ReplyTo::Gone { tries, .. } | ReplyTo::Visible { tries, .. } => *tries,
             _ => return,
         };
-        self.later(tries, context, move |user| match asker {
+        self.after_backoff(tries, context, move |user| match reply_to {
             // The connection has re-attached since, so the ledger must not mark it as lost.
             ReplyTo::Gone { connection, departure: Departure::Lost, .. } if user.attached.get(connection).is_some() => {}
-            ReplyTo::Gone { device, connection, departure, tries } => user.tell_gone(device, connection, departure, tries + 1),
-            ReplyTo::Visible { connection, tries, .. } => user.tell_visible(connection, tries + 1),
+            ReplyTo::Gone { device, connection, departure, tries } => user.queue_detach(device, connection, departure, tries + 1),
+            ReplyTo::Visible { connection, tries, .. } => user.queue_visibility(connection, tries + 1),
             _ => {}
         });
     }
 
-    /// Runs `act` after an exponential backoff, unless the shard is lost first.
-    fn later(&mut self, tries: u32, context: &mut Context<Self>, act: impl FnOnce(&mut User) + 'static) {
+    /// Runs `action` after an exponential backoff, unless the shard is lost first.
+    fn after_backoff(&mut self, tries: u32, context: &mut Context<Self>, action: impl FnOnce(&mut User) + 'static) {
         let epoch = self.epoch;
         self.retries += 1;
         let wait_ms = RETRY_MS.saturating_mul(1 << tries.min(10)).min(RETRY_MAX_MS);
         context.run_later(Duration::from_millis(wait_ms), move |user, context| {
             if user.epoch == epoch {
                 user.retries -= 1;
-                act(user);
+                action(user);
                 user.retry_reattaches(context);
             }
-            user.propose_waiting();
-            user.leave_when_idle(context);
+            user.propose_queued();
+            user.stop_when_idle(context);
         });
     }
 
     /// Retries re-attach requests. An edge whose link is full does not know that it missed a message. An edge whose
     /// link is down re-attaches without being asked.
     fn retry_reattaches(&mut self, context: &mut Context<Self>) {
-        for back in std::mem::take(&mut self.unsent_reattaches) {
-            if back.tries() <= SENT_BACK_TRIES_MAX {
-                self.later(back.tries(), context, move |user| user.unsent_reattaches.extend(back.tell()));
+        for reattach in std::mem::take(&mut self.unsent_reattaches) {
+            if reattach.tries() <= REATTACH_TRIES_MAX {
+                self.after_backoff(reattach.tries(), context, move |user| user.unsent_reattaches.extend(reattach.tell()));
             }
         }
     }
@@ -245,15 +245,15 @@ impl User {
     }
 
     /// Stops the actor after the idle timeout.
-    fn leave_when_idle(&mut self, context: &mut Context<Self>) {
-        if self.has_timer || !self.is_idle() {
+    fn stop_when_idle(&mut self, context: &mut Context<Self>) {
+        if self.has_idle_timer || !self.is_idle() {
             return;
         }
-        (self.has_timer, self.was_touched) = (true, false);
+        (self.has_idle_timer, self.was_active) = (true, false);
         let idle_for = Duration::from_millis(self.shared.limits.actor_idle_ms);
         context.run_later(idle_for, |user, context| {
-            user.has_timer = false;
-            if !user.was_touched && user.try_unregister() { context.stop() } else { user.leave_when_idle(context) }
+            user.has_idle_timer = false;
+            if !user.was_active && user.try_unregister() { context.stop() } else { user.stop_when_idle(context) }
         });
     }
 }

@@ -29,7 +29,7 @@ pub enum ToUser {
     /// A command from a caller.
     Call(Box<Call>),
     /// The result of a proposed command.
-    Decided(Box<Decided>),
+    Decided(Box<CommandResult>),
     /// Effects that no command of this actor caused.
     Effects(Vec<Effect>),
     /// A fire-and-forget engagement.
@@ -81,14 +81,14 @@ pub struct Notice {
 
 /// A command waiting to be proposed.
 #[derive(Debug)]
-pub struct Work {
+pub struct QueuedCommand {
     pub command: Command,
     pub asker: ReplyTo,
 }
 
 /// The result of a proposed command.
 #[derive(Debug)]
-pub struct Decided {
+pub struct CommandResult {
     /// The actor's ownership epoch when the command was proposed.
     pub reign: u32,
     pub asker: ReplyTo,
@@ -100,7 +100,7 @@ pub struct Decided {
 pub enum ReplyTo {
     Attach {
         attempt: Attempt,
-        word: AttachNotice,
+        word: AttachResponse,
     },
     /// A connected device that waits for the response to message `number`.
     Device {
@@ -109,7 +109,7 @@ pub enum ReplyTo {
         number: u64,
     },
     Call {
-        device: Option<Poster>,
+        device: Option<PostingDevice>,
         answer: oneshot::Sender<Result<Applied, CallError>>,
     },
     /// A connection that ended. Retried until the ledger has recorded it.
@@ -130,14 +130,14 @@ pub enum ReplyTo {
 
 /// The response that an edge gets for an accepted attach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttachNotice {
+pub enum AttachResponse {
     Welcome,
     Resumed,
 }
 
 /// A device that posted an ack or dismiss outside its connection.
 #[derive(Debug)]
-pub struct Poster {
+pub struct PostingDevice {
     pub device: DeviceId,
     pub is_dismiss: bool,
 }
@@ -146,13 +146,13 @@ pub struct Poster {
 pub struct ReplyGuard {
     mailbox: Arc<Mailbox>,
     epoch: u32,
-    asker: Option<ReplyTo>,
+    reply_to: Option<ReplyTo>,
 }
 
 impl ReplyGuard {
-    /// Creates the guard for a command that is about to be proposed. `epoch` becomes [`Decided::reign`].
-    pub fn new(mailbox: Arc<Mailbox>, epoch: u32, asker: ReplyTo) -> ReplyGuard {
-        ReplyGuard { mailbox, epoch, asker: Some(asker) }
+    /// Creates the guard for a command that is about to be proposed. `epoch` becomes [`CommandResult::reign`].
+    pub fn new(mailbox: Arc<Mailbox>, epoch: u32, reply_to: ReplyTo) -> ReplyGuard {
+        ReplyGuard { mailbox, epoch, reply_to: Some(reply_to) }
     }
 
     /// Sends the result to the actor. May be called on any thread.
@@ -161,8 +161,8 @@ impl ReplyGuard {
     }
 
     fn report(&mut self, result: Result<Applied, ProposeError>) {
-        if let Some(asker) = self.asker.take() {
-            self.mailbox.send(ToUser::Decided(Box::new(Decided { reign: self.epoch, asker, result })));
+        if let Some(reply_to) = self.reply_to.take() {
+            self.mailbox.send(ToUser::Decided(Box::new(CommandResult { reign: self.epoch, asker: reply_to, result })));
         }
     }
 }
@@ -175,35 +175,35 @@ impl Drop for ReplyGuard {
 
 /// The items that one actor step sends, grouped by connection.
 #[derive(Debug, Default)]
-pub struct Step {
+pub struct StepOutput {
     /// One part per affected connection.
-    pub parts: Vec<Part>,
+    pub parts: Vec<ConnectionItems>,
 }
 
 /// The items for one connection.
 #[derive(Debug)]
-pub struct Part {
+pub struct ConnectionItems {
     pub connection: ConnectionId,
     pub items: Vec<Item>,
 }
 
-impl Part {
+impl ConnectionItems {
     /// Whether the last item detaches the connection.
     pub fn is_end(&self) -> bool {
         self.items.last().is_some_and(is_end)
     }
 }
 
-impl Step {
+impl StepOutput {
     /// Adds an item, unless an earlier item already detaches the connection.
     pub fn tell(&mut self, connection: ConnectionId, item: Item) {
-        match self.parts.iter_mut().find(|part| part.connection == connection) {
-            Some(part) if part.is_end() => {}
-            Some(part) => part.items.push(item),
+        match self.parts.iter_mut().find(|group| group.connection == connection) {
+            Some(group) if group.is_end() => {}
+            Some(group) => group.items.push(item),
             None => {
                 // Most steps have one part with one item.
                 self.parts.reserve_exact(1);
-                self.parts.push(Part { connection, items: vec![item] });
+                self.parts.push(ConnectionItems { connection, items: vec![item] });
             }
         }
     }
@@ -213,6 +213,6 @@ fn is_end(item: &Item) -> bool {
     matches!(item, Item::Refused { .. } | Item::NotNow | Item::Do(Action::Close(_)))
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
-pub use self::{AttachNotice as AttachWord, ReplyGuard as Errand, ReplyTo as Asker};
+pub use self::{AttachResponse as AttachWord, CommandResult as Decided, ConnectionItems as Part, PostingDevice as Poster, QueuedCommand as Work, ReplyGuard as Errand, ReplyTo as Asker, StepOutput as Step};

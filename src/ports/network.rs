@@ -87,6 +87,6 @@ pub trait Network: Peers {
     async fn stop(&self);
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::IdentityRejection as Unheard;

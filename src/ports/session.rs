@@ -172,16 +172,16 @@ impl ToOwner {
         if version >= Version::NEWEST {
             return self;
         }
-        if let ToOwner::Attach { said, .. } | ToOwner::Said { said, .. } | ToOwner::Posted { said, .. } = &mut self {
-            said.retain(|said| version.defers_deliveries() || !matches!(said, DeviceMessage::Defer(_)));
-            said.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|said| said.downgrade(version));
+        if let ToOwner::Attach { said: messages, .. } | ToOwner::Said { said: messages, .. } | ToOwner::Posted { said: messages, .. } = &mut self {
+            messages.retain(|message| version.defers_deliveries() || !matches!(message, DeviceMessage::Defer(_)));
+            messages.iter_mut().filter(|_| version < Version::OFFLINE_ANSWERS).for_each(|message| message.downgrade(version));
         }
         match self {
             ToOwner::NewToken { user, device, token } if !version.forwards_whole_token() => {
                 ToOwner::Renew { user, device, expires_at_ms: token.expires_at_ms }
             }
-            ToOwner::Attach { user, attempt, attach, said } => {
-                ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said }
+            ToOwner::Attach { user, attempt, attach, said: messages } => {
+                ToOwner::Attach { user, attempt, attach: Box::new(attach.for_version(version)), said: messages }
             }
             other => other,
         }
@@ -189,9 +189,9 @@ impl ToOwner {
 
     /// Adds a transit delay to the age of an attach.
     #[must_use]
-    pub fn after(mut self, span: Millis) -> ToOwner {
+    pub fn after(mut self, delay: Millis) -> ToOwner {
         if let ToOwner::Attach { attach, .. } = &mut self {
-            attach.waited = Millis(attach.waited.0.saturating_add(span.0));
+            attach.waited = Millis(attach.waited.0.saturating_add(delay.0));
         }
         self
     }
@@ -269,6 +269,6 @@ pub enum AttachRefused {
     Merged,
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::DeviceMessage as Said;

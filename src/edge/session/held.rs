@@ -31,7 +31,7 @@ impl HeldDeliveries {
     pub fn open(&mut self, keys: Vec<Key>, revisions: Vec<u64>) {
         for (key, revision) in keys.into_iter().zip(revisions.into_iter().chain(std::iter::repeat(0))) {
             if self.find(&key).is_none() {
-                self.put(HeldDelivery { key, step: 0, offer: 0, revision });
+                self.push(HeldDelivery { key, step: 0, offer: 0, revision });
             }
         }
     }
@@ -50,7 +50,7 @@ impl HeldDeliveries {
         match self.find(&key) {
             Some(held) if offer.offer <= held.offer => return mutant!(OfferToldTwice),
             Some(held) => (held.step, held.offer, held.revision) = (step, offer.offer, offer.revision),
-            None => self.put(HeldDelivery { key, step, offer: offer.offer, revision: offer.revision }),
+            None => self.push(HeldDelivery { key, step, offer: offer.offer, revision: offer.revision }),
         }
         true
     }
@@ -64,8 +64,8 @@ impl HeldDeliveries {
 
     /// Removes a delivery. Returns `false` if it was not held.
     pub fn withdrawn(&mut self, key: &Key) -> bool {
-        let Some(at) = self.held.iter().position(|held| held.key == *key) else { return false };
-        self.held.remove(at);
+        let Some(index) = self.held.iter().position(|held| held.key == *key) else { return false };
+        self.held.remove(index);
         if self.held.is_empty() {
             // Free the buffer so that an idle connection holds no memory for it.
             self.held = Vec::new();
@@ -112,7 +112,7 @@ impl HeldDeliveries {
         self.held.iter_mut().find(|held| held.key == *key)
     }
 
-    fn put(&mut self, held: HeldDelivery) {
+    fn push(&mut self, held: HeldDelivery) {
         // Most clients hold one delivery.
         if self.held.is_empty() {
             self.held.reserve_exact(1);

@@ -12,7 +12,7 @@ const BYTES_MAX: usize = 256 * 1024;
 /// The queue of pending requests.
 #[derive(Debug, Default)]
 pub struct Pending {
-    asked: VecDeque<PendingRequest>,
+    requests: VecDeque<PendingRequest>,
     next_number: u64,
     data_bytes: usize,
 }
@@ -21,7 +21,7 @@ pub struct Pending {
 pub struct PendingRequest {
     pub number: u64,
     /// Invariant: an ack or a dismiss, with this number.
-    said: DeviceMessage,
+    message: DeviceMessage,
     /// The client's `ref`.
     pub reference: Option<i64>,
     pub taken_at: Instant,
@@ -29,11 +29,11 @@ pub struct PendingRequest {
 
 impl PendingRequest {
     pub fn key(&self) -> Key {
-        self.said.key().expect("invariant: an ack or a dismiss")
+        self.message.key().expect("invariant: an ack or a dismiss")
     }
 
     pub fn is_dismiss(&self) -> bool {
-        !matches!(&self.said, DeviceMessage::Ack { ack, .. } if !ack.is_dismiss)
+        !matches!(&self.message, DeviceMessage::Ack { ack, .. } if !ack.is_dismiss)
     }
 }
 
@@ -41,58 +41,58 @@ impl Pending {
     /// Numbers and queues an ack or dismiss.
     ///
     /// # Errors
-    /// Returns the message if `most` requests are pending or the data limit would be exceeded.
+    /// Returns the message if `count_max` requests are pending or the data limit would be exceeded.
     pub fn ask(
         &mut self,
-        mut said: DeviceMessage,
+        mut message: DeviceMessage,
         reference: Option<i64>,
         taken_at: Instant,
-        most: usize,
+        count_max: usize,
     ) -> Result<DeviceMessage, DeviceMessage> {
-        let data_bytes = said.data_bytes();
-        if self.asked.len() >= most || self.data_bytes + data_bytes > BYTES_MAX {
-            return Err(said);
+        let data_bytes = message.data_bytes();
+        if self.requests.len() >= count_max || self.data_bytes + data_bytes > BYTES_MAX {
+            return Err(message);
         }
         let number = self.next_number;
         self.next_number += 1;
         self.data_bytes += data_bytes;
-        said.set_number(number);
-        self.asked.push_back(PendingRequest { number, said: said.clone(), reference, taken_at });
-        Ok(said)
+        message.set_number(number);
+        self.requests.push_back(PendingRequest { number, message: message.clone(), reference, taken_at });
+        Ok(message)
     }
 
     /// Removes the request that a response refers to. Returns `None` if it is no longer pending.
     pub fn answered(&mut self, number: u64) -> Option<PendingRequest> {
-        let at = self.asked.iter().position(|asked| asked.number == number)?;
-        self.take(at)
+        let index = self.requests.iter().position(|request| request.number == number)?;
+        self.remove(index)
     }
 
-    /// Removes the oldest request if it arrived at or before `taken_before`.
-    pub fn expired(&mut self, taken_before: Instant) -> Option<PendingRequest> {
-        if self.asked.front()?.taken_at > taken_before {
+    /// Removes the oldest request if it arrived at or before `cutoff`.
+    pub fn expired(&mut self, cutoff: Instant) -> Option<PendingRequest> {
+        if self.requests.front()?.taken_at > cutoff {
             return None;
         }
-        self.take(0)
+        self.remove(0)
     }
 
-    fn take(&mut self, at: usize) -> Option<PendingRequest> {
-        let asked = self.asked.remove(at)?;
-        self.data_bytes -= asked.said.data_bytes();
-        if self.asked.is_empty() {
+    fn remove(&mut self, index: usize) -> Option<PendingRequest> {
+        let request = self.requests.remove(index)?;
+        self.data_bytes -= request.message.data_bytes();
+        if self.requests.is_empty() {
             // Free the buffer so that an idle connection holds no memory for it.
             self.asked = VecDeque::new();
         }
-        Some(asked)
+        Some(request)
     }
 
     /// Returns the oldest pending message.
     pub fn first(&self) -> Option<DeviceMessage> {
-        self.asked.front().map(|asked| asked.said.clone())
+        self.requests.front().map(|request| request.message.clone())
     }
 
     /// Returns all pending messages, in order.
     pub fn said(&self) -> Vec<DeviceMessage> {
-        self.asked.iter().map(|asked| asked.said.clone()).collect()
+        self.requests.iter().map(|request| request.message.clone()).collect()
     }
 
     /// Raises the steps in a re-attach to include pending acks. Those acks are applied first and get their own
@@ -100,17 +100,17 @@ impl Pending {
     pub fn count_in(&self, mut report: Attach) -> Attach {
         let Greeting::Again { steps, .. } = &mut report.greeting else { return report };
         for (key, step) in report.open.iter().zip(steps) {
-            let own = self.asked.iter().filter_map(|asked| match &asked.said {
+            let pending_steps = self.requests.iter().filter_map(|request| match &request.message {
                 DeviceMessage::Ack { ack, .. } if ack.id == key.id && ack.window == key.window && !ack.is_dismiss => Some(ack.step),
                 _ => None,
             });
-            *step = own.fold(*step, u32::max);
+            *step = pending_steps.fold(*step, u32::max);
         }
         report
     }
 
     /// Returns when the oldest pending request arrived.
     pub fn oldest(&self) -> Option<Instant> {
-        self.asked.front().map(|asked| asked.taken_at)
+        self.requests.front().map(|request| request.taken_at)
     }
 }

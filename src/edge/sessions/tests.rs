@@ -27,18 +27,18 @@ use crate::ports::{CarryOut as _, ProposeError};
 use futures_util::poll;
 use std::time::Duration;
 
-fn say_ack(handle: &Arc<SessionHandle>, name: &str) {
-    let heard = vec![ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
-    assert!(handle.say(heard).is_empty());
+fn send_ack(handle: &Arc<SessionHandle>, name: &str) {
+    let requests = vec![ClientRequest { said: DeviceMessage::Ack { ack: ack(name), number: 0 }, reference: Some(7) }];
+    assert!(handle.say(requests).is_empty());
 }
 
 /// Returns a ledger that offers `a` after every hello.
 fn offering() -> Arc<FakeLedger> {
     FakeLedger::new(|command| match command {
         Command::Attach { attach, .. } if attach.greeting == Greeting::Hello => {
-            Some(Ok(yes_and(command, vec![effect(attach.connection, offer("a", Scope::User, 5))])))
+            Some(Ok(success_with(command, vec![effect(attach.connection, offer("a", Scope::User, 5))])))
         }
-        _ => Some(Ok(yes(command))),
+        _ => Some(Ok(success(command))),
     })
 }
 
@@ -62,13 +62,13 @@ impl TestNode {
         self.ledger.commands().iter().filter_map(of).collect()
     }
 
-    fn hear(&self, message: ToOwner) {
+    fn receive(&self, message: ToOwner) {
         self.service.told(OTHER, SessionMessage::ToOwner(message).encode().into());
     }
 
     /// Receives a timestamped message with the given transit delay.
-    fn hear_late(&self, delay: Millis, message: ToOwner) {
-        self.owners.hold_up(delay);
+    fn receive_delayed(&self, delay: Millis, message: ToOwner) {
+        self.owners.set_delay(delay);
         self.service.told(OTHER, SessionMessage::ToOwnerAt { sent_at_ms: 0, message }.encode().into());
     }
 
@@ -115,7 +115,7 @@ async fn term_change_is_invisible_to_client() {
     let (outbox, handle) = node.welcomed().await;
     node.owners.set(None);
     node.registry.disowned(SHARD);
-    say_ack(&handle, "a");
+    send_ack(&handle, "a");
     node.registry.owned(SHARD, 2);
     node.owners.set(Some(owner(ME, 2)));
     until("the ack is confirmed", || outbox.kinds() == ["welcome", "offer", "confirm"]).await;
@@ -149,7 +149,7 @@ async fn expired_lease_withdraws_deliveries() {
     tokio::time::pause();
     let node = TestNode::new(offering());
     let (outbox, _) = node.welcomed().await;
-    node.owners.leave(Duration::from_millis(300));
+    node.owners.set_lease_left(Duration::from_millis(300));
     node.owners.set(None);
     node.sessions.tend_once().await;
     assert_eq!(outbox.kinds().len(), 2, "the lease is still valid");
@@ -174,22 +174,22 @@ async fn session_follows_owner_to_other_node_and_back() {
     .await;
     let [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { attempt, attach, .. }))] = &outgoing[..] else { panic!("{outgoing:?}") };
     assert!(matches!(attach.greeting, Greeting::Again { .. }) && attach.open.len() == 1);
-    let tell = |number, term, item| {
+    let send_item = |number, term, item| {
         let to_edge = ToEdge { attempt: Attempt { number, ..*attempt }, shard: SHARD, term, items: vec![item] };
         node.service.told(OTHER, SessionMessage::ToEdge(to_edge).encode().into());
     };
-    tell(attempt.number, 2, Item::Resumed);
-    tell(attempt.number - 1, 2, Item::Do(Action::CaughtUp));
+    send_item(attempt.number, 2, Item::Resumed);
+    send_item(attempt.number - 1, 2, Item::Do(Action::CaughtUp));
     assert_eq!(outbox.kinds().len(), 2, "an earlier attempt is ignored");
-    tell(attempt.number, 2, Item::Do(Action::CaughtUp));
+    send_item(attempt.number, 2, Item::Do(Action::CaughtUp));
     assert_eq!(outbox.kinds().len(), 3);
-    say_ack(&handle, "a");
-    assert!(matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Said { said, .. }))] if said.len() == 1));
+    send_ack(&handle, "a");
+    assert!(matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Said { said: messages, .. }))] if messages.len() == 1));
     // A message from another term triggers a re-attach.
-    tell(attempt.number, 3, Item::Do(Action::CaughtUp));
+    send_item(attempt.number, 3, Item::Do(Action::CaughtUp));
     until(
         "the session re-attaches",
-        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said, .. }))] if said.len() == 1),
+        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said: messages, .. }))] if messages.len() == 1),
     )
     .await;
     assert_eq!(outbox.kinds().len(), 3);
@@ -208,7 +208,7 @@ fn sent_attaches(node: &TestNode) -> Vec<Attempt> {
 async fn idle_sessions_reattach_in_turns() {
     const COUNT: usize = 2 * REATTACHES_MAX + 5;
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::new(|command| Some(Ok(yes(command)))));
+    let node = TestNode::new(FakeLedger::new(|command| Some(Ok(success(command)))));
     let sessions: Vec<_> = (1..=COUNT as u64 + 1).map(|number| node.connect(attach(&format!("d{number}"), number))).collect();
     until("all are welcomed", || sessions.iter().all(|(outbox, _)| outbox.kinds() == ["welcome"])).await;
     node.registry.carry_out(vec![effect(connection(1), offer("a", Scope::User, 5))]);
@@ -272,11 +272,11 @@ async fn attach_is_retried_until_owner_is_reachable() {
     node.peers.go_down();
     node.owners.set(Some(owner(OTHER, 2)));
     node.sessions.tend_once().await;
-    say_ack(&handle, "a");
+    send_ack(&handle, "a");
     node.peers.come_up();
     until(
         "the attach is sent",
-        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said, .. }))] if said.len() == 1),
+        || matches!(&node.peers.take()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { said: messages, .. }))] if messages.len() == 1),
     )
     .await;
 }
@@ -306,34 +306,34 @@ async fn detach_is_retried_only_for_same_owner() {
 async fn remote_connection_is_served_like_local() {
     tokio::time::pause();
     let node = TestNode::new(offering());
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     let welcome = node.next_sent().await;
     assert_eq!((welcome.attempt, welcome.shard, welcome.term), (attempt(1), SHARD, 1));
     assert!(matches!(&welcome.items[..], [Item::Welcome { .. }, Item::Do(Action::Offer(_))]));
-    let said = vec![DeviceMessage::Ack { ack: ack("a"), number: 5 }];
-    node.hear(ToOwner::Said { user: user("u1"), attempt: attempt(1), said });
+    let messages = vec![DeviceMessage::Ack { ack: ack("a"), number: 5 }];
+    node.receive(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: messages });
     assert!(matches!(&node.next_sent().await.items[..], [Item::Answer { number: 5, .. }]));
     let notice = node.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All);
     assert_eq!(notice.await, Ok(1));
     assert!(matches!(&node.next_sent().await.items[..], [Item::Notice { .. }]));
     let hide = || ToOwner::Posted { user: user("u1"), device: device("laptop"), said: vec![DeviceMessage::Visible(Visibility::Hidden)] };
-    node.hear(hide());
+    node.receive(hide());
     assert_eq!(node.next_sent().await.items, [Item::Visible(Visibility::Hidden)]);
     let token = NewToken { expires_at_ms: 9, tags: Tags::default(), issued_at: 7 };
-    node.hear(ToOwner::NewToken { user: user("u1"), device: device("laptop"), token: token.clone() });
+    node.receive(ToOwner::NewToken { user: user("u1"), device: device("laptop"), token: token.clone() });
     assert_eq!(node.next_sent().await.items, [Item::NewToken(token.clone())]);
-    node.peers.grow_old();
+    node.peers.downgrade();
     let renew = ToOwner::Renew { user: user("u1"), device: device("laptop"), expires_at_ms: 9 };
     for message in [ToOwner::NewToken { user: user("u1"), device: device("laptop"), token }, renew] {
-        node.hear(message);
+        node.receive(message);
         assert_eq!(node.next_sent().await.items, [Item::Renew { expires_at_ms: 9 }], "an older node gets only the expiry");
     }
-    node.hear(hide());
+    node.receive(hide());
     // The edge must learn of an ack posted outside the connection.
     let posted = Command::Ack { user: user("u1"), by: By::posted(device("laptop")), ack: ack("a") };
     assert!(node.registry.call(posted).await.is_ok());
     assert!(matches!(&node.next_sent().await.items[..], [Item::Noted { step: 1, .. }]));
-    node.hear(ToOwner::Gone { user: user("u1"), device: device("laptop"), attempt: attempt(1), departure: Departure::Closed });
+    node.receive(ToOwner::Gone { user: user("u1"), device: device("laptop"), attempt: attempt(1), departure: Departure::Closed });
     until("the connection is detached", || node.detaches() == [(remote(1), Departure::Closed)]).await;
 }
 
@@ -343,9 +343,9 @@ async fn delayed_hello_does_not_replace_newer_connection() {
     tokio::time::pause();
     let (ledger, now_ms) = (Arc::<LoneLedger>::default(), clock::cluster_ms());
     ledger.apply(Command::Attach { user: user("u1"), attach: attach("laptop", 7) }, LedgerTime(now_ms - 2_000));
-    let asked = Arc::clone(&ledger);
-    let node = TestNode::new(FakeLedger::new(move |command| Some(Ok(asked.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
-    node.hear_late(Millis(5_000), remote_hello(1));
+    let shared_ledger = Arc::clone(&ledger);
+    let node = TestNode::new(FakeLedger::new(move |command| Some(Ok(shared_ledger.apply(command.clone(), LedgerTime(clock::cluster_ms()))))));
+    node.receive_delayed(Millis(5_000), remote_hello(1));
     assert_eq!(node.next_sent().await.items, [Item::Refused { why: AttachRefused::Late, acks: Vec::new() }]);
     let devices = ledger.ledger().user(&user("u1")).unwrap().devices;
     assert_eq!(devices.iter().map(|device| (device.connection, device.lease_until)).collect::<Vec<_>>(), [(connection(7), None)]);
@@ -354,9 +354,9 @@ async fn delayed_hello_does_not_replace_newer_connection() {
 #[actix_web::test]
 async fn transit_delay_has_threshold_and_cap() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     for (number, delay) in (1..).zip([90, 2_000, 3_600_000].map(Millis)) {
-        node.hear_late(delay, remote_hello(number));
+        node.receive_delayed(delay, remote_hello(number));
         node.next_sent().await;
     }
     let waited: Vec<Millis> = node.attaches().iter().map(|attach| attach.waited).collect();
@@ -366,13 +366,13 @@ async fn transit_delay_has_threshold_and_cap() {
 #[actix_web::test]
 async fn attach_is_timestamped_for_newer_nodes() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     node.owners.set(Some(owner(OTHER, 2)));
     let _newer = node.connect(attach("phone", 1));
     let sent = node.peers.take_as_sent();
     let [(OTHER, SessionMessage::ToOwnerAt { sent_at_ms, message: ToOwner::Attach { .. } })] = &sent[..] else { panic!("{sent:?}") };
     assert!(*sent_at_ms <= clock::monotonic_ms());
-    node.peers.grow_old();
+    node.peers.downgrade();
     let _older = node.connect(attach("laptop", 2));
     assert!(matches!(&node.peers.take_as_sent()[..], [(OTHER, SessionMessage::ToOwner(ToOwner::Attach { .. }))]));
 }
@@ -380,7 +380,7 @@ async fn attach_is_timestamped_for_newer_nodes() {
 #[actix_web::test]
 async fn post_fails_without_reachable_owner() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     let post = || {
         node.sessions.post(ToOwner::Posted {
             user: user("u1"),
@@ -405,21 +405,21 @@ async fn notice_waits_for_devices_after_takeover() {
     tokio::time::pause();
     let ledger = FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
-        _ => Some(Ok(yes(command))),
+        _ => Some(Ok(success(command))),
     });
     let node = TestNode::with(ledger, Limits { request_timeout_ms: 600_000, ..Limits::default() });
     let send = || node.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All);
-    let known = Arc::clone(&node.ledger.readable);
-    let report = || known.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
+    let readable = Arc::clone(&node.ledger.readable);
+    let report = || readable.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
     report();
-    known.apply(Command::take_over(Settings::default()), LedgerTime(1));
+    readable.apply(Command::take_over(Settings::default()), LedgerTime(1));
     assert_eq!(send().await, Err(CallError::Unavailable), "the edge is about to re-attach the device");
     report();
     let (outbox, _) = node.connect(attach("phone", 1));
     until("the attach is proposed", || node.ledger.held_count() == 1).await;
     assert_eq!(send().await, Err(CallError::Unavailable));
     let attach = node.ledger.commands()[0].clone();
-    node.ledger.release(Ok(yes(&attach)));
+    node.ledger.release(Ok(success(&attach)));
     until("the welcome arrives", || !outbox.kinds().is_empty()).await;
     assert_eq!(send().await, Ok(1));
     node.registry.disowned(SHARD);
@@ -429,10 +429,10 @@ async fn notice_waits_for_devices_after_takeover() {
 #[actix_web::test]
 async fn notice_stops_waiting_for_absent_devices() {
     tokio::time::pause();
-    let node = TestNode::with(FakeLedger::agreeable(), Limits { request_timeout_ms: 0, ..Limits::default() });
-    let known = Arc::clone(&node.ledger.readable);
-    known.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
-    known.apply(Command::take_over(Settings::default()), LedgerTime(1));
+    let node = TestNode::with(FakeLedger::accepting_all(), Limits { request_timeout_ms: 0, ..Limits::default() });
+    let readable = Arc::clone(&node.ledger.readable);
+    readable.apply(Command::Attach { user: user("u1"), attach: attach("phone", 1) }, LedgerTime(1));
+    readable.apply(Command::take_over(Settings::default()), LedgerTime(1));
     assert_eq!(node.registry.notice(user("u1"), engagement("flash"), Payload("1".into()), Targets::All).await, Ok(0));
 }
 
@@ -441,16 +441,16 @@ async fn effects_before_attach_result_are_dropped() {
     tokio::time::pause();
     let node = TestNode::new(FakeLedger::new(|command| match command {
         Command::Attach { .. } => None,
-        _ => Some(Ok(yes_and(command, vec![effect(remote(1), Action::CaughtUp)]))),
+        _ => Some(Ok(success_with(command, vec![effect(remote(1), Action::CaughtUp)]))),
     }));
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     until("the attach is proposed", || node.ledger.held_count() == 1).await;
     node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
-    node.hear(remote_hello(2));
+    node.receive(remote_hello(2));
     until("the second attach is proposed", || node.ledger.held_count() == 2).await;
     for _ in 0..2 {
         let attach = node.ledger.commands()[0].clone();
-        node.ledger.release(Ok(yes(&attach)));
+        node.ledger.release(Ok(success(&attach)));
     }
     // The result of the first attempt is ignored.
     let welcome = node.next_sent().await;
@@ -462,22 +462,22 @@ async fn effects_before_attach_result_are_dropped() {
 #[actix_web::test]
 async fn acks_follow_hello_but_precede_reattach() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     let kinds = |node: &TestNode| -> Vec<&str> {
         let kind = |command: &Command| if matches!(command, Command::Ack { .. }) { "ack" } else { "attach" };
         node.ledger.commands().iter().map(kind).collect()
     };
     let with_ack = |message: ToOwner, greeting: Greeting| match message {
         ToOwner::Attach { user, attempt, attach, .. } => {
-            let said = vec![DeviceMessage::Ack { ack: ack("a"), number: 0 }];
-            ToOwner::Attach { user, attempt, attach: Box::new(Attach { greeting, ..*attach }), said }
+            let messages = vec![DeviceMessage::Ack { ack: ack("a"), number: 0 }];
+            ToOwner::Attach { user, attempt, attach: Box::new(Attach { greeting, ..*attach }), said: messages }
         }
         other => other,
     };
-    node.hear(with_ack(remote_hello(1), Greeting::Hello));
+    node.receive(with_ack(remote_hello(1), Greeting::Hello));
     until("the hello and ack are proposed", || kinds(&node) == ["attach", "ack"]).await;
     let again = Greeting::Again { window: None, steps: Vec::new(), is_caught_up: true };
-    node.hear(with_ack(remote_hello(2), again));
+    node.receive(with_ack(remote_hello(2), again));
     until("the ack and re-attach are proposed", || kinds(&node) == ["attach", "ack", "ack", "attach"]).await;
     until("the session resumes", || node.sent().iter().any(|to_edge| to_edge.attempt.number == 2 && to_edge.items == [Item::Resumed]))
         .await;
@@ -486,11 +486,11 @@ async fn acks_follow_hello_but_precede_reattach() {
 #[actix_web::test]
 async fn unowned_shard_is_not_served() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     node.registry.disowned(SHARD);
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     assert_eq!(node.next_sent().await.items, [Item::NotNow]);
-    node.hear(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: vec![DeviceMessage::Visible(Visibility::Hidden)] });
+    node.receive(ToOwner::Said { user: user("u1"), attempt: attempt(1), said: vec![DeviceMessage::Visible(Visibility::Hidden)] });
     assert_eq!(node.next_sent().await.items, [Item::NotNow]);
     assert!(node.ledger.commands().is_empty() && node.registry.actor_count() == 0);
 }
@@ -500,10 +500,10 @@ async fn lost_shard_releases_connections_and_callers() {
     tokio::time::pause();
     let ledger = FakeLedger::new(|command| match command {
         Command::Withdraw { .. } => None,
-        _ => Some(Ok(yes(command))),
+        _ => Some(Ok(success(command))),
     });
     let node = TestNode::with(ledger, Limits { user_in_flight_max: 1, ..Limits::default() });
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     node.next_sent().await;
     let call = || node.registry.call(Command::Withdraw { user: user("u1"), id: engagement("a") });
     let (mut proposed, mut waiting) = (call(), call());
@@ -516,7 +516,7 @@ async fn lost_shard_releases_connections_and_callers() {
     node.ledger.release(Err(ProposeError::Unknown));
     assert_eq!(proposed.await, Err(CallError::Unknown));
     // The connection belongs to an earlier epoch, so it gets neither effects nor a re-attach request.
-    node.hear(remote_hello(2));
+    node.receive(remote_hello(2));
     assert_eq!(node.next_sent().await.term, 2);
     assert!(node.detaches().is_empty());
 }
@@ -524,9 +524,9 @@ async fn lost_shard_releases_connections_and_callers() {
 #[actix_web::test]
 async fn broken_link_loses_only_its_connections() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
+    let node = TestNode::new(FakeLedger::accepting_all());
     let (outbox, _) = node.connect(attach("phone", 1));
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     until("both are welcomed", || !outbox.kinds().is_empty() && !node.sent().is_empty()).await;
     node.registry.edge_lost(OTHER);
     until("the remote connection is detached", || node.detaches() == [(remote(1), Departure::Lost)]).await;
@@ -539,14 +539,14 @@ async fn broken_link_loses_only_its_connections() {
 async fn acks_racing_with_merge_are_applied() {
     tokio::time::pause();
     let node = TestNode::new(offering());
-    let everyone: Arc<dyn Users> = node.registry.clone();
-    node.registry.lead_to(&everyone);
+    let users: Arc<dyn Users> = node.registry.clone();
+    node.registry.lead_to(&users);
     let (outbox, handle) = node.welcomed().await;
     node.registry.carry_out(vec![effect(connection(1), Action::Close(CloseReason::Merged))]);
     // The owner receives this ack after it has detached the connection.
-    say_ack(&handle, "a");
+    send_ack(&handle, "a");
     until("the connection closes", || outbox.close_code() == Some(4409)).await;
-    say_ack(&handle, "b");
+    send_ack(&handle, "b");
     node.sessions.close(&handle, Departure::Closed);
     let posted = |command: &Command| match command {
         Command::Ack { by, ack, .. } if by.connection.is_none() => Some(ack.id.to_string()),
@@ -559,8 +559,8 @@ async fn acks_racing_with_merge_are_applied() {
 #[actix_web::test]
 async fn missed_message_triggers_reattach_when_link_recovers() {
     tokio::time::pause();
-    let node = TestNode::new(FakeLedger::agreeable());
-    node.hear(remote_hello(1));
+    let node = TestNode::new(FakeLedger::accepting_all());
+    node.receive(remote_hello(1));
     node.next_sent().await;
     node.peers.go_down();
     node.registry.carry_out(vec![effect(remote(1), Action::CaughtUp)]);
@@ -579,7 +579,7 @@ async fn connections_survive_actor_death() {
     dying.stop();
     dying.join().unwrap();
     until("the session re-attaches", || node.attaches().len() == 2).await;
-    say_ack(&handle, "a");
+    send_ack(&handle, "a");
     until("the ack is confirmed", || outbox.kinds() == ["welcome", "offer", "confirm"]).await;
     assert_eq!(outbox.close_code(), None);
 }
@@ -592,11 +592,11 @@ async fn large_step_is_split_in_order() {
             let mut effects: Vec<_> = (0..40).map(|at| effect(remote(1), offer(&format!("a{at}"), Scope::User, 16_000))).collect();
             let reason = WithdrawReason::Moved;
             effects.push(effect(remote(1), Action::Withdraw { id: engagement("z"), window: window("w1"), reason, at: LedgerTime(1) }));
-            Some(Ok(yes_and(command, effects)))
+            Some(Ok(success_with(command, effects)))
         }
-        _ => Some(Ok(yes(command))),
+        _ => Some(Ok(success(command))),
     }));
-    node.hear(remote_hello(1));
+    node.receive(remote_hello(1));
     let mut parts = Vec::new();
     until("all parts are sent", || {
         parts.extend(node.sent());

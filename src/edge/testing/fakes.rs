@@ -39,8 +39,8 @@ impl FakeLedger {
         Arc::new(FakeLedger { state, readable: Arc::default() })
     }
 
-    pub fn agreeable() -> Arc<FakeLedger> {
-        FakeLedger::new(|command| Some(Ok(yes(command))))
+    pub fn accepting_all() -> Arc<FakeLedger> {
+        FakeLedger::new(|command| Some(Ok(success(command))))
     }
 
     fn state(&self) -> MutexGuard<'_, Record> {
@@ -67,8 +67,8 @@ impl Propose for FakeLedger {
     fn propose(&self, command: Command, done: Done) {
         let mut state = self.state();
         state.commands.push(command.clone());
-        let answer = (state.script)(&command);
-        match answer {
+        let outcome = (state.script)(&command);
+        match outcome {
             Some(result) => {
                 drop(state);
                 done(result);
@@ -83,7 +83,7 @@ impl Propose for FakeLedger {
 }
 
 /// Returns a plausible successful result.
-pub fn yes(command: &Command) -> Applied {
+pub fn success(command: &Command) -> Applied {
     let confirmed =
         |ack: &Ack| AckReply::Confirm(confirm(&ack.id, ack.window, if ack.is_dismiss { State::Dismissed } else { State::InProgress }));
     let reply = match command {
@@ -97,9 +97,9 @@ pub fn yes(command: &Command) -> Applied {
     Applied { at: LedgerTime(7), reply, effects: Vec::new() }
 }
 
-/// Like [`yes`], with effects.
-pub fn yes_and(command: &Command, effects: Vec<Effect>) -> Applied {
-    Applied { effects, ..yes(command) }
+/// Like [`success`], with effects.
+pub fn success_with(command: &Command, effects: Vec<Effect>) -> Applied {
+    Applied { effects, ..success(command) }
 }
 
 pub fn session() -> Window {

@@ -65,12 +65,12 @@ impl FakeOwners {
     }
 
     /// Sets the remaining time of every lease.
-    pub fn leave(&self, lease_left: Duration) {
+    pub fn set_lease_left(&self, lease_left: Duration) {
         *self.lease_left.lock().unwrap() = lease_left;
     }
 
     /// Sets the transit delay reported for later messages.
-    pub fn hold_up(&self, delay: Millis) {
+    pub fn set_delay(&self, delay: Millis) {
         *self.delay.lock().unwrap() = delay;
     }
 
@@ -132,7 +132,7 @@ pub struct FakePeers {
 }
 
 /// Strips the send time from a message.
-fn undated((to, message): (NodeId, SessionMessage)) -> (NodeId, SessionMessage) {
+fn without_send_time((to, message): (NodeId, SessionMessage)) -> (NodeId, SessionMessage) {
     match message {
         SessionMessage::ToOwnerAt { message, .. } => (to, SessionMessage::ToOwner(message)),
         message => (to, message),
@@ -142,7 +142,7 @@ fn undated((to, message): (NodeId, SessionMessage)) -> (NodeId, SessionMessage) 
 impl FakePeers {
     /// Returns the messages sent since the last call, without send times.
     pub fn take(&self) -> Vec<(NodeId, SessionMessage)> {
-        self.take_as_sent().into_iter().map(undated).collect()
+        self.take_as_sent().into_iter().map(without_send_time).collect()
     }
 
     /// Like [`FakePeers::take`], with send times.
@@ -159,7 +159,7 @@ impl FakePeers {
     }
 
     /// Makes the other nodes report a version that does not support `NewToken`.
-    pub fn grow_old(&self) {
+    pub fn downgrade(&self) {
         self.is_old.store(true, SeqCst);
     }
 }
@@ -293,7 +293,7 @@ impl FakeOutbox {
     }
 
     /// Returns the final message sent with the close.
-    pub fn last_word(&self) -> Value {
+    pub fn final_message(&self) -> Value {
         let last = self.endings.lock().unwrap().first().and_then(|ending| ending.last.clone());
         last.map_or(Value::Null, |last| serde_json::from_str(&last.into_text()).unwrap())
     }
@@ -302,15 +302,15 @@ impl FakeOutbox {
 impl Outbox for FakeOutbox {
     fn try_send(&self, batches: Vec<Batch>) -> Result<(), OutboxError> {
         let mut frames = self.frames.lock().unwrap();
-        if self.frames_max.is_some_and(|most| frames.len() >= most) {
+        if self.frames_max.is_some_and(|max| frames.len() >= max) {
             return Err(OutboxError::Full);
         }
         frames.extend(batches.into_iter().map(|batch| batch.into_text().to_string()));
         Ok(())
     }
 
-    fn answer(&self, answers: Batch) -> Result<(), OutboxError> {
-        self.try_send(vec![answers])
+    fn answer(&self, responses: Batch) -> Result<(), OutboxError> {
+        self.try_send(vec![responses])
     }
 
     fn close(&self, ending: Ending) {

@@ -22,11 +22,11 @@ async fn calls_survive_actor_churn() {
     const USERS: u64 = 2;
     const THREADS: u64 = 3;
     const CALLS: u64 = 20_000;
-    let answered_count = Arc::new(AtomicU64::new(0));
-    let counted = Arc::clone(&answered_count);
+    let applied_count = Arc::new(AtomicU64::new(0));
+    let counted = Arc::clone(&applied_count);
     let ledger = FakeLedger::new(move |command| {
         counted.fetch_add(1, Relaxed);
-        Some(Ok(yes(command)))
+        Some(Ok(success(command)))
     });
     // Actors stop as soon as they are idle, so sequential callers race with every phase of stopping.
     let registry = registry(ledger, Limits { actor_idle_ms: 0, ..Limits::default() });
@@ -51,7 +51,7 @@ async fn calls_survive_actor_churn() {
     for caller in callers {
         caller.join().unwrap();
     }
-    assert_eq!(answered_count.load(Relaxed), THREADS * CALLS);
+    assert_eq!(applied_count.load(Relaxed), THREADS * CALLS);
     until("all actors stop", || registry.actor_count() == 0).await;
     for arbiter in arbiters {
         arbiter.stop();
@@ -60,9 +60,9 @@ async fn calls_survive_actor_churn() {
 }
 
 /// Counts the actors that it starts, and runs them on the calling thread.
-struct Counting(Arc<AtomicU64>);
+struct CountingThread(Arc<AtomicU64>);
 
-impl ActorThread for Counting {
+impl ActorThread for CountingThread {
     fn start(&self, start: Box<dyn FnOnce() + Send>) {
         self.0.fetch_add(1, Relaxed);
         start();
@@ -77,13 +77,13 @@ impl ActorThread for Counting {
 async fn actor_starts_on_connection_thread_and_calls_are_spread() {
     // In one of the two orders, the user's hash selects the other thread.
     for is_first_here in [true, false] {
-        let node = TestNode::new(FakeLedger::agreeable());
+        let node = TestNode::new(FakeLedger::accepting_all());
         let (here, elsewhere) = (Arc::<AtomicU64>::default(), Arc::<AtomicU64>::default());
         for is_here in [is_first_here, !is_first_here] {
             if is_here {
-                node.registry.place(Counting(here.clone()));
+                node.registry.place(CountingThread(here.clone()));
             } else {
-                thread::scope(|scope| drop(scope.spawn(|| node.registry.place(Counting(elsewhere.clone())))));
+                thread::scope(|scope| drop(scope.spawn(|| node.registry.place(CountingThread(elsewhere.clone())))));
             }
         }
         let _connection = node.connect(attach("phone", 1));
@@ -98,7 +98,7 @@ async fn actor_starts_on_connection_thread_and_calls_are_spread() {
 
 #[actix_web::test]
 async fn actor_with_waiting_message_is_not_removed() {
-    let registry = registry(FakeLedger::agreeable(), Limits::default());
+    let registry = registry(FakeLedger::accepting_all(), Limits::default());
     let arbiter = Arbiter::new();
     registry.place(arbiter.handle());
     let (resume, wait) = std::sync::mpsc::channel::<()>();
@@ -120,7 +120,7 @@ async fn actor_with_waiting_message_is_not_removed() {
 #[actix_web::test]
 async fn actor_count_is_limited() {
     tokio::time::pause();
-    let registry = registry(FakeLedger::agreeable(), Limits { actors_max: 2, actor_idle_ms: 20, ..Limits::default() });
+    let registry = registry(FakeLedger::accepting_all(), Limits { actors_max: 2, actor_idle_ms: 20, ..Limits::default() });
     let call = |name: &str| registry.call(command(name));
     assert!(call("u1").await.is_ok() && call("u2").await.is_ok());
     assert_eq!(call("u3").await, Err(CallError::Overloaded));
@@ -131,7 +131,7 @@ async fn actor_count_is_limited() {
 
 #[actix_web::test]
 async fn attribute_import_keeps_no_actors() {
-    let registry = registry(FakeLedger::agreeable(), Limits { actor_idle_ms: 3_600_000, ..Limits::default() });
+    let registry = registry(FakeLedger::accepting_all(), Limits { actor_idle_ms: 3_600_000, ..Limits::default() });
     let set = |name: &str| registry.call(Command::SetAttributes { user: user(name), patch: AttributePatch::default() });
     registry.call(command("active")).await.unwrap();
     for name in ["active", "u1", "u2", "u1"] {
@@ -142,13 +142,13 @@ async fn attribute_import_keeps_no_actors() {
 
 #[actix_web::test]
 async fn call_rejects_shard_commands() {
-    let registry = registry(FakeLedger::agreeable(), Limits::default());
+    let registry = registry(FakeLedger::accepting_all(), Limits::default());
     assert_eq!(registry.call(Command::Advance).await, Err(CallError::Unavailable));
 }
 
 #[actix_web::test]
 async fn actor_on_dead_thread_is_replaced() {
-    let registry = registry(FakeLedger::agreeable(), Limits::default());
+    let registry = registry(FakeLedger::accepting_all(), Limits::default());
     let arbiter = Arbiter::new();
     registry.place(arbiter.handle());
     assert!(registry.call(command("u1")).await.is_ok());

@@ -29,12 +29,12 @@ impl Session {
         }
         // A request may already have waited for the full request timeout before the connection ended.
         let timeout = Duration::from_millis(limits.request_timeout_ms.saturating_add(limits.lease_ms));
-        if let Some(taken_before) = now.checked_sub(timeout) {
-            while self.pending.expired(taken_before).is_some() {}
+        if let Some(cutoff) = now.checked_sub(timeout) {
+            while self.pending.expired(cutoff).is_some() {}
         }
-        let said = self.pending.first()?;
+        let message = self.pending.first()?;
         // A token without `iat` gets 1, which predates every sign-out.
         let by = By { issued_at: self.issued_at.max(1), ..By::posted(self.device.clone()) };
-        Some((said.number()?, said.command(self.user.clone(), by)?))
+        Some((message.number()?, message.command(self.user.clone(), by)?))
     }
 }

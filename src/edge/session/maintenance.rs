@@ -42,26 +42,26 @@ impl ShardObservation<'_> {
 impl Session {
     /// Handles timeouts and owner changes. Returns an attach to send, if one is due.
     pub fn tend(&mut self, observed: &ShardObservation<'_>, output: &mut Output) -> Option<(Owner, ToOwner)> {
-        if self.is_over() {
+        if self.is_closed() {
             return None;
         }
-        if self.unwelcomed().is_some_and(|hello| observed.now >= hello.came_at + observed.request_timeout()) {
+        if self.hello_awaiting_welcome().is_some_and(|hello| observed.now >= hello.received_at + observed.request_timeout()) {
             output.end(Ending::unavailable());
             return None;
         }
-        self.give_up_on_acks(observed, output);
+        self.expire_requests(observed, output);
         match self.stage {
             Stage::Attached(owner) | Stage::Attaching { owner, .. } if Some(owner) != observed.owner => self.drift(observed.now),
             Stage::Attaching { since, .. } if observed.now >= since + observed.request_timeout() => self.back_off(observed.now),
             _ => {}
         }
-        self.keep_lease(observed, output);
+        self.enforce_lease(observed, output);
         let Stage::Detached { retry_at } = self.stage else { return None };
         let Some(owner) = observed.owner else {
             self.stage = Stage::Detached { retry_at: observed.now + LEASE_POLL };
             return None;
         };
-        if Some(owner) != self.asked {
+        if Some(owner) != self.requested_owner {
             self.tries = 0;
         } else if observed.now < retry_at {
             return None;
@@ -79,9 +79,9 @@ impl Session {
             Stage::Attaching { since, .. } => Some(since + request_timeout),
             Stage::Detached { retry_at } => Some(retry_at),
         };
-        let hello = self.unwelcomed().map(|hello| hello.came_at + request_timeout);
+        let hello = self.hello_awaiting_welcome().map(|hello| hello.received_at + request_timeout);
         let acks = self.pending.oldest().map(|taken_at| taken_at + request_timeout);
-        let lease = self.kept_until.filter(|_| self.held.is_holding());
+        let lease = self.lease_deadline.filter(|_| self.held.is_holding());
         [stage, hello, acks, lease].into_iter().flatten().min()
     }
 
@@ -90,7 +90,7 @@ impl Session {
     #[must_use]
     pub fn may_queue_to_reattach(&self, owner: Owner) -> bool {
         let is_idle = self.hello.is_none() && self.pending.oldest().is_none() && !self.held.is_holding();
-        is_idle && self.vouched != Some(owner) && !matches!(self.stage, Stage::Attaching { owner: asked, .. } if asked == owner)
+        is_idle && self.vouched != Some(owner) && !matches!(self.stage, Stage::Attaching { owner: requested, .. } if requested == owner)
     }
 
     /// Whether an attach awaits its response.
@@ -119,19 +119,19 @@ impl Session {
 
     /// Detaches from an owner that cannot serve the session now, and retries after a jittered backoff.
     pub fn back_off(&mut self, now: Instant) {
-        let most_ms = RETRY_FIRST_MS.saturating_mul(1 << self.tries.min(10)).min(RETRY_MAX_MS);
-        let draw = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
-        let wait_ms = most_ms / 2 + draw % (most_ms / 2);
+        let max_ms = RETRY_FIRST_MS.saturating_mul(1 << self.tries.min(10)).min(RETRY_MAX_MS);
+        let jitter = xxh3_64(format!("{} {}", self.connection, self.attempt).as_bytes());
+        let wait_ms = max_ms / 2 + jitter % (max_ms / 2);
         self.tries = self.tries.saturating_add(1);
         self.drift(now + Duration::from_millis(wait_ms));
     }
 
-    fn give_up_on_acks(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
-        let Some(taken_before) = observed.now.checked_sub(observed.request_timeout()) else { return };
-        while let Some(asked) = self.pending.expired(taken_before) {
-            let key = asked.key();
+    fn expire_requests(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
+        let Some(cutoff) = observed.now.checked_sub(observed.request_timeout()) else { return };
+        while let Some(request) = self.pending.expired(cutoff) {
+            let key = request.key();
             let refusal = Refusal::new(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again")
-                .with_reference(asked.reference)
+                .with_reference(request.reference)
                 .with_key(&key.id, key.window);
             counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
             output.tell(&ServerMessage::Error(&refusal));
@@ -139,14 +139,14 @@ impl Session {
     }
 
     /// Withdraws the client's deliveries once the ledger may reassign them to another device.
-    fn keep_lease(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
+    fn enforce_lease(&mut self, observed: &ShardObservation<'_>, output: &mut Output) {
         if !self.is_ownerless || !self.held.is_holding() {
             return;
         }
         // Fix the deadline at the lease that was running when the owner was lost. The ledger's lease starts no earlier:
         // at the next takeover, or when the owner notices the loss. Later renewals do not cover this connection.
-        let kept_until = *self.kept_until.get_or_insert(observed.now + observed.lease_left);
-        if observed.now < kept_until || mutant!(EdgeKeepsAfterLease) {
+        let lease_deadline = *self.lease_deadline.get_or_insert(observed.now + observed.lease_left);
+        if observed.now < lease_deadline || mutant!(EdgeKeepsAfterLease) {
             return;
         }
         counter!(names::LEASES_RUN_OUT_TOTAL).increment(1);

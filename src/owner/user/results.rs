@@ -9,138 +9,138 @@ use crate::ledger::model::command::{By, Departure, Key, Visibility};
 use crate::ledger::model::ids::{ConnectionId, DeviceId};
 use crate::ledger::model::reply::{AckReply, AttachReply, Reply};
 use crate::ledger::{Applied, Command};
-use crate::owner::work::Step;
-use crate::owner::work::{AttachNotice, Decided, Poster, ReplyTo};
+use crate::owner::work::StepOutput;
+use crate::owner::work::{AttachResponse, CommandResult, PostingDevice, ReplyTo};
 use crate::ports::ProposeError;
 use crate::ports::calls::CallError;
 use crate::ports::session::{AttachRefused, Attempt, Hold, Item};
 
 impl User {
-    pub(super) fn decided(&mut self, decided: Decided, context: &mut Context<Self>) {
-        let Decided { reign: epoch, asker, result } = decided;
+    pub(super) fn handle_result(&mut self, command_result: CommandResult, context: &mut Context<Self>) {
+        let CommandResult { reign: epoch, asker: reply_to, result } = command_result;
         if epoch != self.epoch {
-            return late(asker, result);
+            return handle_stale_result(reply_to, result);
         }
         self.in_flight -= 1;
-        self.urgent_left = self.urgent_left.saturating_sub(1);
+        self.urgent_results_left = self.urgent_results_left.saturating_sub(1);
         match result {
-            Ok(applied) => self.applied(asker, applied, context),
-            Err(error) => self.failed(asker, error, context),
+            Ok(applied) => self.handle_applied(reply_to, applied, context),
+            Err(error) => self.handle_failure(reply_to, error, context),
         }
     }
 
-    fn applied(&mut self, asker: ReplyTo, applied: Applied, context: &mut Context<Self>) {
+    fn handle_applied(&mut self, reply_to: ReplyTo, applied: Applied, context: &mut Context<Self>) {
         self.last_at = applied.at;
-        let mut step = Step::default();
-        match (asker, applied.reply) {
+        let mut output = StepOutput::default();
+        match (reply_to, applied.reply) {
             (ReplyTo::Attach { attempt, .. }, Reply::Merged(forwarded)) => self.forward_hello(attempt, *forwarded, context),
             (ReplyTo::Device { .. }, Reply::Merged(forwarded)) => self.forward_command(*forwarded),
-            (ReplyTo::Attach { attempt, word }, Reply::Attach(reply)) => self.attached(&mut step, attempt, word, reply),
+            (ReplyTo::Attach { attempt, word: response }, Reply::Attach(reply)) => self.handle_attach_reply(&mut output, attempt, response, reply),
             (ReplyTo::Device { attempt, device, number }, Reply::Ack(reply)) => {
-                self.remember(&reply, &device);
+                self.record_confirm(&reply, &device);
                 if self.attached.of_attempt(attempt).is_some() {
-                    step.tell(attempt.connection, Item::Answer { number, reply });
+                    output.tell(attempt.connection, Item::Answer { number, reply });
                 }
             }
-            (ReplyTo::Call { answer, .. }, Reply::NotYet) => {
+            (ReplyTo::Call { answer: responder, .. }, Reply::NotYet) => {
                 // The caller may be gone.
-                let _ = answer.send(Err(CallError::Unavailable));
+                let _ = responder.send(Err(CallError::Unavailable));
             }
-            (ReplyTo::Call { device, answer }, reply) => {
+            (ReplyTo::Call { device, answer: responder }, reply) => {
                 if let (Some(poster), Reply::Ack(reply)) = (&device, &reply) {
-                    self.remember(reply, &poster.device);
-                    self.note(&mut step, poster, reply);
+                    self.record_confirm(reply, &poster.device);
+                    self.report_posted_ack(&mut output, poster, reply);
                 }
                 // The caller may be gone.
-                let _ = answer.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
+                let _ = responder.send(Ok(Applied { at: applied.at, reply, effects: Vec::new() }));
             }
-            (ReplyTo::Visible { connection, visibility, .. }, _) => self.shown(&mut step, connection, visibility),
+            (ReplyTo::Visible { connection, visibility, .. }, _) => self.handle_visibility_applied(&mut output, connection, visibility),
             (ReplyTo::Gone { .. } | ReplyTo::Nobody, _) => {}
             (ReplyTo::Attach { .. } | ReplyTo::Device { .. }, reply) => {
                 unreachable!("reply does not match the command: {reply:?}")
             }
         }
-        self.carry_out(&mut step, applied.effects);
-        self.send_step(step);
+        self.add_effects(&mut output, applied.effects);
+        self.send_output(output);
     }
 
     /// Handles a hello for a merged ID: forwards its acks to the new ID, then ends the connection.
     fn forward_hello(&mut self, attempt: Attempt, forwarded: Command, context: &mut Context<Self>) {
         let Command::Attach { user, attach } = forwarded else { unreachable!("a forwarded attach is an attach") };
-        let (everyone, epoch) = (self.shared.everyone.users(), self.epoch);
+        let (users, epoch) = (self.shared.everyone.users(), self.epoch);
         let by = By::posted(attach.device);
-        let said = async move {
+        let forward_acks = async move {
             let mut acks = Vec::with_capacity(attach.acks.len());
             for ack in attach.acks {
                 let command = Command::Ack { user: user.clone(), by: by.clone(), ack };
-                let Reply::Ack(reply) = everyone.as_ref()?.call(command).await.ok()?.reply else { return None };
+                let Reply::Ack(reply) = users.as_ref()?.call(command).await.ok()?.reply else { return None };
                 acks.push(reply);
             }
             Some(acks)
         };
         self.retries += 1;
-        let told = said.into_actor(self).map(move |acks, user, context| {
+        let task = forward_acks.into_actor(self).map(move |acks, user, context| {
             if user.epoch != epoch {
                 return;
             }
             user.retries -= 1;
             match acks {
-                Some(acks) => user.tell_one(attempt, Item::Refused { why: AttachRefused::Merged, acks }),
+                Some(acks) => user.send_item(attempt, Item::Refused { why: AttachRefused::Merged, acks }),
                 // The edge retries the same hello after a backoff.
-                None => user.send_back(attempt.connection),
+                None => user.request_reattach(attempt.connection),
             }
-            user.leave_when_idle(context);
+            user.stop_when_idle(context);
         });
-        context.spawn(told);
+        context.spawn(task);
     }
 
     /// Forwards a command that was in flight during a merge. Its connection has ended, so the result is discarded.
     fn forward_command(&self, forwarded: Command) {
-        if let Some(everyone) = self.shared.everyone.users() {
-            actix_rt::spawn(async move { everyone.call(forwarded).await.map(drop) });
+        if let Some(users) = self.shared.everyone.users() {
+            actix_rt::spawn(async move { users.call(forwarded).await.map(drop) });
         }
     }
 
-    fn attached(&mut self, step: &mut Step, attempt: Attempt, word: AttachNotice, reply: AttachReply) {
+    fn handle_attach_reply(&mut self, output: &mut StepOutput, attempt: Attempt, response: AttachResponse, reply: AttachReply) {
         // The connection may have re-attached or ended. If it ended, a detach command follows.
         if self.attached.of_attempt(attempt).is_none() {
             return;
         }
         let Some(attached) = self.attached.get_mut(attempt.connection) else { return };
-        let refused = |why, acks| Item::Refused { why, acks };
+        let rejection = |why, acks| Item::Refused { why, acks };
         let item = match reply {
             AttachReply::Attached { window, acks } => {
                 attached.is_attached = true;
                 let device = attached.device.clone();
-                acks.iter().for_each(|reply| self.remember(reply, &device));
-                match word {
-                    AttachNotice::Welcome => {
-                        self.probe_others(step, attempt.connection);
+                acks.iter().for_each(|reply| self.record_confirm(reply, &device));
+                match response {
+                    AttachResponse::Welcome => {
+                        self.probe_others(output, attempt.connection);
                         Item::Welcome { window, at: self.last_at, acks }
                     }
-                    AttachNotice::Resumed => Item::Resumed,
+                    AttachResponse::Resumed => Item::Resumed,
                 }
             }
             AttachReply::TooManyDevices { acks } => {
                 let device = attached.device.clone();
-                acks.iter().for_each(|reply| self.remember(reply, &device));
-                refused(AttachRefused::TooManyDevices, acks)
+                acks.iter().for_each(|reply| self.record_confirm(reply, &device));
+                rejection(AttachRefused::TooManyDevices, acks)
             }
-            AttachReply::Full => refused(AttachRefused::Full, Vec::new()),
-            AttachReply::Replaced => refused(AttachRefused::Replaced, Vec::new()),
-            AttachReply::Late => refused(AttachRefused::Late, Vec::new()),
+            AttachReply::Full => rejection(AttachRefused::Full, Vec::new()),
+            AttachReply::Replaced => rejection(AttachRefused::Replaced, Vec::new()),
+            AttachReply::Late => rejection(AttachRefused::Late, Vec::new()),
             AttachReply::SignedOut => {
                 // The ledger may still have the connection attached under an earlier, valid token.
                 let device = attached.device.clone();
-                self.tell_gone(device, attempt.connection, Departure::Closed, 0);
-                refused(AttachRefused::SignedOut, Vec::new())
+                self.queue_detach(device, attempt.connection, Departure::Closed, 0);
+                rejection(AttachRefused::SignedOut, Vec::new())
             }
         };
-        step.tell(attempt.connection, item);
+        output.tell(attempt.connection, item);
     }
 
     /// Records the confirm of a settled delivery.
-    fn remember(&mut self, reply: &AckReply, device: &DeviceId) {
+    fn record_confirm(&mut self, reply: &AckReply, device: &DeviceId) {
         if let AckReply::Confirm(confirm) = reply {
             self.settled.confirmed(confirm, device);
         }
@@ -148,44 +148,44 @@ impl User {
 
     /// Reports a posted ack or dismiss to the edge of the device that posted it. The ledger notifies only other
     /// devices.
-    fn note(&self, step: &mut Step, poster: &Poster, reply: &AckReply) {
+    fn report_posted_ack(&self, output: &mut StepOutput, poster: &PostingDevice, reply: &AckReply) {
         let AckReply::Confirm(confirm) = reply else { return };
         let Some(attached) = self.attached.of_device(&poster.device).filter(|attached| attached.is_attached) else { return };
         let key = Key { id: confirm.id.clone(), window: confirm.window };
         let hold = if poster.is_dismiss || confirm.state.is_settled() { Hold::Over } else { Hold::Kept };
-        step.tell(attached.connection, Item::Noted { key, step: confirm.step, hold });
+        output.tell(attached.connection, Item::Noted { key, step: confirm.step, hold });
     }
 
     /// Handles a committed visibility change, and proposes another if the visibility has changed since.
-    fn shown(&mut self, step: &mut Step, connection: ConnectionId, told: Visibility) {
-        if told == Visibility::Visible {
-            self.probe_others(step, connection);
+    fn handle_visibility_applied(&mut self, output: &mut StepOutput, connection: ConnectionId, committed: Visibility) {
+        if committed == Visibility::Visible {
+            self.probe_others(output, connection);
         }
         let Some(attached) = self.attached.get_mut(connection) else { return };
-        attached.is_telling = attached.visibility != told;
+        attached.is_telling = attached.visibility != committed;
         if attached.is_telling {
-            self.tell_visible(connection, 0);
+            self.queue_visibility(connection, 0);
         }
     }
 
     /// Asks the edges of the user's other devices to ping them. A holder that has lost its network would otherwise keep
     /// its deliveries until its heartbeat times out.
-    fn probe_others(&self, step: &mut Step, connection: ConnectionId) {
-        self.attached.of_other_devices(connection).for_each(|other| step.tell(other, Item::Probe));
+    fn probe_others(&self, output: &mut StepOutput, connection: ConnectionId) {
+        self.attached.of_other_devices(connection).for_each(|other| output.tell(other, Item::Probe));
     }
 
-    fn failed(&mut self, asker: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
-        match asker {
+    fn handle_failure(&mut self, reply_to: ReplyTo, error: ProposeError, context: &mut Context<Self>) {
+        match reply_to {
             // The edge keeps the request and resends it with the next attach, until it times out.
             ReplyTo::Attach { attempt, .. } | ReplyTo::Device { attempt, .. } => {
                 if self.attached.of_attempt(attempt).is_some() {
-                    self.send_back(attempt.connection);
+                    self.request_reattach(attempt.connection);
                 }
             }
-            ReplyTo::Call { answer, .. } => {
-                let _ = answer.send(Err(error.into()));
+            ReplyTo::Call { answer: responder, .. } => {
+                let _ = responder.send(Err(error.into()));
             }
-            again @ (ReplyTo::Gone { .. } | ReplyTo::Visible { .. }) => self.tell_again(again, context),
+            retriable @ (ReplyTo::Gone { .. } | ReplyTo::Visible { .. }) => self.retry_command(retriable, context),
             ReplyTo::Nobody => {}
         }
         if error == ProposeError::Unknown {
@@ -197,15 +197,15 @@ impl User {
     /// ledger responds to each attach with everything that the connection missed.
     fn reattach_all(&mut self) {
         for attached in self.attached.take() {
-            self.sent_back(attached);
+            self.request_reattach_of(attached);
         }
     }
 }
 
 /// Handles a result from an earlier epoch. A caller still gets it, but it does not affect current connections.
-fn late(asker: ReplyTo, result: Result<Applied, ProposeError>) {
-    if let ReplyTo::Call { answer, .. } = asker {
+fn handle_stale_result(reply_to: ReplyTo, result: Result<Applied, ProposeError>) {
+    if let ReplyTo::Call { answer: responder, .. } = reply_to {
         // The caller may be gone.
-        let _ = answer.send(result.map(|applied| Applied { effects: Vec::new(), ..applied }).map_err(Into::into));
+        let _ = responder.send(result.map(|applied| Applied { effects: Vec::new(), ..applied }).map_err(Into::into));
     }
 }

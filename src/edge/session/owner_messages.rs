@@ -3,7 +3,7 @@
 use metrics::{counter, histogram};
 use std::time::Instant;
 
-use super::{Hello, Session, Stage, too_much_waits};
+use super::{Hello, Session, Stage, too_many_pending};
 use crate::edge::admission::HelloAcks;
 use crate::edge::outbox::Ending;
 use crate::edge::outbox::Output;
@@ -22,7 +22,7 @@ use crate::traces;
 
 /// Edge-side values needed to build messages for the client.
 #[derive(Clone, Copy, Debug)]
-pub struct TellContext<'a> {
+pub struct EdgeContext<'a> {
     /// The name of the node that holds the connection.
     pub node: &'a str,
     pub limits: &'a Limits,
@@ -31,57 +31,57 @@ pub struct TellContext<'a> {
 
 impl Session {
     /// Handles the owner's items for the current attempt.
-    pub fn take(&mut self, items: Vec<Item>, told: &TellContext<'_>, output: &mut Output) {
+    pub fn take(&mut self, items: Vec<Item>, context: &EdgeContext<'_>, output: &mut Output) {
         for item in items {
             if self.owner().is_none() {
                 break;
             }
-            self.take_one(item, told, output);
+            self.handle_item(item, context, output);
         }
         self.is_resuming = false;
     }
 
-    fn take_one(&mut self, item: Item, told: &TellContext<'_>, output: &mut Output) {
+    fn handle_item(&mut self, item: Item, context: &EdgeContext<'_>, output: &mut Output) {
         match item {
             Item::Welcome { window, at, acks } => {
                 self.mark_attached();
-                self.hear(at, told);
+                self.observe_time(at, context);
                 // A second welcome would be a bug in the owner, and is ignored.
                 match self.hello.take() {
-                    Some(hello) if !hello.is_welcomed => self.welcome(*hello, (window, acks), told, output),
-                    Some(_) if self.held.window != Some(window.id) => self.act(&Action::Window(window), told, output),
+                    Some(hello) if !hello.is_welcomed => self.handle_welcome(*hello, (window, acks), context, output),
+                    Some(_) if self.held.window != Some(window.id) => self.handle_action(&Action::Window(window), context, output),
                     Some(_) | None => {}
                 }
             }
             Item::EarlyWelcome { window, at } => {
                 if let Some(hello) = self.hello.as_mut().filter(|hello| !hello.is_welcomed) {
                     hello.is_welcomed = true;
-                    let answers = std::mem::take(&mut hello.answers);
-                    self.hear(at, told);
-                    self.send_welcome((window, Vec::new()), answers, told, output);
-                    self.act(&Action::CaughtUp, told, output);
+                    let hello_acks = std::mem::take(&mut hello.hello_acks);
+                    self.observe_time(at, context);
+                    self.send_welcome((window, Vec::new()), hello_acks, context, output);
+                    self.handle_action(&Action::CaughtUp, context, output);
                 }
             }
             Item::Resumed => {
                 self.mark_attached();
                 self.is_resuming = true;
             }
-            Item::Refused { why, acks } => self.refused(why, acks, output),
-            Item::NotNow => self.back_off(told.now),
-            Item::Answer { number, reply } => self.answered(number, reply, told, output),
-            Item::NotTaken { number } => self.not_taken(number, output),
+            Item::Refused { why, acks } => self.handle_rejected_attach(why, acks, output),
+            Item::NotNow => self.back_off(context.now),
+            Item::Answer { number, reply } => self.handle_response(number, reply, context, output),
+            Item::NotTaken { number } => self.handle_rejected_request(number, output),
             Item::Noted { key, step, hold } => self.held.noted(&key, step, hold),
             Item::Do(mut action) => {
                 if let Action::Offer(offer) = &mut action {
                     offer.resume = offer.resume.filter(|_| self.can_defer);
                 }
-                self.act(&action, told, output);
+                self.handle_action(&action, context, output);
             }
             Item::Notice { id, payload, at } => output.tell(&ServerMessage::Notice { id: &id, payload: &payload, at }),
             Item::Renew { expires_at_ms } => output.expires_at_ms = Some(expires_at_ms),
             Item::NewToken(token) => {
                 output.expires_at_ms = Some(token.expires_at_ms);
-                self.renew((token.tags, token.issued_at), told.now);
+                self.renew((token.tags, token.issued_at), context.now);
             }
             Item::Visible(visibility) => self.visibility = visibility,
             Item::Probe => output.needs_probe |= self.held.is_holding(),
@@ -95,51 +95,51 @@ impl Session {
             self.vouched = Some(owner);
         }
         self.is_ownerless = false;
-        self.kept_until = None;
+        self.lease_deadline = None;
         self.tries = 0;
     }
 
-    fn hear(&mut self, at: LedgerTime, told: &TellContext<'_>) {
-        self.heard_at = (self.heard_at.0.max(at), told.now);
+    fn observe_time(&mut self, at: LedgerTime, context: &EdgeContext<'_>) {
+        self.last_ledger_time = (self.last_ledger_time.0.max(at), context.now);
     }
 
-    fn welcome(&mut self, hello: Hello, (window, acks): (Window, Vec<AckReply>), told: &TellContext<'_>, output: &mut Output) {
+    fn handle_welcome(&mut self, hello: Hello, (window, acks): (Window, Vec<AckReply>), context: &EdgeContext<'_>, output: &mut Output) {
         self.held.open(hello.open, hello.revisions);
         for ack in &acks {
             if let AckReply::Confirm(confirm) = ack {
                 self.held.confirmed(confirm, Hold::Kept);
-                traces::confirmed(&self.user, confirm, told.now);
+                traces::confirmed(&self.user, confirm, context.now);
             }
         }
-        self.send_welcome((window, acks), hello.answers, told, output);
+        self.send_welcome((window, acks), hello.hello_acks, context, output);
     }
 
-    fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), asked: HelloAcks, told: &TellContext<'_>, output: &mut Output) {
+    fn send_welcome(&mut self, (window, acks): (Window, Vec<AckReply>), hello_acks: HelloAcks, context: &EdgeContext<'_>, output: &mut Output) {
         self.held.window = Some(window.id);
-        let (acks, dismissals) = answers(acks, asked);
+        let (acks, dismissals) = hello_responses(acks, hello_acks);
         let welcome = Welcome {
             user: &self.user,
             device: &self.device,
             connection: self.connection,
-            node: told.node,
+            node: context.node,
             window,
-            server_time: self.heard_at.0,
-            heartbeat_ms: told.limits.heartbeat_ms,
+            server_time: self.last_ledger_time.0,
+            heartbeat_ms: context.limits.heartbeat_ms,
             max_in_flight: self.max_in_flight,
             acks: &acks,
             dismissals: dismissals.as_deref(),
-            link_schemes: &told.limits.link_schemes,
+            link_schemes: &context.limits.link_schemes,
         };
         output.tell(&ServerMessage::Welcome(welcome));
     }
 
-    fn refused(&mut self, why: AttachRefused, acks: Vec<AckReply>, output: &mut Output) {
+    fn handle_rejected_attach(&mut self, why: AttachRefused, acks: Vec<AckReply>, output: &mut Output) {
         if let Some(hello) = self.hello.take() {
             // The hello's acks are applied only in these two cases.
             if matches!(why, AttachRefused::TooManyDevices | AttachRefused::Merged) {
-                let (acks, dismissals) = answers(acks, hello.answers);
-                for (answer, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
-                    output.tell(&answer.message(reference));
+                let (acks, dismissals) = hello_responses(acks, hello.hello_acks);
+                for (response, reference) in acks.into_iter().chain(dismissals.into_iter().flatten()) {
+                    output.tell(&response.message(reference));
                 }
             }
         }
@@ -154,7 +154,7 @@ impl Session {
                 limited("connections_per_user", refusal)
             }
             AttachRefused::Full => limited("ledger_bytes_per_shard", Refusal::new(Code::Unavailable, "the user's shard is full")),
-            AttachRefused::Overloaded => limited("user_queue", too_much_waits()),
+            AttachRefused::Overloaded => limited("user_queue", too_many_pending()),
             AttachRefused::Replaced => Ending::bye(bye(CloseReason::Replaced)),
             AttachRefused::Merged => Ending::bye(bye(CloseReason::Merged)),
             AttachRefused::SignedOut => {
@@ -164,39 +164,39 @@ impl Session {
         });
     }
 
-    fn answered(&mut self, number: u64, reply: AckReply, told: &TellContext<'_>, output: &mut Output) {
-        let asked = self.pending.answered(number);
+    fn handle_response(&mut self, number: u64, reply: AckReply, context: &EdgeContext<'_>, output: &mut Output) {
+        let request = self.pending.answered(number);
         if let AckReply::Confirm(confirm) = &reply {
-            self.hear(confirm.at, told);
+            self.observe_time(confirm.at, context);
             // A dismiss that does not settle the delivery snoozes it, so no device holds it.
-            let hold = if asked.as_ref().is_some_and(|asked| asked.is_dismiss()) { Hold::Over } else { Hold::Kept };
+            let hold = if request.as_ref().is_some_and(|request| request.is_dismiss()) { Hold::Over } else { Hold::Kept };
             self.held.confirmed(confirm, hold);
         }
         // The request has timed out. The client got `unavailable` and will resend it.
-        let Some(asked) = asked else { return };
+        let Some(request) = request else { return };
         if let AckReply::Confirm(confirm) = &reply {
-            traces::confirmed(&self.user, confirm, asked.taken_at);
+            traces::confirmed(&self.user, confirm, request.taken_at);
         }
-        let mut answer = Answer::from(reply);
-        answer.refer_to(asked.reference);
-        count(&answer);
-        output.tell(&answer.message(asked.reference));
-        histogram!(names::ACK_SECONDS).record(told.now.saturating_duration_since(asked.taken_at).as_secs_f64());
+        let mut response = Answer::from(reply);
+        response.refer_to(request.reference);
+        count_response(&response);
+        output.tell(&response.message(request.reference));
+        histogram!(names::ACK_SECONDS).record(context.now.saturating_duration_since(request.taken_at).as_secs_f64());
     }
 
-    fn not_taken(&mut self, number: u64, output: &mut Output) {
-        let Some(asked) = self.pending.answered(number) else { return };
-        let key = asked.key();
-        let refusal = too_much_waits().with_reference(asked.reference).with_key(&key.id, key.window);
+    fn handle_rejected_request(&mut self, number: u64, output: &mut Output) {
+        let Some(request) = self.pending.answered(number) else { return };
+        let key = request.key();
+        let refusal = too_many_pending().with_reference(request.reference).with_key(&key.id, key.window);
         counter!(names::LIMITED_TOTAL, "limit" => "user_queue").increment(1);
         counter!(names::ACKS_TOTAL, "result" => refusal.code.name()).increment(1);
         output.tell(&ServerMessage::Error(&refusal));
     }
 
-    fn act(&mut self, action: &Action, told: &TellContext<'_>, output: &mut Output) {
+    fn handle_action(&mut self, action: &Action, context: &EdgeContext<'_>, output: &mut Output) {
         match action {
             Action::Offer(offer) => {
-                self.hear(offer.at, told);
+                self.observe_time(offer.at, context);
                 if !self.held.offered(offer) {
                     counter!(names::SESSION_DROPPED_TOTAL, "reason" => "offered").increment(1);
                     return;
@@ -210,7 +210,7 @@ impl Session {
                 output.tell(&ServerMessage::Progress { id, window: *window, step: *step, data: data.as_ref() });
             }
             Action::Withdraw { id, window, reason, at } => {
-                self.hear(*at, told);
+                self.observe_time(*at, context);
                 let was_held = self.held.withdrawn(&Key { id: id.clone(), window: *window });
                 // The re-attach listed this delivery, but an earlier ack has since been confirmed, so the client
                 // already knows.
@@ -243,25 +243,25 @@ impl Session {
 }
 
 /// Responses, each with the client's `ref`.
-type Answers = Vec<(Answer, Option<i64>)>;
+type Responses = Vec<(Answer, Option<i64>)>;
 
 /// Merges the ledger's replies with the entries that the edge rejected, in the order of the hello. Returns the responses
 /// to the acks and those to the dismissals, which are `None` if a shard with older rules ignored them.
-fn answers(replies: Vec<AckReply>, asked: HelloAcks) -> (Answers, Option<Answers>) {
-    let mut answers: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
-    for (index, refusal) in asked.refused {
-        answers.insert(index.min(answers.len()), Answer::Error(refusal));
+fn hello_responses(replies: Vec<AckReply>, hello_acks: HelloAcks) -> (Responses, Option<Responses>) {
+    let mut responses: Vec<Answer> = replies.into_iter().map(Answer::from).collect();
+    for (index, refusal) in hello_acks.refused {
+        responses.insert(index.min(responses.len()), Answer::Error(refusal));
     }
-    answers.iter().for_each(count);
-    let ack_count = asked.references.len() - asked.dismissal_count;
-    let mut acks: Answers = answers.into_iter().zip(asked.references).collect();
-    acks.iter_mut().for_each(|(answer, reference)| answer.refer_to(*reference));
+    responses.iter().for_each(count_response);
+    let ack_count = hello_acks.references.len() - hello_acks.dismissal_count;
+    let mut acks: Responses = responses.into_iter().zip(hello_acks.references).collect();
+    acks.iter_mut().for_each(|(response, reference)| response.refer_to(*reference));
     let dismissals = acks.split_off(ack_count.min(acks.len()));
-    (acks, Some(dismissals).filter(|dismissals| dismissals.len() == asked.dismissal_count))
+    (acks, Some(dismissals).filter(|dismissals| dismissals.len() == hello_acks.dismissal_count))
 }
 
-fn count(answer: &Answer) {
-    let result = if let Answer::Error(refusal) = answer { refusal.code.name() } else { "confirm" };
+fn count_response(response: &Answer) {
+    let result = if let Answer::Error(refusal) = response { refusal.code.name() } else { "confirm" };
     counter!(names::ACKS_TOTAL, "result" => result).increment(1);
 }
 
