@@ -23,9 +23,9 @@ impl Backoff {
 
     /// Records a failure and returns the upper limit of the next delay.
     pub fn next_bound(&mut self) -> Duration {
-        let bound = self.first.saturating_mul(1 << self.failed_count.min(16)).min(self.longest);
+        let limit = self.first.saturating_mul(1 << self.failed_count.min(16)).min(self.longest);
         self.failed_count = self.failed_count.saturating_add(1);
-        bound
+        limit
     }
 
     /// Records a failure and returns a random delay up to the current limit.

@@ -43,12 +43,12 @@ pub struct Clocks {
 pub struct Agreement {
     band: Mutex<Band>,
     /// Number of peers whose first clock query is in flight.
-    asked: AtomicUsize,
+    queries_in_flight: AtomicUsize,
 }
 
 impl Agreement {
     const fn new() -> Agreement {
-        Agreement { band: Mutex::new(Band::ALONE), asked: AtomicUsize::new(0) }
+        Agreement { band: Mutex::new(Band::ALONE), queries_in_flight: AtomicUsize::new(0) }
     }
 }
 
@@ -162,26 +162,26 @@ pub fn agree_on(band: Band) {
 
 /// Guard that marks the first clock query to a peer as in flight until it is dropped.
 #[derive(Debug)]
-pub struct Asking(&'static Agreement);
+pub struct QueryGuard(&'static Agreement);
 
-/// Creates an [`Asking`] guard.
+/// Creates an [`QueryGuard`] guard.
 #[must_use]
-pub fn asking() -> Asking {
+pub fn begin_query() -> QueryGuard {
     let agreement = agreement();
-    agreement.asked.fetch_add(1, Ordering::AcqRel);
-    Asking(agreement)
+    agreement.queries_in_flight.fetch_add(1, Ordering::AcqRel);
+    QueryGuard(agreement)
 }
 
-impl Drop for Asking {
+impl Drop for QueryGuard {
     fn drop(&mut self) {
-        self.0.asked.fetch_sub(1, Ordering::AcqRel);
+        self.0.queries_in_flight.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
 /// Returns whether every reachable peer's clock has been queried. Until then, a wrong local clock goes undetected.
 #[must_use]
 pub fn is_agreed() -> bool {
-    agreement().asked.load(Ordering::Acquire) == 0
+    agreement().queries_in_flight.load(Ordering::Acquire) == 0
 }
 
 /// A wall clock that gains more than this on monotonic time between two stamps has jumped.
@@ -288,18 +288,22 @@ impl Stamper {
         self.read = (wall_ms, now);
         let passed = slowed(now.saturating_duration_since(self.last_at));
         let whole_ms = u64::try_from(passed.as_millis()).unwrap_or(u64::MAX);
-        let went_on = self.last.0.saturating_add(whole_ms);
-        if wall_ms >= went_on {
+        let advanced = self.last.0.saturating_add(whole_ms);
+        if wall_ms >= advanced {
             self.last = LedgerTime(wall_ms);
             self.last_at = now;
         } else {
             // Carry the sub-millisecond remainder over to the next stamp.
-            self.last = LedgerTime(went_on);
+            self.last = LedgerTime(advanced);
             self.last_at += Duration::from_millis(whole_ms) * CATCH_UP_RATIO / (CATCH_UP_RATIO - 1);
         }
         self.last
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{QueryGuard as Asking, begin_query as asking};
 
 #[cfg(test)]
 mod tests {

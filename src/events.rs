@@ -29,7 +29,7 @@ use crate::rng::rng;
 use crate::telemetry::names;
 
 /// The authoritative shard for campaigns.
-const HOME: ShardId = ShardId(0);
+const CAMPAIGN_SHARD: ShardId = ShardId(0);
 /// Minimum time between two checks, which limits the load that one node puts on shard 0.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a matching event may rely on the cache. After that, an ended campaign no longer causes commits.
@@ -136,7 +136,7 @@ impl Events {
             tokio::time::sleep_until(next.into()).await;
         }
         let (check, checked_at) = (self.check_count.fetch_add(1, Ordering::SeqCst) + 1, Some(clock::monotonic()));
-        let triggers = match self.read.targeting(HOME, &TargetingQuery::Triggers { known: cache.triggers.digest }).await? {
+        let triggers = match self.read.targeting(CAMPAIGN_SHARD, &TargetingQuery::Triggers { known: cache.triggers.digest }).await? {
             TargetingReply::Triggers { digest, triggers } => Arc::new(Triggers::new(digest, triggers)),
             TargetingReply::SameTriggers => Arc::clone(&cache.triggers),
             // No trigger can exist while an older node owns the shard.

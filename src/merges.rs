@@ -18,9 +18,9 @@ use crate::ports::calls::{CallError, Users};
 use crate::ports::{Read, ReadError};
 
 /// Interval between checks for unfinished merges.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum length of a chain of merged IDs to follow.
-const IDS_MAX: usize = 16;
+const CHAIN_LENGTH_MAX: usize = 16;
 
 /// An error from merging or erasing users.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -57,16 +57,16 @@ impl Merges {
     /// [`MergeError`]. After [`MergeError::Call`], the merge may still complete in the background.
     pub async fn merge(&self, into: UserId, from: UserId) -> Result<UserId, MergeError> {
         let mut into = into;
-        for _ in 0..IDS_MAX {
+        for _ in 0..CHAIN_LENGTH_MAX {
             if into == from {
                 return Err(MergeError::Same);
             }
             match self.step(&into, &from, MergeStep::Begin).await? {
                 MergeReply::Taken(taken) => {
-                    self.carry_on(&MergeView { into: into.clone(), from, taken, is_forgotten: false }).await.map_err(half_done)?;
+                    self.resume(&MergeView { into: into.clone(), from, taken, is_forgotten: false }).await.map_err(as_unknown)?;
                     return Ok(into);
                 }
-                MergeReply::Into(later) => into = later,
+                MergeReply::Into(next) => into = next,
                 MergeReply::Full => return Err(MergeError::Full),
                 _ => return Err(CallError::Unavailable.into()),
             }
@@ -84,13 +84,13 @@ impl Merges {
         // This comes first, because the erasure removes the only pointer to the target.
         self.unlink(user).await?;
         self.users.call(Command::Forget { user: user.clone() }).await?;
-        let merges = self.read.merges(shard).await.map_err(|error| half_done(error.into()))?;
+        let merges = self.read.merges(shard).await.map_err(|error| as_unknown(error.into()))?;
         for merge in merges.iter().filter(|merge| merge.into == *user) {
-            self.carry_on(merge).await.map_err(half_done)?;
+            self.resume(merge).await.map_err(as_unknown)?;
         }
         // A concurrent task may have ended a merge just after the erasure, removing the last record of the old ID.
         for merge in before.iter().filter(|merge| merge.into == *user) {
-            self.forget_astray(&merge.from, user).await.map_err(half_done)?;
+            self.erase_dangling(&merge.from, user).await.map_err(as_unknown)?;
         }
         Ok(())
     }
@@ -98,9 +98,9 @@ impl Merges {
     /// Removes a merged ID from the user that it was merged into.
     async fn unlink(&self, user: &UserId) -> Result<(), MergeError> {
         let mut target = user.clone();
-        for _ in 0..IDS_MAX {
-            let Some(later) = self.read.merged_into(&target).await? else { break };
-            target = later;
+        for _ in 0..CHAIN_LENGTH_MAX {
+            let Some(next) = self.read.merged_into(&target).await? else { break };
+            target = next;
         }
         if target == *user {
             return Ok(());
@@ -112,7 +112,7 @@ impl Merges {
         }
     }
 
-    async fn carry_on(&self, merge: &MergeView) -> Result<(), MergeError> {
+    async fn resume(&self, merge: &MergeView) -> Result<(), MergeError> {
         let MergeView { into, from, taken, is_forgotten } = merge;
         if *is_forgotten {
             self.step(from, into, MergeStep::Forget { taken: *taken }).await?;
@@ -124,14 +124,14 @@ impl Merges {
                 MergeReply::Part(part) if part.is_empty() => break,
                 MergeReply::Part(part) => match self.step(into, from, MergeStep::Take(part)).await? {
                     MergeReply::Taken(now) => taken = now,
-                    _ => match self.begin_again(into, from).await? {
+                    _ => match self.restart(into, from).await? {
                         Some(now) => taken = now,
                         None => return Ok(()),
                     },
                 },
                 MergeReply::Into(other) => {
                     // The old ID may still resolve to the same user through another ID.
-                    if self.is_one(&other, into).await? {
+                    if self.resolves_to(&other, into).await? {
                         return self.end_step(into, from).await.map(drop);
                     }
                     self.step(into, from, MergeStep::GiveUp).await?;
@@ -160,7 +160,7 @@ impl Merges {
     ///
     /// If the old ID still points to the target, it may hold data that nothing else will collect. Returns the position
     /// to resume from, where nothing is left if everything was transferred.
-    async fn begin_again(&self, into: &UserId, from: &UserId) -> Result<Option<u32>, MergeError> {
+    async fn restart(&self, into: &UserId, from: &UserId) -> Result<Option<u32>, MergeError> {
         if self.read.merged_into(from).await?.as_ref() != Some(into) {
             return Ok(None);
         }
@@ -174,7 +174,7 @@ impl Merges {
     /// Ends a merge. If the target has no record of it, both IDs were erased in the meantime.
     async fn end(&self, into: &UserId, from: &UserId) -> Result<(), MergeError> {
         match self.end_step(into, from).await? {
-            MergeReply::Unknown => self.forget_astray(from, into).await,
+            MergeReply::Unknown => self.erase_dangling(from, into).await,
             _ => Ok(()),
         }
     }
@@ -187,7 +187,7 @@ impl Merges {
     }
 
     /// Erases an ID whose target was erased and has no record of it. The ID would otherwise dangle for months.
-    async fn forget_astray(&self, id: &UserId, into: &UserId) -> Result<(), MergeError> {
+    async fn erase_dangling(&self, id: &UserId, into: &UserId) -> Result<(), MergeError> {
         // A target that was itself merged has passed its merged IDs to the next user.
         if self.read.merged_into(id).await?.as_ref() != Some(into) || self.read.merged_into(into).await?.is_some() {
             return Ok(());
@@ -200,12 +200,12 @@ impl Merges {
     }
 
     /// Returns whether `id` was merged into `into`, directly or through other IDs.
-    async fn is_one(&self, id: &UserId, into: &UserId) -> Result<bool, ReadError> {
+    async fn resolves_to(&self, id: &UserId, into: &UserId) -> Result<bool, ReadError> {
         let mut id = id.clone();
-        for _ in 0..IDS_MAX {
+        for _ in 0..CHAIN_LENGTH_MAX {
             match self.read.merged_into(&id).await? {
-                Some(later) if later == *into => return Ok(true),
-                Some(later) => id = later,
+                Some(next) if next == *into => return Ok(true),
+                Some(next) => id = next,
                 None => break,
             }
         }
@@ -225,7 +225,7 @@ impl Merges {
         // Consecutive failures, logged at powers of two.
         let mut failures: u64 = 0;
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let owned = self.read.status().into_iter().filter(|shard| shard.is_owner && shard.merging > 0);
             let mut open = Vec::new();
             for shard in owned.map(|shard| shard.shard).collect::<Vec<ShardId>>() {
@@ -234,7 +234,7 @@ impl Merges {
             }
             // Resume only merges unchanged since the last check, to give the initiator time to finish.
             for merge in open.iter().filter(|merge| before.contains(*merge)) {
-                match self.carry_on(merge).await {
+                match self.resume(merge).await {
                     Ok(()) => {
                         failures = 0;
                         info!("interrupted merge completed");
@@ -254,7 +254,7 @@ impl Merges {
 
 /// Maps an error after the first step to `Unknown`. The merge completes later, so the error must not imply that nothing
 /// changed.
-fn half_done(error: MergeError) -> MergeError {
+fn as_unknown(error: MergeError) -> MergeError {
     match error {
         MergeError::Call(CallError::Unavailable | CallError::Overloaded) | MergeError::Read(_) => CallError::Unknown.into(),
         other => other,

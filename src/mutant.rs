@@ -7,7 +7,7 @@
 /// Returns whether the mutant is active. Always `false` at compile time without the `mutants` feature.
 macro_rules! mutant {
     ($name:ident) => {
-        cfg!(feature = "mutants") && $crate::mutant::is_at_work($crate::mutant::Mutant::$name)
+        cfg!(feature = "mutants") && $crate::mutant::is_active($crate::mutant::Mutant::$name)
     };
 }
 
@@ -168,7 +168,7 @@ const NONE: &str = "none";
 
 /// Reason why a build with mutants must not start a node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unfit {
+pub enum SelectionError {
     #[error(
         "this build contains deliberate bugs and is for tests only; hint: build without --features mutants, or set {VARIABLE} to {NONE} or the name of a mutant"
     )]
@@ -180,11 +180,11 @@ pub enum Unfit {
 /// Returns the startup warning for a build with mutants, or `None` for a normal build.
 ///
 /// # Errors
-/// Returns [`Unfit`] if the build has mutants and `ENGAGE_MUTANT` is unset or invalid.
-pub fn warning() -> Result<Option<String>, Unfit> {
+/// Returns [`SelectionError`] if the build has mutants and `ENGAGE_MUTANT` is unset or invalid.
+pub fn warning() -> Result<Option<String>, SelectionError> {
     match cfg!(feature = "mutants") {
         false => Ok(None),
-        true => named(std::env::var(VARIABLE).ok().as_deref()).map(|mutant| {
+        true => parse(std::env::var(VARIABLE).ok().as_deref()).map(|mutant| {
             let active = mutant.map_or_else(|| NONE.to_owned(), |mutant| format!("{mutant:?}"));
             Some(format!("this build contains deliberate bugs and is for tests only; active mutant: {active}"))
         }),
@@ -192,13 +192,13 @@ pub fn warning() -> Result<Option<String>, Unfit> {
 }
 
 /// Parses a value of [`VARIABLE`].
-fn named(value: Option<&str>) -> Result<Option<Mutant>, Unfit> {
+fn parse(value: Option<&str>) -> Result<Option<Mutant>, SelectionError> {
     match value {
-        None => Err(Unfit::NotChosen),
+        None => Err(SelectionError::NotChosen),
         Some(NONE) => Ok(None),
         Some(name) => {
             let found = Mutant::ALL.iter().find(|mutant| format!("{mutant:?}") == name);
-            found.copied().map(Some).ok_or_else(|| Unfit::Unknown(name.to_owned()))
+            found.copied().map(Some).ok_or_else(|| SelectionError::Unknown(name.to_owned()))
         }
     }
 }
@@ -206,10 +206,10 @@ fn named(value: Option<&str>) -> Result<Option<Mutant>, Unfit> {
 /// Returns whether `mutant` is active. No mutant is active if `ENGAGE_MUTANT` is unset. An unknown name panics.
 #[must_use]
 #[cfg(feature = "mutants")]
-pub fn is_at_work(mutant: Mutant) -> bool {
+pub fn is_active(mutant: Mutant) -> bool {
     static CHOSEN: std::sync::OnceLock<Option<Mutant>> = std::sync::OnceLock::new();
     let choose = || match std::env::var(VARIABLE) {
-        Ok(name) => named(Some(&name)).unwrap_or_else(|unfit| panic!("{unfit}")),
+        Ok(name) => parse(Some(&name)).unwrap_or_else(|error| panic!("{error}")),
         Err(_) => None,
     };
     *CHOSEN.get_or_init(choose) == Some(mutant)
@@ -218,9 +218,13 @@ pub fn is_at_work(mutant: Mutant) -> bool {
 /// Always returns `false`, because this build has no mutants.
 #[must_use]
 #[cfg(not(feature = "mutants"))]
-pub const fn is_at_work(_: Mutant) -> bool {
+pub const fn is_active(_: Mutant) -> bool {
     false
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{SelectionError as Unfit, is_active as is_at_work};
 
 #[cfg(test)]
 mod tests {
@@ -228,16 +232,16 @@ mod tests {
 
     #[test]
     fn mutant_selection_is_required() {
-        assert_eq!(named(None), Err(Unfit::NotChosen));
-        assert_eq!(named(Some("none")), Ok(None));
-        assert_eq!(named(Some("StepFalls")), Ok(Some(Mutant::StepFalls)));
-        assert_eq!(named(Some("")), Err(Unfit::Unknown(String::new())));
+        assert_eq!(parse(None), Err(SelectionError::NotChosen));
+        assert_eq!(parse(Some("none")), Ok(None));
+        assert_eq!(parse(Some("StepFalls")), Ok(Some(Mutant::StepFalls)));
+        assert_eq!(parse(Some("")), Err(SelectionError::Unknown(String::new())));
     }
 
     #[test]
     fn normal_build_has_no_mutants() {
         if cfg!(not(feature = "mutants")) {
-            assert!(Mutant::ALL.iter().all(|mutant| !is_at_work(*mutant)));
+            assert!(Mutant::ALL.iter().all(|mutant| !is_active(*mutant)));
             assert_eq!(warning(), Ok(None));
         }
     }

@@ -2,34 +2,36 @@
 //! is the only module that depends on all the others.
 //!
 //! [`Node`] is the running node. Start reading at `start.rs`, which binds the sockets and finds the cluster.
-//! [`inner::Inner`] is the node without sockets, shared with the simulation. [`Node::stop`] shows the shutdown order.
+//! [`core::NodeCore`] is the node without sockets, shared with the simulation. [`Node::stop`] shows the shutdown order.
 
-mod alone;
+mod concurrent_start;
 pub mod backup;
-mod bridges;
+mod adapters;
 pub mod check;
 mod clustered;
-mod disk_notes;
-mod figures;
-pub(crate) mod files;
-mod forming;
+mod disk_states;
+mod node_metrics;
+pub(crate) mod file_limit;
+// TEMPORARY-ALIAS
+pub(crate) use file_limit as files;
+mod bootstrap;
 mod health;
-mod heard;
-pub mod inner;
+mod raft_gate;
+pub mod core;
 mod joining;
-mod key_address;
+mod jwks;
 mod memory;
-mod parts;
+mod wiring;
 mod quorum_wait;
 mod reload;
-mod roster;
+mod member_addresses;
 mod seeds;
 mod service_manager;
 mod start;
-mod threads;
-mod late_effects;
-mod ownership;
-mod watch;
+mod shard_runtime;
+mod effect_relay;
+mod file_ownership;
+mod supervisor;
 
 use std::io::ErrorKind;
 use std::net::SocketAddr;
@@ -56,11 +58,11 @@ use crate::shard::{ShardError, Shards};
 use crate::telemetry::MetricsError;
 use crate::traces;
 
-use inner::Inner;
+use self::core::NodeCore;
 use joining::CatchingUp;
 use start::JoinTarget;
-use threads::Threads;
-pub use watch::Signals;
+use shard_runtime::ShardRuntime;
+pub use supervisor::Signals;
 
 /// An error that prevents a node from starting.
 #[derive(Debug, thiserror::Error)]
@@ -158,7 +160,7 @@ impl NodeError {
     }
 
     /// Converts the peers' rejection of this process into an error.
-    fn unheard(why: IdentityRejection, data_dir: &Path) -> NodeError {
+    fn from_rejection(why: IdentityRejection, data_dir: &Path) -> NodeError {
         let data_dir = data_dir.to_owned();
         match why {
             IdentityRejection::RunsElsewhere { address } => NodeError::RunsElsewhere { address, data_dir },
@@ -179,7 +181,7 @@ pub fn set_aside(data_dir: &Path) -> Result<Option<PathBuf>, NodeError> {
 /// Transfers files that root created to the owner of the data directory, so that the service user can use them. Call
 /// this after the node has stopped. Does nothing unless running as root. Blocks briefly.
 pub fn leave_to_owner(data_dir: &Path) {
-    match ownership::leave_to_owner(data_dir) {
+    match file_ownership::leave_to_owner(data_dir) {
         // An in-memory node may have no data directory.
         Err(error) if error.kind() != ErrorKind::NotFound => {
             warn!(path = %data_dir.display(), %error, "cannot transfer root-owned files to the owner of the data directory");
@@ -219,8 +221,8 @@ pub struct Node {
     secrets: secrets::Origin,
     /// The node started without data and without peers to join.
     has_made_cluster: bool,
-    threads: Threads,
-    inner: Inner,
+    threads: ShardRuntime,
+    core: NodeCore,
     removed: channel::Receiver<bool>,
     server: Server,
     cluster_address: SocketAddr,
@@ -272,7 +274,7 @@ impl Node {
     /// Returns [`NodeError`] if the node can never catch up. Shut it down with [`Node::give_up`].
     pub async fn until_caught_up(&self) -> Result<(), NodeError> {
         match &self.catching_up {
-            Some(catching_up) => catching_up.run(&self.inner.clustered, &self.config.node.data_dir).await,
+            Some(catching_up) => catching_up.run(&self.core.clustered, &self.config.node.data_dir).await,
             None => Ok(()),
         }
     }
@@ -286,7 +288,7 @@ impl Node {
     /// The node's shards, for benchmarks that bypass the sockets.
     #[must_use]
     pub fn shards(&self) -> &Arc<Shards> {
-        &self.inner.shards
+        &self.core.shards
     }
 
     /// The bound address of the HTTP port, with the actual port if 0 was configured.
@@ -322,33 +324,33 @@ impl Node {
     /// The cluster ID.
     #[must_use]
     pub fn cluster_id(&self) -> &str {
-        self.inner.shards.cluster_id()
+        self.core.shards.cluster_id()
     }
 
     /// The number of open client connections.
     #[must_use]
     pub fn connection_count(&self) -> usize {
-        self.inner.edge.connections.count()
+        self.core.edge.connections.count()
     }
 
     /// Serves until SIGTERM or SIGINT, then shuts down gracefully. A second signal aborts the shutdown. Also returns
     /// after a fatal error, because a failed component must not keep responding and a restart may fix it.
     pub async fn run_until_signal(self, signals: &mut Signals) -> RunEnd {
         let (mut failed, mut has_ended, mut removed) = (self.failed.clone(), self.server.has_ended(), self.removed.clone());
-        let mut unheard = self.inner.unheard();
-        let mut ended = RunEnd::Stopped;
+        let mut rejection = self.core.unheard();
+        let mut run_end = RunEnd::Stopped;
         service_manager::report_serving();
         tokio::select! {
             signal = signals.next() => info!(signal, "stopping"),
             Ok(_) = removed.wait_for(|removed| *removed) => {
                 info!("this node was removed from its cluster; stopping");
-                ended = RunEnd::Removed;
+                run_end = RunEnd::Removed;
             }
             Ok(_) = failed.wait_for(|failed| *failed) => {
                 error!("a component failed permanently; exiting so that the node can be restarted");
                 return RunEnd::Failed;
             }
-            Ok(why) = unheard.wait_for(Option::is_some) => {
+            Ok(why) = rejection.wait_for(Option::is_some) => {
                 error!(why = why.as_ref().map(ToString::to_string), "the other members have rejected this process; exiting");
                 return RunEnd::Failed;
             }
@@ -357,18 +359,18 @@ impl Node {
                 return RunEnd::Failed;
             }
         }
-        self.stop_unless_cut_short(signals, ended).await
+        self.stop_unless_interrupted(signals, run_end).await
     }
 
     /// Shuts down after the caller has received a signal. A second signal aborts the shutdown.
     pub async fn stop_at_signal(self, signals: &mut Signals) -> RunEnd {
-        self.stop_unless_cut_short(signals, RunEnd::Stopped).await
+        self.stop_unless_interrupted(signals, RunEnd::Stopped).await
     }
 
-    async fn stop_unless_cut_short(self, signals: &mut Signals, ended: RunEnd) -> RunEnd {
-        service_manager::tell(NotifyState::Stopping);
+    async fn stop_unless_interrupted(self, signals: &mut Signals, run_end: RunEnd) -> RunEnd {
+        service_manager::notify(NotifyState::Stopping);
         tokio::select! {
-            () = self.stop() => ended,
+            () = self.stop() => run_end,
             signal = signals.next() => {
                 error!(signal, "shutdown interrupted by a second signal");
                 RunEnd::CutShort
@@ -379,7 +381,7 @@ impl Node {
     /// Stops a node that cannot continue, without handing over shards or draining clients.
     pub async fn give_up(self) {
         self.server.stop().await;
-        self.inner.end().await;
+        self.core.end().await;
     }
 
     /// Shuts the node down gracefully:
@@ -391,26 +393,26 @@ impl Node {
     /// 4. Finish the requests in flight.
     /// 5. Sync and stop the shards.
     pub async fn stop(self) {
-        let Node { config, threads, inner, server, .. } = self;
+        let Node { config, threads, core, server, .. } = self;
         let started = clock::monotonic();
         let took_ms = || u64::try_from(clock::monotonic().saturating_duration_since(started).as_millis()).unwrap_or(u64::MAX);
-        let left_count = inner.give_away().await;
+        let left_count = core.give_away().await;
         info!(left_count, took_ms = took_ms(), "shards handed over");
         // A load balancer keeps sending traffic until its next `/readyz` check.
         let grace = config.http.shutdown_grace().saturating_sub(clock::monotonic().saturating_duration_since(started));
         tokio::time::sleep(grace).await;
         // The HTTP workers must still run, because they host the user actors and this node may win an election.
-        if quorum_wait::wait(&inner.clustered.directory, &inner.shards, config.cluster.quorum_wait.duration()).await {
-            let left_count = inner.give_away().await;
+        if quorum_wait::wait(&core.clustered.directory, &core.shards, config.cluster.quorum_wait.duration()).await {
+            let left_count = core.give_away().await;
             info!(left_count, took_ms = took_ms(), "shards handed over");
         }
         server.pause().await;
-        let connection_count = inner.edge.connections.count();
-        let cut_count = inner.send_away(&config.limits).await;
+        let connection_count = core.edge.connections.count();
+        let cut_count = core.send_away(&config.limits).await;
         info!(connection_count, cut_count, took_ms = took_ms(), "clients disconnected");
         server.stop().await;
         info!(took_ms = took_ms(), "http server stopped");
-        inner.end().await;
+        core.end().await;
         traces::end().await;
         threads.stop();
         info!(took_ms = took_ms(), "node stopped");
@@ -419,3 +421,7 @@ impl Node {
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::core as inner;

@@ -1,12 +1,12 @@
 //! Traits that decouple the modules from each other.
 //!
 //! Actors and HTTP routes reach the shards through [`Propose`] and [`Read`]. Shards reach the actors through
-//! [`CarryOut`]. The submodules cover the cluster, the network and client sessions. The `node` module wires in the real
+//! [`EffectSink`]. The submodules cover the cluster, the network and client sessions. The `node` module wires in the real
 //! implementations, and tests supply their own. This module imports only the ledger's types.
 
 pub mod backup;
 pub mod calls;
-pub mod figures;
+pub mod metrics;
 pub mod health;
 pub mod joining;
 pub mod members;
@@ -83,7 +83,7 @@ pub trait Propose: Send + Sync {
 }
 
 /// Receives, in order, the effects that no caller waits for (those of `Advance` and `Takeover`) and ownership changes.
-pub trait CarryOut: Send + Sync {
+pub trait EffectSink: Send + Sync {
     /// Passes effects to their users' actors. A user without an actor has no connections, so that user's effects are
     /// dropped. Never blocks.
     fn carry_out(&self, effects: Vec<Effect>);
@@ -216,3 +216,7 @@ impl Default for ShardStatus {
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{EffectSink as CarryOut, metrics as figures};

@@ -47,7 +47,7 @@ impl TryRng for SharedRng {
     }
 }
 
-// Names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::{SharedRng as Dice, rng as dice};
 

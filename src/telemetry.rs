@@ -12,7 +12,7 @@ mod process;
 mod readings;
 
 pub use certificate::record_certificate;
-pub use logs::{LOG_VARIABLE, LogError, LogFormat, install_logs, judge_filter};
+pub use logs::{LOG_VARIABLE, LogError, LogFormat, install_logs, check_filter};
 pub use memory::available_memory;
 pub use metrics::{MetricsError, SECONDS_BUCKETS, hide_node, install_metrics, render, show_node, upkeep, write_gauge};
 pub use process::{DiskSpace, disk_space, open_files, resident_bytes};
@@ -204,3 +204,7 @@ pub mod names {
     /// Number of open file descriptors. Uses the standard Prometheus name.
     pub const PROCESS_OPEN_FDS: &str = "process_open_fds";
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::check_filter as judge_filter;

@@ -31,16 +31,16 @@ const SHUTDOWN_GRACE_MAX: Span = Span::from_secs(600);
 
 pub(super) fn check(config: &Config) -> Result<(), ConfigError> {
     let mut problems = Vec::new();
-    ranges(config, &mut problems);
-    texts(config, &mut problems);
+    check_ranges(config, &mut problems);
+    check_strings(config, &mut problems);
     relations::check(config, &mut problems);
-    files(config, &mut problems);
+    check_files(config, &mut problems);
     secrets(config, &mut problems);
-    missing(config, &mut problems);
+    check_required_secrets(config, &mut problems);
     if problems.is_empty() { Ok(()) } else { Err(ConfigError::Invalid(problems)) }
 }
 
-fn ranges(config: &Config, problems: &mut Vec<Problem>) {
+fn check_ranges(config: &Config, problems: &mut Vec<Problem>) {
     let values = serde_json::to_value(config).expect("a configuration is representable as JSON");
     for (key, range) in RANGES {
         let value = values.pointer(&format!("/{}", key.replace('.', "/"))).unwrap_or(&serde_json::Value::Null);
@@ -53,7 +53,7 @@ fn ranges(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-fn texts(config: &Config, problems: &mut Vec<Problem>) {
+fn check_strings(config: &Config, problems: &mut Vec<Problem>) {
     if !is_name(&config.node.name) {
         problems.push(Problem::of(
             "node.name",
@@ -93,7 +93,7 @@ fn texts(config: &Config, problems: &mut Vec<Problem>) {
         ));
     }
     problems.extend(config.backup.problem());
-    if let Err(reason) = crate::telemetry::judge_filter(&config.log.level) {
+    if let Err(reason) = crate::telemetry::check_filter(&config.log.level) {
         problems.push(Problem::of(
             "log.level",
             format!("= {:?} is not a level: {reason}; hint: error, warn, info, debug or trace", config.log.level),
@@ -105,7 +105,7 @@ fn is_name(name: &str) -> bool {
     (1..=64).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_alphanumeric() || b".-_".contains(&b))
 }
 
-fn files(config: &Config, problems: &mut Vec<Problem>) {
+fn check_files(config: &Config, problems: &mut Vec<Problem>) {
     let Config { http, cluster, auth, .. } = config;
     let named = [
         ("http.tls_cert", &http.tls_cert),
@@ -117,27 +117,27 @@ fn files(config: &Config, problems: &mut Vec<Problem>) {
         ("auth.jwks_file", &auth.jwks_file),
     ];
     for (key, path) in named {
-        if let Some(error) = path.as_deref().and_then(unreadable) {
+        if let Some(error) = path.as_deref().and_then(read_error) {
             problems.push(Problem::of(key, format!("= {:?} cannot be read: {error}", path.as_deref().unwrap_or(Path::new("")))));
         }
     }
     let certificates = [("http.tls_cert", &http.tls_cert), ("cluster.tls_cert", &cluster.tls_cert), ("cluster.tls_ca", &cluster.tls_ca)];
     for (key, path) in certificates {
-        holds_pem(key, path.as_deref(), ("CERTIFICATE", "certificate"), problems);
+        check_pem(key, path.as_deref(), ("CERTIFICATE", "certificate"), problems);
     }
     for (key, path) in [("http.tls_key", &http.tls_key), ("cluster.tls_key", &cluster.tls_key)] {
-        holds_pem(key, path.as_deref(), ("PRIVATE KEY", "private key"), problems);
+        check_pem(key, path.as_deref(), ("PRIVATE KEY", "private key"), problems);
     }
-    together(problems, &[("http.tls_cert", http.tls_cert.is_some()), ("http.tls_key", http.tls_key.is_some())]);
+    check_all_or_none(problems, &[("http.tls_cert", http.tls_cert.is_some()), ("http.tls_key", http.tls_key.is_some())]);
     let cluster_tls = [
         ("cluster.tls_cert", cluster.tls_cert.is_some()),
         ("cluster.tls_key", cluster.tls_key.is_some()),
         ("cluster.tls_ca", cluster.tls_ca.is_some()),
     ];
-    together(problems, &cluster_tls);
+    check_all_or_none(problems, &cluster_tls);
 }
 
-fn unreadable(path: &Path) -> Option<std::io::Error> {
+fn read_error(path: &Path) -> Option<std::io::Error> {
     match std::fs::metadata(path).and_then(|metadata| std::fs::File::open(path).map(|_| metadata)) {
         Ok(metadata) if metadata.is_dir() => Some(std::io::ErrorKind::IsADirectory.into()),
         Ok(_) => None,
@@ -146,11 +146,11 @@ fn unreadable(path: &Path) -> Option<std::io::Error> {
 }
 
 /// Catches a path that points at the wrong kind of file. The contents are fully validated at startup.
-fn holds_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), problems: &mut Vec<Problem>) {
+fn check_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), problems: &mut Vec<Problem>) {
     let Some((path, bytes)) = path.and_then(|path| std::fs::read(path).ok().map(|bytes| (path, bytes))) else { return };
     let text = String::from_utf8_lossy(&bytes);
-    let is_one = |line: &str| line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{label}-----"));
-    if !text.lines().any(is_one) {
+    let is_begin_line = |line: &str| line.starts_with("-----BEGIN ") && line.trim_end().ends_with(&format!("{label}-----"));
+    if !text.lines().any(is_begin_line) {
         problems.push(Problem::of(
             key,
             format!("= {path:?} contains no {what}; hint: expected a PEM file with a -----BEGIN {label}----- line"),
@@ -159,7 +159,7 @@ fn holds_pem(key: &str, path: Option<&Path>, (label, what): (&str, &str), proble
 }
 
 /// Checks that either all or none of the keys are set.
-fn together(problems: &mut Vec<Problem>, keys: &[(&str, bool)]) {
+fn check_all_or_none(problems: &mut Vec<Problem>, keys: &[(&str, bool)]) {
     let Some((set, _)) = keys.iter().find(|(_, is_set)| *is_set) else { return };
     for (key, _) in keys.iter().filter(|(_, is_set)| !is_set) {
         problems.push(Problem::of(key, format!("is missing: {set} is set; hint: set both or neither")));
@@ -168,18 +168,18 @@ fn together(problems: &mut Vec<Problem>, keys: &[(&str, bool)]) {
 
 fn secrets(config: &Config, problems: &mut Vec<Problem>) {
     let Config { auth, cluster, .. } = config;
-    let ways = [
+    let token_key_settings = [
         (auth.token_secrets_key(), auth.jwt_secret.is_some()),
         ("auth.jwt_public_key_file", auth.jwt_public_key_file.is_some()),
         ("auth.jwks_file", auth.jwks_file.is_some()),
         ("auth.jwks_url", auth.jwks_url.is_some()),
     ];
-    let set: Vec<&str> = ways.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| *key).collect();
+    let set: Vec<&str> = token_key_settings.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| *key).collect();
     if set.len() > 1 {
         problems.push(Problem::of(set[1], format!("conflicts with {}; hint: configure only one way to verify tokens", set[0])));
     }
     for secret in auth.token_secrets().unwrap_or_default() {
-        strong(auth.token_secrets_key(), &secret, JWT_SECRET_MIN_BYTES, problems);
+        check_strength(auth.token_secrets_key(), &secret, JWT_SECRET_MIN_BYTES, problems);
     }
     if let Some(url) = auth.jwks_url.as_ref().filter(|url| !is_web_address(url)) {
         let message = format!("= {:?} is not an HTTP URL; hint: https://…/.well-known/jwks.json", shown_address(url));
@@ -193,38 +193,38 @@ fn secrets(config: &Config, problems: &mut Vec<Problem>) {
 /// Validates the API keys.
 pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
     let (mut roles, mut keys) = (BTreeMap::new(), BTreeSet::new());
-    let own_count = auth.api_keys.len() - auth.key_lines.len();
+    let inline_count = auth.api_keys.len() - auth.key_lines.len();
     for (index, key) in auth.api_keys.iter().enumerate() {
-        let line = index.checked_sub(own_count).map(|index| auth.key_lines[index]);
-        let place = line.map_or_else(|| format!("auth.api_keys[{index}]"), |_| "auth.api_keys_file".to_owned());
+        let line = index.checked_sub(inline_count).map(|index| auth.key_lines[index]);
+        let source = line.map_or_else(|| format!("auth.api_keys[{index}]"), |_| "auth.api_keys_file".to_owned());
         let known_count = problems.len();
         if !is_name(&key.name) {
-            problems.push(Problem::of(&place, "has a name that is not 1 to 64 letters, digits, dots, hyphens or underscores"));
+            problems.push(Problem::of(&source, "has a name that is not 1 to 64 letters, digits, dots, hyphens or underscores"));
         } else if *roles.entry(&key.name).or_insert(key.role) != key.role {
             // Keys with the same name and role are allowed, so that a caller can rotate its key.
             let message = format!("has the same name as another key: {}; hint: keys that share a name must have the same role", key.name);
-            problems.push(Problem::of(&place, message));
+            problems.push(Problem::of(&source, message));
         }
         // Compare digests, so that a key and its hash count as duplicates.
         if key.own_digest().is_some_and(|digest| !keys.insert(digest)) {
-            problems.push(Problem::of(&place, format!("({}) has the same key as another entry", key.name)));
+            problems.push(Problem::of(&source, format!("({}) has the same key as another entry", key.name)));
         }
         if !key.key.expose().bytes().all(|b| b.is_ascii_graphic()) {
             problems.push(Problem::of(
-                &place,
+                &source,
                 format!("({}) has a key that is not valid in an HTTP header; hint: use printable ASCII without spaces", key.name),
             ));
         }
         if key.is_hashed() && key.digest().is_none() {
             problems.push(Problem::of(
-                &place,
+                &source,
                 format!(
                     "({}) has no valid SHA-256 hash after sha256:; hint: printf %s \"$KEY\" | sha256sum prints the 64 hex digits",
                     key.name
                 ),
             ));
         }
-        strong(&place, &key.key, API_KEY_MIN_BYTES, problems);
+        check_strength(&source, &key.key, API_KEY_MIN_BYTES, problems);
         if let (Some(line), Some(path)) = (line, &auth.api_keys_file) {
             for problem in &mut problems[known_count..] {
                 problem.message = format!("= {path:?} line {line} {}", problem.message);
@@ -237,11 +237,11 @@ pub(super) fn api_keys(auth: &Auth, problems: &mut Vec<Problem>) {
 pub(super) fn cluster_secrets(cluster: &Cluster, secrets: &[Secret], problems: &mut Vec<Problem>) {
     let key = if cluster.secret_file.is_some() { "cluster.secret_file" } else { "cluster.secret" };
     for secret in secrets {
-        strong(key, secret, CLUSTER_SECRET_MIN_BYTES, problems);
+        check_strength(key, secret, CLUSTER_SECRET_MIN_BYTES, problems);
     }
 }
 
-fn strong(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Problem>) {
+fn check_strength(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Problem>) {
     let text = secret.expose().to_lowercase();
     if EXAMPLE_WORDS.iter().any(|word| text.contains(word)) {
         problems.push(Problem::of(
@@ -258,7 +258,7 @@ fn strong(key: &str, secret: &Secret, min_bytes: usize, problems: &mut Vec<Probl
 }
 
 /// Requires configured secrets on a node that listens beyond loopback. A loopback-only node generates its own.
-fn missing(config: &Config, problems: &mut Vec<Problem>) {
+fn check_required_secrets(config: &Config, problems: &mut Vec<Problem>) {
     let Config { auth, cluster, http, .. } = config;
     if !http.listen.ip().is_loopback() {
         if !auth.has_token_key() {

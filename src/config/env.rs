@@ -25,7 +25,7 @@ pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoItera
     for (name, value) in environment {
         let Some(name) = name.as_ref().to_str() else { continue };
         let Some(rest) = name.strip_prefix(PREFIX) else { continue };
-        match take(name, rest, value.as_ref(), keys) {
+        match parse_variable(name, rest, value.as_ref(), keys) {
             Ok(Some((section, key, value))) => {
                 read.keys.push(format!("{section}.{key}"));
                 insert(&mut read.settings, section, key, value);
@@ -41,14 +41,14 @@ pub(super) fn read<N: AsRef<OsStr>, V: AsRef<OsStr>>(environment: impl IntoItera
 
 type Setting = (String, String, Value);
 
-fn take(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Setting>, Problem> {
+fn parse_variable(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Setting>, Problem> {
     let Some((section, key)) = rest.split_once("__") else { return single_underscore(name, rest, keys).map(|()| None) };
     let (section, key) = (section.to_lowercase(), key.to_lowercase());
     let dotted = format!("{section}.{key}");
     let is_exact = super::keys::variable_of(&dotted) == name;
     let Some(kind) = keys.kind(&section, &key).filter(|_| is_exact) else {
-        let meant = super::keys::variable_of(&keys.nearest(&dotted));
-        return Err(Problem::of(name, format!("(environment) is not a known key; hint: did you mean {meant}?")));
+        let suggestion = super::keys::variable_of(&keys.nearest(&dotted));
+        return Err(Problem::of(name, format!("(environment) is not a known key; hint: did you mean {suggestion}?")));
     };
     let value = value.to_str().ok_or_else(|| Problem::from(name, &dotted, "is not valid UTF-8"))?;
     // Kubernetes sets an empty variable for a pod that has no zone label.
@@ -67,11 +67,11 @@ fn take(name: &str, rest: &str, value: &OsStr, keys: &Keys) -> Result<Option<Set
 /// `engage`.
 fn single_underscore(name: &str, rest: &str, keys: &Keys) -> Result<(), Problem> {
     let lower = rest.to_lowercase();
-    let meant = keys.names().find(|key| key.replacen('.', "_", 1) == lower);
-    match meant {
+    let suggestion = keys.names().find(|key| key.replacen('.', "_", 1) == lower);
+    match suggestion {
         Some(key) => {
-            let meant = super::keys::variable_of(&key);
-            Err(Problem::of(name, format!("(environment) is not a known key; hint: put two underscores after the section: {meant}")))
+            let suggestion = super::keys::variable_of(&key);
+            Err(Problem::of(name, format!("(environment) is not a known key; hint: put two underscores after the section: {suggestion}")))
         }
         None => Ok(()),
     }

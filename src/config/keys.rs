@@ -47,18 +47,18 @@ impl Keys {
         self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| format!("{section}.{key}")))
     }
 
-    /// Returns the key closest to `wrong` (`section.key`). The key name is compared first, because a correct key in the
+    /// Returns the key closest to `unknown` (`section.key`). The key name is compared first, because a correct key in the
     /// wrong section is more likely than a misspelling.
-    pub(super) fn nearest(&self, wrong: &str) -> String {
-        let (wrong_section, wrong_key) = wrong.split_once('.').unwrap_or(("", wrong));
+    pub(super) fn nearest(&self, unknown: &str) -> String {
+        let (unknown_section, unknown_key) = unknown.split_once('.').unwrap_or(("", unknown));
         let keys = self.0.iter().flat_map(|(section, keys)| keys.keys().map(move |key| (section, key)));
-        let nearest = keys.min_by_key(|(section, key)| (edits(wrong_key, key), edits(wrong_section, section)));
+        let nearest = keys.min_by_key(|(section, key)| (edit_distance(unknown_key, key), edit_distance(unknown_section, section)));
         nearest.map(|(section, key)| format!("{section}.{key}")).unwrap_or_default()
     }
 
-    /// Returns the section closest to `wrong`.
-    pub(super) fn nearest_section(&self, wrong: &str) -> String {
-        self.0.keys().min_by_key(|section| edits(wrong, section)).cloned().unwrap_or_default()
+    /// Returns the section closest to `unknown`.
+    pub(super) fn nearest_section(&self, unknown: &str) -> String {
+        self.0.keys().min_by_key(|section| edit_distance(unknown, section)).cloned().unwrap_or_default()
     }
 }
 
@@ -77,7 +77,7 @@ fn kind_of(section: &str, key: &str, default: &serde_json::Value) -> Kind {
 }
 
 /// The Levenshtein distance between two strings.
-fn edits(from: &str, to: &str) -> usize {
+fn edit_distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (i, from_char) in from.chars().enumerate() {
@@ -103,7 +103,7 @@ mod tests {
         assert_eq!(keys.nearest("window.lenght"), "window.length");
         assert_eq!(keys.nearest("http.replication"), "cluster.replication");
         assert_eq!(keys.nearest_section("htp"), "http");
-        assert_eq!(edits("kitten", "sitting"), 3);
+        assert_eq!(edit_distance("kitten", "sitting"), 3);
     }
 
     #[test]

@@ -41,17 +41,17 @@ pub(super) fn merge<N: AsRef<OsStr>, V: AsRef<OsStr>>(
     }
     match figment.extract() {
         Ok(config) => Ok((config, origins)),
-        Err(first) => Err(ConfigError::Invalid(wrong_values(first, &figment, &origins))),
+        Err(first) => Err(ConfigError::Invalid(invalid_values(first, &figment, &origins))),
     }
 }
 
 /// Collects all invalid values. serde stops at the first error, so each configured key is deserialized separately.
-fn wrong_values(first: figment::Error, figment: &Figment, origins: &Origins) -> Vec<Problem> {
-    let alone = |key: &String| {
+fn invalid_values(first: figment::Error, figment: &Figment, origins: &Origins) -> Vec<Problem> {
+    let error_of_key = |key: &String| {
         let value = figment.find_value(key).ok()?;
         Figment::from(Serialized::default(key, value)).extract::<Config>().err()
     };
-    let all: Vec<Problem> = origins.keys().filter_map(alone).flatten().map(|error| explain(&error, figment, origins)).collect();
+    let all: Vec<Problem> = origins.keys().filter_map(error_of_key).flatten().map(|error| explain(&error, figment, origins)).collect();
     if all.is_empty() { first.into_iter().map(|error| explain(&error, figment, origins)).collect() } else { all }
 }
 
@@ -59,13 +59,13 @@ fn read_file(path: &Path) -> Result<Dict, ConfigError> {
     let text = std::fs::read_to_string(path).map_err(|error| ConfigError::File { path: path.to_owned(), error })?;
     Toml::from_str(&text).map_err(|error| {
         // The library's full message quotes the offending line, which may contain a secret.
-        let place = error.span().map(|span| place_of(&text, span.start)).unwrap_or_default();
-        ConfigError::Syntax { path: path.to_owned(), message: format!("{place}{}", error.message().trim().replace('\n', ", ")) }
+        let position = error.span().map(|span| position_of(&text, span.start)).unwrap_or_default();
+        ConfigError::Syntax { path: path.to_owned(), message: format!("{position}{}", error.message().trim().replace('\n', ", ")) }
     })
 }
 
 /// Formats the line and column of a byte offset.
-fn place_of(text: &str, at: usize) -> String {
+fn position_of(text: &str, at: usize) -> String {
     // Report an error at the end of the file on the last line.
     let before = String::from_utf8_lossy(&text.as_bytes()[..at.min(text.len().saturating_sub(1))]);
     let column = before.chars().rev().take_while(|char| *char != '\n').count() + 1;
@@ -76,8 +76,8 @@ fn check_file_keys(settings: &Dict, path: &Path, keys: &Keys, origins: &mut Orig
     let source = path.display().to_string();
     for (section, value) in settings {
         let Value::Dict(_, entries) = value else {
-            let meant = keys.names().find(|key| key.ends_with(&format!(".{section}")));
-            let hint = meant.map_or_else(String::new, |key| format!("; hint: did you mean {key}?"));
+            let suggestion = keys.names().find(|key| key.ends_with(&format!(".{section}")));
+            let hint = suggestion.map_or_else(String::new, |key| format!("; hint: did you mean {key}?"));
             problems.push(Problem::from(&source, section, format!("is not in a section{hint}")));
             continue;
         };
@@ -106,7 +106,7 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
     let path = error.path.join(".");
     let key = error.path.iter().take(2).cloned().collect::<Vec<_>>().join(".");
     let is_secret = SECRET_KEYS.contains(&key.as_str());
-    let value = figment.find_value(&path).ok().filter(|_| !is_secret).map(|value| shown(&value));
+    let value = figment.find_value(&path).ok().filter(|_| !is_secret).map(|value| format_value(&value));
     let message = match &error.kind {
         ErrorKind::InvalidType(..) | ErrorKind::InvalidValue(..) | ErrorKind::InvalidLength(..) if is_secret => {
             "has the wrong type".to_owned()
@@ -114,8 +114,8 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
         ErrorKind::InvalidType(..) if key.ends_with(".listen") => {
             format!("= {} is not valid; hint: an IP address and a port, like \"127.0.0.1:7400\"", value.unwrap_or_default())
         }
-        ErrorKind::InvalidType(..) if !words_of(&key).is_empty() => {
-            format!("= {} is not one of {}", value.unwrap_or_default(), words_of(&key).join(", "))
+        ErrorKind::InvalidType(..) if !variants_of(&key).is_empty() => {
+            format!("= {} is not one of {}", value.unwrap_or_default(), variants_of(&key).join(", "))
         }
         ErrorKind::InvalidType(_, expected) | ErrorKind::InvalidValue(_, expected) => {
             let allowed = range_of(&key).map_or_else(|| expected.clone(), |range| range.to_string());
@@ -136,14 +136,14 @@ fn explain(error: &figment::Error, figment: &Figment, origins: &Origins) -> Prob
 
 /// Returns the allowed values of an enum key, or an empty slice for other keys. serde lists the variants only in an
 /// unknown-variant error, so this provokes one.
-fn words_of(key: &str) -> &'static [&'static str] {
+fn variants_of(key: &str) -> &'static [&'static str] {
     match Figment::from((key, "")).extract::<Config>() {
-        Err(figment::Error { kind: ErrorKind::UnknownVariant(_, words), .. }) => words,
+        Err(figment::Error { kind: ErrorKind::UnknownVariant(_, variants), .. }) => variants,
         _ => &[],
     }
 }
 
-fn shown(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::Bool(_, is_true) => is_true.to_string(),
         Value::String(_, text) => format!("{text:?}"),

@@ -7,13 +7,13 @@ use crate::protocol::origin::Origin;
 
 /// Collects all conflicts between values.
 pub(super) fn check(config: &Config, problems: &mut Vec<Problem>) {
-    times(config, problems);
-    bounds(config, problems);
-    addresses(config, problems);
+    check_timeouts(config, problems);
+    check_limits(config, problems);
+    check_addresses(config, problems);
 }
 
 /// Checks that the heartbeat is shorter than the election timeout, and that shorter than the lease and request timeout.
-fn times(config: &Config, problems: &mut Vec<Problem>) {
+fn check_timeouts(config: &Config, problems: &mut Vec<Problem>) {
     let cluster = &config.cluster;
     let mut shorter = |key: &str, span: Span, than: &str, other: Span| {
         if span >= other {
@@ -37,7 +37,7 @@ fn times(config: &Config, problems: &mut Vec<Problem>) {
 }
 
 /// Checks that each limit is at least as large as the limits nested within it.
-fn bounds(config: &Config, problems: &mut Vec<Problem>) {
+fn check_limits(config: &Config, problems: &mut Vec<Problem>) {
     let limits = &config.limits;
     if limits.records_per_user < config.buffer.max_deliveries {
         let message = format!("= {} must be at least buffer.max_deliveries = {}", limits.records_per_user, config.buffer.max_deliveries);
@@ -65,7 +65,7 @@ fn bounds(config: &Config, problems: &mut Vec<Problem>) {
     }
 }
 
-fn addresses(config: &Config, problems: &mut Vec<Problem>) {
+fn check_addresses(config: &Config, problems: &mut Vec<Problem>) {
     let cluster = &config.cluster;
     if config.http.listen == cluster.listen && cluster.listen.port() != 0 {
         problems
@@ -156,10 +156,10 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             "auth.jwks_url does not use TLS, so an attacker on the network path could substitute keys; hint: use https://".to_owned(),
         );
     }
-    let (wanted, most) = (config.outcomes.max_bytes, Outcomes::IN_MEMORY_MAX);
+    let (configured, max) = (config.outcomes.max_bytes, Outcomes::IN_MEMORY_MAX);
     // The default also exceeds the limit, but the operator did not choose it.
-    if config.node.storage == Storage::Memory && wanted > most && wanted != Outcomes::default().max_bytes {
-        advice.push(format!("outcomes.max_bytes = {wanted} exceeds the in-memory limit of {most}; hint: set storage = \"disk\""));
+    if config.node.storage == Storage::Memory && configured > max && configured != Outcomes::default().max_bytes {
+        advice.push(format!("outcomes.max_bytes = {configured} exceeds the in-memory limit of {max}; hint: set storage = \"disk\""));
     }
     let Responses { max_bytes, max_bytes_in_memory } = config.responses;
     if config.node.storage == Storage::Memory && max_bytes > max_bytes_in_memory && max_bytes != Responses::default().max_bytes {

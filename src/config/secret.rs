@@ -122,7 +122,7 @@ pub struct ApiKey {
     pub role: Role,
 }
 
-const HASHED: &str = "sha256:";
+const HASH_PREFIX: &str = "sha256:";
 
 impl ApiKey {
     /// Whether only the key's hash is configured.
@@ -132,8 +132,8 @@ impl ApiKey {
     }
 
     fn hash(&self) -> Option<&str> {
-        let (word, hash) = self.key.expose().split_at_checked(HASHED.len())?;
-        word.eq_ignore_ascii_case(HASHED).then_some(hash)
+        let (prefix, hash) = self.key.expose().split_at_checked(HASH_PREFIX.len())?;
+        prefix.eq_ignore_ascii_case(HASH_PREFIX).then_some(hash)
     }
 
     /// Returns the configured hash, or `None` if the key is not hashed or the hash is malformed.
@@ -144,8 +144,8 @@ impl ApiKey {
         if digits.len() != 2 * digest.len() || !digits.is_ascii() {
             return None;
         }
-        for (place, byte) in digest.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(&digits[2 * place..2 * place + 2], 16).ok()?;
+        for (index, byte) in digest.iter_mut().enumerate() {
+            *byte = u8::from_str_radix(&digits[2 * index..2 * index + 2], 16).ok()?;
         }
         Some(digest)
     }

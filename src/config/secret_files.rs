@@ -14,18 +14,18 @@ const FILE_MAX_BYTES: u64 = 1 << 20;
 /// Loads the secret files into the corresponding configuration fields.
 pub(super) fn fill(config: &mut Config, problems: &mut Vec<Problem>) {
     let Config { auth, cluster, .. } = config;
-    let mut one = |key: &str, path: Option<&Path>, place: &mut Option<Secret>| {
+    let mut load = |key: &str, path: Option<&Path>, field: &mut Option<Secret>| {
         let Some(path) = path else { return };
-        if place.is_some() {
+        if field.is_some() {
             return problems.push(Problem::of(&format!("{key}_file"), format!("conflicts with {key}; hint: set only one of them")));
         }
         match secrets(path) {
-            Ok(secrets) => *place = secrets.into_iter().next(),
+            Ok(secrets) => *field = secrets.into_iter().next(),
             Err(what) => problems.push(Problem::of(&format!("{key}_file"), what)),
         }
     };
-    one("auth.jwt_secret", auth.jwt_secret_file.as_deref(), &mut auth.jwt_secret);
-    one("cluster.secret", cluster.secret_file.as_deref(), &mut cluster.secret);
+    load("auth.jwt_secret", auth.jwt_secret_file.as_deref(), &mut auth.jwt_secret);
+    load("cluster.secret", cluster.secret_file.as_deref(), &mut cluster.secret);
     if let Err(what) = auth.read_api_keys() {
         problems.push(Problem::of("auth.api_keys_file", what));
     }

@@ -108,8 +108,8 @@ pub fn fill(config: &mut Config) -> Result<Origin, SecretsError> {
     }
     let path = config.node.data_dir.join(FILE_NAME);
     let (secrets, origin) = match read(&config.node.data_dir)? {
-        Some(kept) => (kept, Origin::Kept(path)),
-        None => make(&config.node.data_dir, path)?,
+        Some(stored) => (stored, Origin::Kept(path)),
+        None => create(&config.node.data_dir, path)?,
     };
     if !config.auth.has_token_key() {
         config.auth.jwt_secret = Some(secrets.auth.jwt_secret);
@@ -137,15 +137,15 @@ pub fn adopt(config: &Config, from: &Path) -> Result<Origin, SecretsError> {
         return Err(differ("auth.jwt_secret of the configuration".to_owned()));
     }
     let path = config.node.data_dir.join(FILE_NAME);
-    let (kept, origin) = match read(&config.node.data_dir)? {
-        Some(kept) => (kept, Origin::Kept(path.clone())),
+    let (stored, origin) = match read(&config.node.data_dir)? {
+        Some(stored) => (stored, Origin::Kept(path.clone())),
         None => write(&config.node.data_dir, path.clone(), theirs.clone())?,
     };
-    if kept == theirs { Ok(origin) } else { Err(differ(path.display().to_string())) }
+    if stored == theirs { Ok(origin) } else { Err(differ(path.display().to_string())) }
 }
 
-fn make(data_dir: &Path, path: PathBuf) -> Result<(Secrets, Origin), SecretsError> {
-    write(data_dir, path, draw())
+fn create(data_dir: &Path, path: PathBuf) -> Result<(Secrets, Origin), SecretsError> {
+    write(data_dir, path, generate())
 }
 
 /// Creates the file. If another process created it first, returns that process's secrets.
@@ -154,16 +154,16 @@ fn write(data_dir: &Path, path: PathBuf, secrets: Secrets) -> Result<(Secrets, O
     DirBuilder::new().recursive(true).mode(0o700).create(data_dir).map_err(failed)?;
     // Write a temporary file and hard-link it. Readers never see a partial file, and a concurrent start cannot replace
     // secrets that are already in use.
-    let aside = data_dir.join(format!(".{FILE_NAME}.{}", std::process::id()));
-    let written = write_new(&aside, &text_of(&secrets)).and_then(|()| fs::hard_link(&aside, &path));
-    let _ = fs::remove_file(&aside);
+    let temp_path = data_dir.join(format!(".{FILE_NAME}.{}", std::process::id()));
+    let written = write_new(&temp_path, &text_of(&secrets)).and_then(|()| fs::hard_link(&temp_path, &path));
+    let _ = fs::remove_file(&temp_path);
     match written {
         Ok(()) => {
             fs::File::open(data_dir).and_then(|dir| dir.sync_all()).map_err(failed)?;
             Ok((secrets, Origin::Made(path)))
         }
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => match read(data_dir)? {
-            Some(kept) => Ok((kept, Origin::Kept(path))),
+            Some(stored) => Ok((stored, Origin::Kept(path))),
             None => Err(failed(error)),
         },
         Err(error) => Err(failed(error)),
@@ -177,7 +177,7 @@ fn write_new(path: &Path, text: &str) -> io::Result<()> {
     file.sync_all()
 }
 
-fn draw() -> Secrets {
+fn generate() -> Secrets {
     let admin = ApiKey { name: "local".to_owned(), key: random(), role: Role::Admin };
     Secrets { check: None, auth: AuthSecrets { jwt_secret: random(), api_keys: vec![admin] }, cluster: ClusterSecrets { secret: random() } }
 }
@@ -195,7 +195,7 @@ fn text_of(secrets: &Secrets) -> String {
          # data, acting as any user and joining the cluster.\n\
          check = \"{}\"\n\n\
          [auth]\njwt_secret = \"{}\"\n",
-        check_of(secrets),
+        checksum_of(secrets),
         secrets.auth.jwt_secret.expose()
     );
     let key = |key: &ApiKey| format!("{{ name = \"{}\", key = \"{}\", role = \"{}\" }}", key.name, key.key.expose(), key.role.as_str());
@@ -204,7 +204,7 @@ fn text_of(secrets: &Secrets) -> String {
     text + &format!("\n[cluster]\nsecret = \"{}\"\n", secrets.cluster.secret.expose())
 }
 
-fn check_of(secrets: &Secrets) -> String {
+fn checksum_of(secrets: &Secrets) -> String {
     let key = |key: &ApiKey| format!("{}\n{}\n{}\n", key.name, key.key.expose(), key.role.as_str());
     let keys: String = secrets.auth.api_keys.iter().map(key).collect();
     let all = format!("{}\n{keys}{}", secrets.auth.jwt_secret.expose(), secrets.cluster.secret.expose());
@@ -214,8 +214,8 @@ fn check_of(secrets: &Secrets) -> String {
 fn parse(text: &str) -> Option<Secrets> {
     use figment::providers::{Format as _, Toml};
     let mut secrets: Secrets = figment::Figment::from(Toml::string(text)).extract().ok()?;
-    let is_whole = secrets.check.take().is_none_or(|check| check == check_of(&secrets));
-    is_whole.then_some(secrets)
+    let is_intact = secrets.check.take().is_none_or(|check| check == checksum_of(&secrets));
+    is_intact.then_some(secrets)
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ fn error_of(text: &str, environment: &[(&str, &str)]) -> String {
 }
 
 #[track_caller]
-fn assert_says(text: &str, environment: &[(&str, &str)], parts: &[&str]) {
+fn assert_error_contains(text: &str, environment: &[(&str, &str)], parts: &[&str]) {
     let error = error_of(text, environment);
     for part in parts {
         assert!(error.contains(part), "{text:?} {environment:?} gave\n  {error}\nwhich does not contain\n  {part}");
@@ -140,17 +140,17 @@ fn lists_and_api_keys_are_comma_separated_in_the_environment() {
 
 #[test]
 fn unknown_key_error_has_a_suggestion() {
-    assert_says("[http]\nlisen = \"x\"", &NONE, &["http.lisen (engage.toml) is not a known key", "did you mean http.listen?"]);
-    assert_says("[cluster]\nlenght = \"1h\"", &NONE, &["cluster.lenght", "window.length"]);
-    assert_says("[htp]\nlisten = \"x\"", &NONE, &["[htp] (engage.toml) is not a known section", "did you mean [http]?"]);
-    assert_says("data_dir = \"x\"", &NONE, &["data_dir (engage.toml) is not in a section", "node.data_dir"]);
-    assert_says(
+    assert_error_contains("[http]\nlisen = \"x\"", &NONE, &["http.lisen (engage.toml) is not a known key", "did you mean http.listen?"]);
+    assert_error_contains("[cluster]\nlenght = \"1h\"", &NONE, &["cluster.lenght", "window.length"]);
+    assert_error_contains("[htp]\nlisten = \"x\"", &NONE, &["[htp] (engage.toml) is not a known section", "did you mean [http]?"]);
+    assert_error_contains("data_dir = \"x\"", &NONE, &["data_dir (engage.toml) is not in a section", "node.data_dir"]);
+    assert_error_contains(
         "",
         &[("ENGAGE_HTTP__LISTENER", "x")],
         &["ENGAGE_HTTP__LISTENER (environment) is not a known key", "did you mean ENGAGE_HTTP__LISTEN?"],
     );
-    assert_says("", &[("ENGAGE_HTTP_LISTEN", "x")], &["ENGAGE_HTTP_LISTEN (environment)", "two underscores", "ENGAGE_HTTP__LISTEN"]);
-    assert_says(
+    assert_error_contains("", &[("ENGAGE_HTTP_LISTEN", "x")], &["ENGAGE_HTTP_LISTEN (environment)", "two underscores", "ENGAGE_HTTP__LISTEN"]);
+    assert_error_contains(
         "[auth]\napi_keys = [{ name = \"a\", key = \"0123456789abcdef\", roll = \"read\" }]",
         &NONE,
         &["auth.api_keys", "unknown field roll"],
@@ -159,7 +159,7 @@ fn unknown_key_error_has_a_suggestion() {
 
 #[test]
 fn unknown_keys_are_reported_together() {
-    assert_says("[http]\na = 1\n[window]\nb = 2", &[("ENGAGE_NODE__C", "3")], &["http.a", "window.b", "ENGAGE_NODE__C"]);
+    assert_error_contains("[http]\na = 1\n[window]\nb = 2", &[("ENGAGE_NODE__C", "3")], &["http.a", "window.b", "ENGAGE_NODE__C"]);
 }
 
 #[test]
@@ -176,58 +176,58 @@ fn unrelated_variables_are_ignored() {
 
 #[test]
 fn value_error_names_key_source_and_range() {
-    assert_says("[http]\nrequest_timeout = \"5\"", &NONE, &["http.request_timeout (engage.toml) = \"5\" is not a duration", "90s"]);
-    assert_says("[http]\nrequest_timeout = 5", &NONE, &["http.request_timeout (engage.toml) = 5 is not a duration"]);
-    assert_says(
+    assert_error_contains("[http]\nrequest_timeout = \"5\"", &NONE, &["http.request_timeout (engage.toml) = \"5\" is not a duration", "90s"]);
+    assert_error_contains("[http]\nrequest_timeout = 5", &NONE, &["http.request_timeout (engage.toml) = 5 is not a duration"]);
+    assert_error_contains(
         "[http]\nrequest_timeout = \"9h\"",
         &NONE,
         &["http.request_timeout (engage.toml) = \"9h\" is out of range", "from 100ms to 1m"],
     );
-    assert_says("[http]\nlisten = \"here\"", &NONE, &["http.listen (engage.toml) = \"here\"", "127.0.0.1:7400"]);
-    assert_says("[limits]\nmax_frame = \"64KB\"", &NONE, &["limits.max_frame (engage.toml) = \"64KB\" is not a size", "64KiB"]);
-    assert_says("[cluster]\ncommit_delay = \"25s\"", &NONE, &["cluster.commit_delay (engage.toml) = \"25s\" is out of range", "to 100ms"]);
-    assert_says("[cluster]\nshards = 0", &NONE, &["cluster.shards (engage.toml) = 0 is out of range", "from 1 to 1024"]);
-    assert_says("[cluster]\nshards = 70000", &NONE, &["cluster.shards (engage.toml) = 70000 is out of range", "from 1 to 1024"]);
-    assert_says("[cluster]\nshards = -1", &NONE, &["cluster.shards (engage.toml) = -1 is out of range"]);
-    assert_says("", &[("ENGAGE_CLUSTER__SHARDS", "many")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = \"many\" is not a whole number"]);
-    assert_says("", &[("ENGAGE_CLUSTER__SHARDS", "5000")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = 5000 is out of range"]);
-    assert_says("", &[("ENGAGE_NODE__NAME", "")], &["node.name (ENGAGE_NODE__NAME) is empty"]);
-    assert_says("[node]\nstorage = \"tape\"", &NONE, &["node.storage (engage.toml) = \"tape\" is not one of disk, memory"]);
-    assert_says("[http]\naccess_log = true", &NONE, &["http.access_log (engage.toml) = true is not one of off, errors, all"]);
-    assert_says("[buffer]\noverflow = \"x\"", &NONE, &["buffer.overflow", "reject, drop_oldest"]);
-    assert_says("[node]\nname = \"a b\"", &NONE, &["node.name (engage.toml) = \"a b\" is not a valid name"]);
-    assert_says("[http]\nallowed_origins = [\"*\"]", &NONE, &["http.allowed_origins (engage.toml) contains \"*\""]);
-    assert_says("[http]\nallowed_origins = [\"https://a.b/c\"]", &NONE, &["which is not an origin"]);
-    assert_says(
+    assert_error_contains("[http]\nlisten = \"here\"", &NONE, &["http.listen (engage.toml) = \"here\"", "127.0.0.1:7400"]);
+    assert_error_contains("[limits]\nmax_frame = \"64KB\"", &NONE, &["limits.max_frame (engage.toml) = \"64KB\" is not a size", "64KiB"]);
+    assert_error_contains("[cluster]\ncommit_delay = \"25s\"", &NONE, &["cluster.commit_delay (engage.toml) = \"25s\" is out of range", "to 100ms"]);
+    assert_error_contains("[cluster]\nshards = 0", &NONE, &["cluster.shards (engage.toml) = 0 is out of range", "from 1 to 1024"]);
+    assert_error_contains("[cluster]\nshards = 70000", &NONE, &["cluster.shards (engage.toml) = 70000 is out of range", "from 1 to 1024"]);
+    assert_error_contains("[cluster]\nshards = -1", &NONE, &["cluster.shards (engage.toml) = -1 is out of range"]);
+    assert_error_contains("", &[("ENGAGE_CLUSTER__SHARDS", "many")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = \"many\" is not a whole number"]);
+    assert_error_contains("", &[("ENGAGE_CLUSTER__SHARDS", "5000")], &["cluster.shards (ENGAGE_CLUSTER__SHARDS) = 5000 is out of range"]);
+    assert_error_contains("", &[("ENGAGE_NODE__NAME", "")], &["node.name (ENGAGE_NODE__NAME) is empty"]);
+    assert_error_contains("[node]\nstorage = \"tape\"", &NONE, &["node.storage (engage.toml) = \"tape\" is not one of disk, memory"]);
+    assert_error_contains("[http]\naccess_log = true", &NONE, &["http.access_log (engage.toml) = true is not one of off, errors, all"]);
+    assert_error_contains("[buffer]\noverflow = \"x\"", &NONE, &["buffer.overflow", "reject, drop_oldest"]);
+    assert_error_contains("[node]\nname = \"a b\"", &NONE, &["node.name (engage.toml) = \"a b\" is not a valid name"]);
+    assert_error_contains("[http]\nallowed_origins = [\"*\"]", &NONE, &["http.allowed_origins (engage.toml) contains \"*\""]);
+    assert_error_contains("[http]\nallowed_origins = [\"https://a.b/c\"]", &NONE, &["which is not an origin"]);
+    assert_error_contains(
         "[http]\ntrusted_proxies = [\"10.0.0.0/99\"]",
         &NONE,
         &["http.trusted_proxies", "\"10.0.0.0/99\"", "not a network", "10.0.0.0/8"],
     );
-    assert_says("", &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")], &["http.trusted_proxies", "\"proxy\"", "not a network"]);
-    assert_says("[http]\naccess_log = \"yes\"", &NONE, &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"]);
-    assert_says("[cluster]\nadvertise = \"n1\"", &NONE, &["cluster.advertise (engage.toml) = \"n1\" is not host:port"]);
-    assert_says("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "other nodes reach this node"]);
-    assert_says("[views]\nlink_schemes = [\"acme://\"]", &NONE, &["views.link_schemes (engage.toml)", "omit \"://\""]);
-    assert_says("", &[("ENGAGE_VIEWS__LINK_SCHEMES", "acme,javascript")], &["\"javascript\", which is never allowed"]);
-    assert_says("", &[("ENGAGE_VIEWS__LINK_SCHEMES", &["a"; 17].join(","))], &["has 17 entries, but the limit is 16"]);
-    assert_says("[log]\nlevel = \"loud=very\"", &NONE, &["log.level (engage.toml)", "debug"]);
-    assert_says("[log]\nlevel = \"loud\"", &NONE, &["log.level (engage.toml) = \"loud\" is not a level", "debug"]);
-    assert_says(
+    assert_error_contains("", &[("ENGAGE_HTTP__TRUSTED_PROXIES", "10.0.0.1,proxy")], &["http.trusted_proxies", "\"proxy\"", "not a network"]);
+    assert_error_contains("[http]\naccess_log = \"yes\"", &NONE, &["http.access_log (engage.toml) = \"yes\" is not one of off, errors, all"]);
+    assert_error_contains("[cluster]\nadvertise = \"n1\"", &NONE, &["cluster.advertise (engage.toml) = \"n1\" is not host:port"]);
+    assert_error_contains("[cluster]\nadvertise = \"0.0.0.0:7401\"", &NONE, &["cluster.advertise (engage.toml)", "other nodes reach this node"]);
+    assert_error_contains("[views]\nlink_schemes = [\"acme://\"]", &NONE, &["views.link_schemes (engage.toml)", "omit \"://\""]);
+    assert_error_contains("", &[("ENGAGE_VIEWS__LINK_SCHEMES", "acme,javascript")], &["\"javascript\", which is never allowed"]);
+    assert_error_contains("", &[("ENGAGE_VIEWS__LINK_SCHEMES", &["a"; 17].join(","))], &["has 17 entries, but the limit is 16"]);
+    assert_error_contains("[log]\nlevel = \"loud=very\"", &NONE, &["log.level (engage.toml)", "debug"]);
+    assert_error_contains("[log]\nlevel = \"loud\"", &NONE, &["log.level (engage.toml) = \"loud\" is not a level", "debug"]);
+    assert_error_contains(
         "[http]\ntls_cert = \"/nowhere.pem\"\ntls_key = \"/nowhere.key\"",
         &NONE,
         &["http.tls_cert", "/nowhere.pem", "http.tls_key"],
     );
-    assert_says("[auth]\njwks_file = \"/nowhere.json\"", &NONE, &["auth.jwks_file (engage.toml) = \"/nowhere.json\" cannot be read"]);
+    assert_error_contains("[auth]\njwks_file = \"/nowhere.json\"", &NONE, &["auth.jwks_file (engage.toml) = \"/nowhere.json\" cannot be read"]);
 }
 
 #[test]
 fn problems_are_reported_together() {
-    assert_says(
+    assert_error_contains(
         "[cluster]\nshards = 0\n[buffer]\nmax_bytes = \"1KiB\"\n[window]\nlength = \"0s\"",
         &NONE,
         &["cluster.shards", "buffer.max_bytes", "window.length"],
     );
-    assert_says(
+    assert_error_contains(
         "[http]\nlisten = 7400\nworkers = \"x\"\n[buffer]\noverflow = \"x\"\nmax_bytes = 12\n[window]\nlength = \"24\"",
         &[("ENGAGE_NODE__STORAGE", "tape")],
         &[
@@ -243,15 +243,15 @@ fn problems_are_reported_together() {
 
 #[test]
 fn conflicting_values_are_rejected() {
-    assert_says("[cluster]\nheartbeat = \"300ms\"", &NONE, &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"]);
-    assert_says("[cluster]\nelection_timeout_min = \"500ms\"", &NONE, &["cluster.election_timeout_min", "cluster.election_timeout_max"]);
-    assert_says("[cluster]\nelection_timeout_max = \"20s\"", &NONE, &["cluster.lease", "http.request_timeout"]);
-    assert_says("[limits]\nrecords_per_user = 100", &NONE, &["limits.records_per_user", "buffer.max_deliveries = 256"]);
-    assert_says("[buffer]\nmax_bytes = \"1MiB\"", &NONE, &["limits.outbox_bytes", "at least 2176 KiB", "buffer.max_bytes = 1MiB"]);
-    assert_says("[limits]\nmax_bulk_body = \"32KiB\"", &NONE, &["limits.max_bulk_body", "limits.max_body"]);
-    assert_says("[cluster]\nlisten = \"127.0.0.1:7400\"", &NONE, &["cluster.listen", "http.listen"]);
-    assert_says("[http]\ntls_cert = \"/dev/null\"", &NONE, &["http.tls_key is missing", "http.tls_cert is set"]);
-    assert_says(
+    assert_error_contains("[cluster]\nheartbeat = \"300ms\"", &NONE, &["twice cluster.heartbeat = 600ms must be shorter", "election_timeout_min"]);
+    assert_error_contains("[cluster]\nelection_timeout_min = \"500ms\"", &NONE, &["cluster.election_timeout_min", "cluster.election_timeout_max"]);
+    assert_error_contains("[cluster]\nelection_timeout_max = \"20s\"", &NONE, &["cluster.lease", "http.request_timeout"]);
+    assert_error_contains("[limits]\nrecords_per_user = 100", &NONE, &["limits.records_per_user", "buffer.max_deliveries = 256"]);
+    assert_error_contains("[buffer]\nmax_bytes = \"1MiB\"", &NONE, &["limits.outbox_bytes", "at least 2176 KiB", "buffer.max_bytes = 1MiB"]);
+    assert_error_contains("[limits]\nmax_bulk_body = \"32KiB\"", &NONE, &["limits.max_bulk_body", "limits.max_body"]);
+    assert_error_contains("[cluster]\nlisten = \"127.0.0.1:7400\"", &NONE, &["cluster.listen", "http.listen"]);
+    assert_error_contains("[http]\ntls_cert = \"/dev/null\"", &NONE, &["http.tls_key is missing", "http.tls_cert is set"]);
+    assert_error_contains(
         "[auth]\njwt_secret = \"12345678901234567890123456789012\"\njwks_file = \"/dev/null\"",
         &NONE,
         &["auth.jwks_file", "auth.jwt_secret"],
@@ -261,7 +261,7 @@ fn conflicting_values_are_rejected() {
 #[test]
 fn wildcard_listen_requires_advertise() {
     let secret = [("ENGAGE_CLUSTER__SECRET", "0123456789abcdef0123456789abcdef")];
-    assert_says("[cluster]\nlisten = \"0.0.0.0:7401\"", &secret, &["cluster.advertise is missing", "cluster.listen = 0.0.0.0:7401"]);
+    assert_error_contains("[cluster]\nlisten = \"0.0.0.0:7401\"", &secret, &["cluster.advertise is missing", "cluster.listen = 0.0.0.0:7401"]);
     let config = load("[cluster]\nlisten = \"0.0.0.0:7401\"\nadvertise = \"n1.example.com:7401\"", &secret).unwrap();
     assert_eq!((config.cluster_address(7401), config.http_address(7400)), ("n1.example.com:7401".to_owned(), "127.0.0.1:7400".to_owned()));
     let mut everywhere = config;
@@ -278,12 +278,12 @@ fn tls_file_of_wrong_kind_is_reported() {
     fs::write(&key, "-----BEGIN EC PRIVATE KEY-----\nMII=\n-----END EC PRIVATE KEY-----\n").unwrap();
     let text = |cert: &PathBuf, key: &PathBuf| format!("[cluster]\ntls_cert = {cert:?}\ntls_key = {key:?}\ntls_ca = {cert:?}");
     load(&text(&cert, &key), &NONE).unwrap();
-    assert_says(
+    assert_error_contains(
         &text(&key, &cert),
         &NONE,
         &["cluster.tls_cert", "contains no certificate", "cluster.tls_key", "contains no private key", "cluster.tls_ca"],
     );
-    assert_says("[cluster]\ntls_ca = \"/dev/null\"", &NONE, &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
+    assert_error_contains("[cluster]\ntls_ca = \"/dev/null\"", &NONE, &["cluster.tls_cert is missing", "cluster.tls_key is missing"]);
 }
 
 #[test]
@@ -381,26 +381,26 @@ fn weak_secrets_are_rejected_and_redacted() {
 #[test]
 fn duplicate_api_keys_are_rejected() {
     let twice = |second: &str| format!("a:0123456789abcdef:read,{second}:publish");
-    assert_says(
+    assert_error_contains(
         "",
         &[("ENGAGE_AUTH__API_KEYS", &twice("a:fedcba9876543210"))],
         &["auth.api_keys[1]", "has the same name as another key: a"],
     );
     let hashed = "b:sha256:9F9f5111f7b27a781f1f1ddde5ebc2dd2b796bfc7365c9c28b548e564176929f";
     for same in ["b:0123456789abcdef", hashed] {
-        assert_says("", &[("ENGAGE_AUTH__API_KEYS", &twice(same))], &["auth.api_keys[1]", "has the same key as another entry"]);
+        assert_error_contains("", &[("ENGAGE_AUTH__API_KEYS", &twice(same))], &["auth.api_keys[1]", "has the same key as another entry"]);
     }
 }
 
 #[test]
 fn public_listen_requires_secrets() {
     let public = "[http]\nlisten = \"0.0.0.0:7400\"";
-    assert_says(
+    assert_error_contains(
         public,
         &NONE,
         &["auth.jwt_secret is missing", "ENGAGE_AUTH__JWT_SECRET", "auth.api_keys is missing", "http.listen = 0.0.0.0:7400"],
     );
-    assert_says("[cluster]\nlisten = \"[::]:7401\"", &NONE, &["cluster.secret is missing", "ENGAGE_CLUSTER__SECRET"]);
+    assert_error_contains("[cluster]\nlisten = \"[::]:7401\"", &NONE, &["cluster.secret is missing", "ENGAGE_CLUSTER__SECRET"]);
     let secret = "0123456789abcdef0123456789abcdef";
     let environment = [("ENGAGE_AUTH__JWT_SECRET", secret), ("ENGAGE_AUTH__API_KEYS", "shop:0123456789abcdef:admin")];
     load(public, &environment).unwrap();
@@ -411,7 +411,7 @@ fn public_listen_requires_secrets() {
 fn missing_or_invalid_file_is_reported() {
     let missing = Config::load_from(Some(&PathBuf::from("/nowhere/engage.toml")), NONE).unwrap_err().to_string();
     assert!(missing.contains("configuration file /nowhere/engage.toml cannot be read"), "{missing}");
-    assert_says("[http\nlisten", &NONE, &["configuration file engage.toml is not valid TOML", "line 1"]);
+    assert_error_contains("[http\nlisten", &NONE, &["configuration file engage.toml is not valid TOML", "line 1"]);
 }
 
 #[test]
@@ -468,10 +468,10 @@ fn response_limit_above_memory_limit_produces_advice() {
 #[test]
 fn response_and_privacy_ranges_are_enforced() {
     for key in ["max_bytes", "max_bytes_in_memory"] {
-        assert_says(&format!("[responses]\n{key} = \"1023B\""), &NONE, &[&format!("responses.{key} (engage.toml)"), "from 1KiB"]);
+        assert_error_contains(&format!("[responses]\n{key} = \"1023B\""), &NONE, &[&format!("responses.{key} (engage.toml)"), "from 1KiB"]);
     }
     for outside in ["9999ms", "31d"] {
-        assert_says("", &[("ENGAGE_PRIVACY__ERASE_WITHIN", outside)], &["privacy.erase_within", "from 10s to 30d"]);
+        assert_error_contains("", &[("ENGAGE_PRIVACY__ERASE_WITHIN", outside)], &["privacy.erase_within", "from 10s to 30d"]);
     }
     for inside in ["10s", "30d"] {
         let config = load("", &[("ENGAGE_PRIVACY__ERASE_WITHIN", inside)]).unwrap();

@@ -12,7 +12,7 @@ use crate::owner::payload_cache::{PayloadCache, PayloadId};
 use crate::owner::registry::Registry;
 use crate::owner::session_message::SessionMessage;
 use crate::ports::owners::Owners;
-use crate::ports::peers::{NodeId, PeerAnswer, Peers, Serve};
+use crate::ports::peers::{NodeId, PeerResponder, Peers, Serve};
 use crate::ports::session::{Attempt, Item, ToEdge, ToOwner};
 
 /// Shorter transit delays are ignored, because clock drift can cause an error of half this value.
@@ -72,7 +72,7 @@ impl Serve for SessionService {
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, _: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, _: PeerResponder) {
         // This service has no requests. The requester times out.
         warn!(node = from.0, bytes = body.len(), "unexpected request to the session service");
     }

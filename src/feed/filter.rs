@@ -23,8 +23,8 @@ impl Filter {
     /// Returns whether `outcome` matches.
     #[must_use]
     pub fn takes(&self, outcome: &Outcome) -> bool {
-        let is_wanted = self.outcomes.is_empty() || self.outcomes.contains(&outcome.what);
-        is_wanted
+        let is_kind_selected = self.outcomes.is_empty() || self.outcomes.contains(&outcome.what);
+        is_kind_selected
             && [&self.ids, &self.campaigns].into_iter().all(|ids| ids.is_empty() || ids.contains(&outcome.id))
             && (self.users.is_empty() || (!outcome.is_anonymous && self.users.contains(&outcome.user)))
     }

@@ -16,13 +16,13 @@ use crate::ports::{Read, ReadError};
 use crate::protocol::api::cursor::Cursor;
 
 /// Delay between a notification and the next read. Outcomes arrive in bursts, and each read queries every shard.
-pub const GATHER: Duration = Duration::from_millis(20);
+pub const READ_DELAY: Duration = Duration::from_millis(20);
 /// Outcomes per shard read. Equals the segment size.
 const CHUNK: usize = 1_024;
 /// Maximum outcomes scanned for one page.
-const LOOKED_AT_MAX: usize = 100_000;
+const SCANNED_MAX: usize = 100_000;
 /// Maximum attempts for a feed without a cursor when the oldest outcomes are dropped during a read.
-const STARTS_MAX: u32 = 5;
+const ATTEMPTS_MAX: u32 = 5;
 
 /// A read position in the outcome feed.
 pub struct Feed {
@@ -125,8 +125,8 @@ impl Feed {
     /// [`FeedError`].
     pub async fn of_reader(read: Arc<dyn Read>, name: &ReaderName) -> Result<Feed, FeedError> {
         let states = states(read.as_ref()).await?;
-        let place = |state: &FeedState| state.reader(name).map_or(state.before_oldest, |reader| reader.after);
-        let positions: Vec<u64> = states.iter().map(place).collect();
+        let position_of = |state: &FeedState| state.reader(name).map_or(state.before_oldest, |reader| reader.after);
+        let positions: Vec<u64> = states.iter().map(position_of).collect();
         if states.iter().zip(&positions).any(|(state, position)| *position < state.before_oldest) {
             return Err(expired(read.as_ref(), &positions).await?);
         }
@@ -162,7 +162,7 @@ impl Feed {
     /// # Errors
     /// [`FeedError`]. The position does not change.
     pub async fn page(&mut self, limit: usize, filter: &Filter) -> Result<Page, FeedError> {
-        for _ in 1..STARTS_MAX {
+        for _ in 1..ATTEMPTS_MAX {
             match self.merge(limit, filter).await {
                 Err(FeedError::Expired(_)) if self.is_fresh => {
                     *self = Feed { end: self.end.clone(), ..Feed::oldest(Arc::clone(&self.read)).await? };
@@ -178,35 +178,35 @@ impl Feed {
         let read = Arc::clone(&self.read);
         let starts = (0u16..).map(ShardId).zip(self.positions.clone());
         let end = |shard: ShardId| self.end.as_ref().map_or(u64::MAX, |end| end.positions()[usize::from(shard.0)]);
-        let lanes = try_join_all(starts.map(|(shard, position)| Lane::open(read.as_ref(), shard, (position, end(shard)), chunk))).await;
-        let mut lanes = self.whole(lanes).await?;
+        let buffers = try_join_all(starts.map(|(shard, position)| ShardBuffer::open(read.as_ref(), shard, (position, end(shard)), chunk))).await;
+        let mut buffers = self.map_buffer_error(buffers).await?;
         let mut positions = self.positions.clone();
         let (mut outcomes, mut last) = (Vec::new(), None);
-        for _ in 0..LOOKED_AT_MAX {
-            let ready = lanes.iter().enumerate().filter_map(|(index, lane)| lane.waiting.front().map(|(_, outcome)| (outcome.at, index)));
+        for _ in 0..SCANNED_MAX {
+            let ready = buffers.iter().enumerate().filter_map(|(index, buffer)| buffer.waiting.front().map(|(_, outcome)| (outcome.at, index)));
             let Some((_, index)) = ready.min().filter(|_| outcomes.len() < limit) else { break };
             let shard = ShardId(u16::try_from(index).expect("shard IDs fit in 16 bits"));
-            let (sequence, outcome) = lanes[index].waiting.pop_front().expect("the selected lane is not empty");
+            let (sequence, outcome) = buffers[index].waiting.pop_front().expect("the selected lane is not empty");
             positions[index] = sequence;
             last = Some(shard);
             if filter.takes(&outcome) {
                 outcomes.push((Cursor::new(shard, positions.clone()), outcome));
             }
-            let refilled = lanes[index].refill(read.as_ref(), shard, chunk).await;
-            self.whole(refilled).await?;
+            let refilled = buffers[index].refill(read.as_ref(), shard, chunk).await;
+            self.map_buffer_error(refilled).await?;
         }
         if let Some(last) = last {
             (self.last, self.positions, self.is_fresh) = (last, positions, false);
         }
-        Ok(Page { outcomes, has_more: lanes.iter().any(|lane| !lane.waiting.is_empty()) })
+        Ok(Page { outcomes, has_more: buffers.iter().any(|buffer| !buffer.waiting.is_empty()) })
     }
 
-    /// Converts a lane error to a [`FeedError`], counting the lost outcomes if the cursor expired.
-    async fn whole<T>(&self, read: Result<T, LaneError>) -> Result<T, FeedError> {
+    /// Converts a buffer error to a [`FeedError`], counting the lost outcomes if the cursor expired.
+    async fn map_buffer_error<T>(&self, read: Result<T, BufferError>) -> Result<T, FeedError> {
         match read {
             Ok(read) => Ok(read),
-            Err(LaneError::Read(error)) => Err(error.into()),
-            Err(LaneError::Expired) => Err(expired(self.read.as_ref(), &self.positions).await?),
+            Err(BufferError::Read(error)) => Err(error.into()),
+            Err(BufferError::Expired) => Err(expired(self.read.as_ref(), &self.positions).await?),
         }
     }
 }
@@ -220,25 +220,25 @@ async fn expired(read: &dyn Read, positions: &[u64]) -> Result<FeedError, ReadEr
     // A cluster with another number of shards has other logs.
     let gone: Option<u64> = if positions.len() == states.len() { gone.sum() } else { None };
     // Keep the position in shards that lost nothing. A rewound reader might never outpace drops in other shards.
-    let kept = if gone.is_some() { positions } else { &[] };
-    let kept = kept.iter().copied().chain(std::iter::repeat(0));
-    let oldest = states.iter().zip(kept).map(|(state, position)| state.before_oldest.max(position)).collect();
+    let retained = if gone.is_some() { positions } else { &[] };
+    let retained = retained.iter().copied().chain(std::iter::repeat(0));
+    let oldest = states.iter().zip(retained).map(|(state, position)| state.before_oldest.max(position)).collect();
     Ok(FeedError::Expired(Box::new(Expired { oldest: Cursor::new(ShardId(0), oldest), gone })))
 }
 
-enum LaneError {
+enum BufferError {
     Read(ReadError),
     Expired,
 }
 
-impl From<ReadError> for LaneError {
-    fn from(error: ReadError) -> LaneError {
-        LaneError::Read(error)
+impl From<ReadError> for BufferError {
+    fn from(error: ReadError) -> BufferError {
+        BufferError::Read(error)
     }
 }
 
 /// Outcomes buffered from one shard.
-struct Lane {
+struct ShardBuffer {
     /// The sequence number of the last outcome fetched.
     fetched: u64,
     /// The last sequence number to fetch.
@@ -248,15 +248,15 @@ struct Lane {
     is_drained: bool,
 }
 
-impl Lane {
-    async fn open(read: &dyn Read, shard: ShardId, (position, end): (u64, u64), chunk: usize) -> Result<Lane, LaneError> {
-        let mut lane = Lane { fetched: position, end, waiting: VecDeque::new(), is_drained: false };
-        lane.refill(read, shard, chunk).await?;
-        Ok(lane)
+impl ShardBuffer {
+    async fn open(read: &dyn Read, shard: ShardId, (position, end): (u64, u64), chunk: usize) -> Result<ShardBuffer, BufferError> {
+        let mut buffer = ShardBuffer { fetched: position, end, waiting: VecDeque::new(), is_drained: false };
+        buffer.refill(read, shard, chunk).await?;
+        Ok(buffer)
     }
 
     /// Refills an empty buffer. The merge must see the next outcome of every shard that has one.
-    async fn refill(&mut self, read: &dyn Read, shard: ShardId, chunk: usize) -> Result<(), LaneError> {
+    async fn refill(&mut self, read: &dyn Read, shard: ShardId, chunk: usize) -> Result<(), BufferError> {
         if self.is_drained || !self.waiting.is_empty() {
             return Ok(());
         }
@@ -267,7 +267,7 @@ impl Lane {
             self.is_drained = true;
             return Ok(());
         }
-        let outcomes = read.outcomes(shard, self.fetched, count).await?.map_err(|CursorExpired { .. }| LaneError::Expired)?;
+        let outcomes = read.outcomes(shard, self.fetched, count).await?.map_err(|CursorExpired { .. }| BufferError::Expired)?;
         self.is_drained = outcomes.len() < count;
         self.fetched = outcomes.last().map_or(self.fetched, |(sequence, _)| *sequence);
         self.waiting = outcomes.into();
@@ -292,3 +292,7 @@ async fn is_known(read: &dyn Read, shard: ShardId, position: u64) -> Result<bool
         Err(CursorExpired { oldest }) => oldest == position,
     })
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::READ_DELAY as GATHER;

@@ -30,20 +30,20 @@ pub enum NoteError {
 ///
 /// # Errors
 /// [`NoteError`]. Some shards may have stored the position. The call is idempotent.
-pub async fn note(users: &dyn Users, name: &ReaderName, cursor: &Cursor) -> Result<(), NoteError> {
-    change(users, name, (0..).map(ShardId).zip(cursor.positions().iter().map(|after| Some(*after)))).await
+pub async fn store_position(users: &dyn Users, name: &ReaderName, cursor: &Cursor) -> Result<(), NoteError> {
+    update_shards(users, name, (0..).map(ShardId).zip(cursor.positions().iter().map(|after| Some(*after)))).await
 }
 
 /// Deletes a reader, so that outcomes are no longer retained for it.
 ///
 /// # Errors
-/// [`NoteError::Call`]; as in [`note`].
+/// [`NoteError::Call`]; as in [`store_position`].
 pub async fn end(users: &dyn Users, name: &ReaderName, shard_count: u16) -> Result<(), NoteError> {
-    change(users, name, (0..shard_count).map(|shard| (ShardId(shard), None))).await
+    update_shards(users, name, (0..shard_count).map(|shard| (ShardId(shard), None))).await
 }
 
-async fn change(users: &dyn Users, name: &ReaderName, places: impl Iterator<Item = (ShardId, Option<u64>)>) -> Result<(), NoteError> {
-    let calls = places.map(|(shard, after)| users.call_shard(shard, Command::Reader { name: name.clone(), after }));
+async fn update_shards(users: &dyn Users, name: &ReaderName, positions: impl Iterator<Item = (ShardId, Option<u64>)>) -> Result<(), NoteError> {
+    let calls = positions.map(|(shard, after)| users.call_shard(shard, Command::Reader { name: name.clone(), after }));
     let replies = try_join_all(calls).await?;
     if replies.iter().any(|applied| applied.reply == Reply::Full) { Err(NoteError::Full) } else { Ok(()) }
 }
@@ -73,28 +73,32 @@ impl ReaderStatus {
 /// # Errors
 /// [`ReadError`].
 pub async fn all(read: &dyn Read) -> Result<BTreeMap<ReaderName, ReaderStatus>, ReadError> {
-    Ok(standings(&states(read).await?))
+    Ok(statuses(&states(read).await?))
 }
 
-fn standings(states: &[FeedState]) -> BTreeMap<ReaderName, ReaderStatus> {
+fn statuses(states: &[FeedState]) -> BTreeMap<ReaderName, ReaderStatus> {
     let names: std::collections::BTreeSet<&ReaderName> = states.iter().flat_map(|state| &state.readers).map(|(name, _)| name).collect();
-    names.into_iter().map(|name| (name.clone(), standing(states, name))).collect()
+    names.into_iter().map(|name| (name.clone(), status_of(states, name))).collect()
 }
 
-fn standing(states: &[FeedState], name: &ReaderName) -> ReaderStatus {
-    let places = states.iter().map(|state| (state, state.reader(name).copied()));
-    let (mut positions, mut behind, mut said_at, mut held_percent) = (Vec::new(), 0, 0, 0);
-    for (state, reader) in places {
+fn status_of(states: &[FeedState], name: &ReaderName) -> ReaderStatus {
+    let readers = states.iter().map(|state| (state, state.reader(name).copied()));
+    let (mut positions, mut behind, mut stored_at, mut held_percent) = (Vec::new(), 0, 0, 0);
+    for (state, reader) in readers {
         let Reader { after, said_at: at } =
             reader.unwrap_or(Reader { after: state.before_oldest, said_at: crate::ledger::model::time::LedgerTime(0) });
         let unread = state.kept_after(after);
         behind += unread;
-        said_at = said_at.max(at.0);
-        let kept = state.last.saturating_sub(state.before_oldest).max(1);
-        let held_bytes = u128::from(state.bytes) * u128::from(unread.min(kept)) / u128::from(kept);
+        stored_at = stored_at.max(at.0);
+        let retained = state.last.saturating_sub(state.before_oldest).max(1);
+        let held_bytes = u128::from(state.bytes) * u128::from(unread.min(retained)) / u128::from(retained);
         let percent = held_bytes * 100 / u128::from(state.bytes_max.max(1));
         held_percent = held_percent.max(u64::try_from(percent.min(100)).expect("the value is capped at 100"));
         positions.push(after);
     }
-    ReaderStatus { cursor: Cursor::new(ShardId(0), positions), behind, said_at, held_percent }
+    ReaderStatus { cursor: Cursor::new(ShardId(0), positions), behind, said_at: stored_at, held_percent }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::store_position as note;

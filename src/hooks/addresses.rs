@@ -17,7 +17,7 @@ use crate::config::Network;
 const PROXIED_LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Non-public networks from the IANA special-purpose registries, plus Azure's metadata address.
-static SPECIAL: LazyLock<Vec<Network>> = LazyLock::new(|| {
+static NON_PUBLIC_NETWORKS: LazyLock<Vec<Network>> = LazyLock::new(|| {
     let networks = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 \
         198.51.100.0/24 203.0.113.0/24 224.0.0.0/4 240.0.0.0/4 168.63.129.16 \
         ::/96 64:ff9b:1::/48 100::/64 2001::/23 2001:db8::/32 3fff::/20 5f00::/16 fc00::/7 fe80::/10 fec0::/10 ff00::/8";
@@ -80,7 +80,7 @@ impl Addresses {
                     .to_owned(),
             );
         }
-        address.map_or(Ok(()), |address| self.judge(address))?;
+        address.map_or(Ok(()), |address| self.check_address(address))?;
         Ok(url)
     }
 
@@ -91,13 +91,13 @@ impl Addresses {
         let Ok(Ok(found)) = tokio::time::timeout(PROXIED_LOOKUP_TIMEOUT, self.lookup.addresses(name)).await else { return Ok(()) };
         // For a remote proxy, a loopback address is the proxy's machine.
         let guard = Addresses { is_local: self.is_local && is_loopback(proxy), ..self.clone() };
-        found.into_iter().try_for_each(|address| guard.judge(address)).map_err(|reason| format!("{name} {reason}"))
+        found.into_iter().try_for_each(|address| guard.check_address(address)).map_err(|reason| format!("{name} {reason}"))
     }
 
-    fn judge(&self, address: IpAddr) -> Result<(), String> {
-        let address = embedded(address);
+    fn check_address(&self, address: IpAddr) -> Result<(), String> {
+        let address = embedded_ipv4(address);
         let is_allowed = self.allowed.iter().any(|network| network.contains(address)) || (self.is_local && address.is_loopback());
-        if is_allowed || !SPECIAL.iter().any(|network| network.contains(address)) {
+        if is_allowed || !NON_PUBLIC_NETWORKS.iter().any(|network| network.contains(address)) {
             return Ok(());
         }
         Err(format!("resolves to {address}, which is private, link-local or reserved; hint: add it to webhooks.allowed_networks"))
@@ -111,7 +111,7 @@ pub(super) fn is_loopback(url: &Url) -> bool {
 }
 
 /// Extracts the IPv4 address that a translator or tunnel would route an IPv6 address to, if any.
-fn embedded(address: IpAddr) -> IpAddr {
+fn embedded_ipv4(address: IpAddr) -> IpAddr {
     let IpAddr::V6(v6) = address.to_canonical() else { return address.to_canonical() };
     let segments = v6.segments();
     let v4 = |high: u16, low: u16| IpAddr::V4(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)));
@@ -127,13 +127,13 @@ impl Resolve for Addresses {
         let own = self.clone();
         Box::pin(async move {
             let found = own.lookup.addresses(name.as_str()).await?;
-            let (good, bad): (Vec<_>, Vec<_>) =
-                found.into_iter().map(|address| (address, own.judge(address))).partition(|(_, judged)| judged.is_ok());
-            if good.is_empty() {
-                let why = bad.into_iter().find_map(|(_, judged)| judged.err()).unwrap_or_else(|| "has no address".to_owned());
+            let (allowed, rejected): (Vec<_>, Vec<_>) =
+                found.into_iter().map(|address| (address, own.check_address(address))).partition(|(_, result)| result.is_ok());
+            if allowed.is_empty() {
+                let why = rejected.into_iter().find_map(|(_, result)| result.err()).unwrap_or_else(|| "has no address".to_owned());
                 return Err(format!("{} {why}", name.as_str()).into());
             }
-            Ok(Box::new(good.into_iter().map(|(address, _)| SocketAddr::new(address, 0))) as Addrs)
+            Ok(Box::new(allowed.into_iter().map(|(address, _)| SocketAddr::new(address, 0))) as Addrs)
         })
     }
 }
@@ -151,10 +151,10 @@ mod tests {
     #[test]
     fn check_rejects_non_public_urls() {
         let addresses = addresses(false);
-        for good in ["https://app.example/x", "https://8.8.8.8", "https://10.1.2.3/x", "https://[2606:4700::1111]:8443/"] {
-            assert!(addresses.check(good).is_ok(), "{good}");
+        for allowed in ["https://app.example/x", "https://8.8.8.8", "https://10.1.2.3/x", "https://[2606:4700::1111]:8443/"] {
+            assert!(addresses.check(allowed).is_ok(), "{allowed}");
         }
-        for bad in [
+        for rejected in [
             "https://127.0.0.1/",
             "https://2130706433/",
             "https://0x7f.1/",
@@ -177,7 +177,7 @@ mod tests {
             "app.example",
             "",
         ] {
-            assert!(addresses.check(bad).is_err(), "{bad}");
+            assert!(addresses.check(rejected).is_err(), "{rejected}");
         }
     }
 
@@ -194,8 +194,8 @@ mod tests {
 
     #[tokio::test]
     async fn resolver_checks_addresses_on_every_lookup() {
-        let answers = vec!["10.2.0.1", "169.254.169.254 8.8.4.4", "8.8.8.8"];
-        let addresses = Addresses { lookup: Arc::new(Changing(Mutex::new(answers))), ..addresses(false) };
+        let results = vec!["10.2.0.1", "169.254.169.254 8.8.4.4", "8.8.8.8"];
+        let addresses = Addresses { lookup: Arc::new(Changing(Mutex::new(results))), ..addresses(false) };
         let mut resolved = Vec::new();
         for _ in 0..3 {
             assert!(addresses.check("https://app.example/hook").is_ok(), "the URL is valid");

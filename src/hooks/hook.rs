@@ -98,8 +98,8 @@ impl Hook {
         }
     }
 
-    pub(super) fn take(&mut self, wanted: &WebhookSpec) {
-        let WebhookSpec { url, outcomes, campaigns, batch, secret: _ } = wanted;
+    pub(super) fn apply_spec(&mut self, spec: &WebhookSpec) {
+        let WebhookSpec { url, outcomes, campaigns, batch, secret: _ } = spec;
         (self.url, self.batch) = (url.clone(), *batch);
         self.outcomes = outcomes.iter().map(|what| what.as_str().to_owned()).collect();
         self.campaigns.clone_from(campaigns);
@@ -120,7 +120,7 @@ impl Hook {
     }
 
     pub(super) fn filter(&self) -> Filter {
-        let known = |word: &String| OutcomeKind::ALL.iter().find(|what| what.as_str() == word).copied();
+        let known = |name: &String| OutcomeKind::ALL.iter().find(|what| what.as_str() == name).copied();
         let outcomes = self.outcomes.iter().filter_map(known).collect();
         Filter { campaigns: self.campaigns.clone(), outcomes, ..Filter::default() }
     }

@@ -44,26 +44,26 @@ use crate::protocol::api::fields::new_id;
 use crate::telemetry::names;
 
 /// The shard that stores webhooks.
-const HOME: ShardId = ShardId(0);
+const WEBHOOK_SHARD: ShardId = ShardId(0);
 /// Prefix of a webhook's note name and reader name.
 const PREFIX: &str = "webhook/";
 /// Maximum length of a webhook name.
 pub const NAME_MAX_BYTES: usize = 64 - PREFIX.len();
 /// Polling interval for changes made through other nodes.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between checks for readers at risk of losing outcomes. Each check reads every shard.
-const READERS_EVERY: Duration = Duration::from_secs(10);
+const READER_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Minimum interval between warnings about the same reader.
-const WARN_EVERY: Duration = Duration::from_secs(60);
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum attempts at a write that conflicts with concurrent writes.
 const ATTEMPTS_MAX: usize = 8;
 /// Maximum retries of a PUT whose commit status is unknown.
-const UNKNOWN_MAX: usize = 2;
+const UNKNOWN_RETRIES_MAX: usize = 2;
 /// How long the previous secret keeps signing after a rotation.
-const BOTH_SIGN_MS: u64 = 24 * 3_600_000;
+const ROTATION_OVERLAP_MS: u64 = 24 * 3_600_000;
 
 /// The error reported while a webhook's secret cannot be decrypted.
-const UNSIGNED: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
+const UNDECRYPTABLE_SECRET: &str = "the webhook's secret is encrypted with a cluster.secret that this node does not have; \
     hint: give all nodes the same secrets, with the old one below the new one; \
     if the old one is lost, PUT the webhook with the secret that its receiver uses";
 
@@ -122,7 +122,7 @@ pub struct HookStatus {
 
 /// The result of sending a test message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Tried {
+pub struct TestResult {
     /// The HTTP status, if there was a response.
     pub status: Option<u16>,
     /// The reason that delivery failed.
@@ -176,7 +176,7 @@ impl Hooks {
     pub async fn all(&self) -> Result<Vec<HookStatus>, HookError> {
         let states = states(self.parts.read.as_ref()).await?;
         let home = states.first().ok_or(ReadError)?;
-        Ok(hooks_of(home).map(|(name, _, hook)| standing(name, hook, &states)).collect())
+        Ok(hooks_of(home).map(|(name, _, hook)| status_of(name, hook, &states)).collect())
     }
 
     /// Returns a webhook and its progress.
@@ -185,27 +185,27 @@ impl Hooks {
     /// [`HookError`].
     pub async fn get(&self, name: &NoteName) -> Result<HookStatus, HookError> {
         let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
-        Ok(standing(name, hook, &states(self.parts.read.as_ref()).await?))
+        Ok(status_of(name, hook, &states(self.parts.read.as_ref()).await?))
     }
 
     /// Creates or updates a webhook. Also returns the secret if this call set it.
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn put(&self, name: &NoteName, wanted: WebhookSpec) -> Result<(HookStatus, Option<Secret>), HookError> {
-        self.parts.post.check(&wanted.url).map_err(|must| HookError::Bad { field: "url", must })?;
+    pub async fn put(&self, name: &NoteName, spec: WebhookSpec) -> Result<(HookStatus, Option<Secret>), HookError> {
+        self.parts.post.check(&spec.url).map_err(|must| HookError::Bad { field: "url", must })?;
         let read = |text: &Secret| secret::read(text.expose()).map_err(|must| HookError::Bad { field: "secret", must });
-        let key = wanted.secret.as_ref().map_or_else(|| Ok(secret::draw()), read)?;
+        let key = spec.secret.as_ref().map_or_else(|| Ok(secret::generate()), read)?;
         let sealed = self.parts.sealer.seal(name, &key);
         // Read before writing, so that a failed read cannot keep a committed secret from the caller.
         let states = states(self.parts.read.as_ref()).await?;
         let (mut start, mut unknown_count): (Option<String>, usize) = (None, 0);
         let written = loop {
             let change = |hook: Option<Hook>| {
-                let keeps_secret = hook.is_some() && wanted.secret.is_none();
-                let made = || start.clone().map(|start| Hook::new(start, clock::cluster_ms()));
-                let mut hook = hook.or_else(made).ok_or(HookError::NotFound)?;
-                hook.take(&wanted);
+                let keeps_secret = hook.is_some() && spec.secret.is_none();
+                let create = || start.clone().map(|start| Hook::new(start, clock::cluster_ms()));
+                let mut hook = hook.or_else(create).ok_or(HookError::NotFound)?;
+                hook.apply_spec(&spec);
                 if !keeps_secret {
                     hook.secrets = vec![sealed.clone()];
                 }
@@ -216,20 +216,20 @@ impl Hooks {
                 // The webhook does not exist yet, or was deleted.
                 Err(HookError::NotFound) if start.is_none() => start = Some(self.start(name).await?),
                 // If the write was committed, the retry finds it and still returns its secret.
-                Err(HookError::Note(NoteError::Call(CallError::Unknown))) if unknown_count < UNKNOWN_MAX => unknown_count += 1,
+                Err(HookError::Note(NoteError::Call(CallError::Unknown))) if unknown_count < UNKNOWN_RETRIES_MAX => unknown_count += 1,
                 written => break written?.expect("a PUT always stores a webhook"),
             }
         };
         // When two calls create the webhook concurrently, the second updates it and may keep the first one's secret.
-        let is_told = written.secrets.contains(&sealed);
-        Ok((standing(name, written, &states), is_told.then(|| secret::worded(&key))))
+        let has_new_secret = written.secrets.contains(&sealed);
+        Ok((status_of(name, written, &states), has_new_secret.then(|| secret::encode(&key))))
     }
 
     /// Registers a new webhook's reader at the end of the feed and returns that cursor.
     async fn start(&self, name: &NoteName) -> Result<String, HookError> {
         let newest = Feed::newest(Arc::clone(&self.parts.read)).await?.cursor();
         // Register before storing the webhook, to retain its outcomes and to enforce the reader limit.
-        readers::note(self.parts.users.as_ref(), &reader_of(name), &newest).await?;
+        readers::store_position(self.parts.users.as_ref(), &reader_of(name), &newest).await?;
         Ok(newest.to_string())
     }
 
@@ -254,7 +254,7 @@ impl Hooks {
         let after = &Feed::after(Arc::clone(&self.parts.read), after).await?.cursor();
         self.find(name).await?.ok_or(HookError::NotFound)?;
         // Move the reader first, so that the outcomes to resend are retained.
-        readers::note(self.parts.users.as_ref(), &reader_of(name), after).await?;
+        readers::store_position(self.parts.users.as_ref(), &reader_of(name), after).await?;
         self.change(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
             // A webhook that its receiver ended stays ended. It resumes from this cursor on the next PUT.
@@ -270,32 +270,32 @@ impl Hooks {
     /// # Errors
     /// [`HookError`].
     pub async fn rotate(&self, name: &NoteName) -> Result<(Secret, u64), HookError> {
-        let key = secret::draw();
+        let key = secret::generate();
         let sealed = self.parts.sealer.seal(name, &key);
         let now = clock::cluster_ms();
         self.change(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
-            hook.rotate(sealed.clone(), now, now + BOTH_SIGN_MS);
+            hook.rotate(sealed.clone(), now, now + ROTATION_OVERLAP_MS);
             Ok(Some(hook))
         })
         .await?;
-        Ok((secret::worded(&key), now + BOTH_SIGN_MS))
+        Ok((secret::encode(&key), now + ROTATION_OVERLAP_MS))
     }
 
     /// Sends a `test` message immediately, without retries.
     ///
     /// # Errors
     /// [`HookError`].
-    pub async fn test(&self, name: &NoteName) -> Result<Tried, HookError> {
+    pub async fn test(&self, name: &NoteName) -> Result<TestResult, HookError> {
         let hook = self.find(name).await?.ok_or(HookError::NotFound)?.1;
         let (started, now) = (clock::monotonic(), clock::cluster_ms());
         let body = send::body("test", now, &[]);
         let received = match self.outgoing(name, &hook, &format!("test_{now}"), body) {
             Some(outgoing) => self.parts.post.post(outgoing).await,
-            None => Err(UNSIGNED.to_owned()),
+            None => Err(UNDECRYPTABLE_SECRET.to_owned()),
         };
         let took = clock::monotonic().saturating_duration_since(started);
-        Ok(Tried { status: received.as_ref().ok().map(|received| received.status), error: send::refusal(&received), took })
+        Ok(TestResult { status: received.as_ref().ok().map(|received| received.status), error: send::failure_reason(&received), took })
     }
 
     /// Builds a signed message. Returns `None` if no secret can be decrypted.
@@ -311,7 +311,7 @@ impl Hooks {
     }
 
     async fn find(&self, name: &NoteName) -> Result<Option<(u64, Hook)>, ReadError> {
-        let home = self.parts.read.feed_state(HOME).await?;
+        let home = self.parts.read.feed_state(WEBHOOK_SHARD).await?;
         let found = hooks_of(&home).find(|(known, _, _)| *known == name).map(|(_, revision, hook)| (revision, hook));
         Ok(found)
     }
@@ -347,9 +347,9 @@ impl Hooks {
         Err(CallError::Overloaded.into())
     }
 
-    async fn write(&self, name: &NoteName, seen: u64, hook: Option<&Hook>) -> Result<NoteReply, CallError> {
+    async fn write(&self, name: &NoteName, expected_revision: u64, hook: Option<&Hook>) -> Result<NoteReply, CallError> {
         let text = hook.map(text_of);
-        match self.parts.users.call_shard(HOME, Command::Note { name: name.clone(), seen, text }).await?.reply {
+        match self.parts.users.call_shard(WEBHOOK_SHARD, Command::Note { name: name.clone(), seen: expected_revision, text }).await?.reply {
             Reply::Note(reply) => Ok(reply),
             _ => Err(CallError::Unknown),
         }
@@ -362,16 +362,16 @@ impl Hooks {
     }
 
     /// Re-encrypts any of a webhook's secrets that are not encrypted with the current cluster secrets.
-    async fn seal_anew(&self, name: &NoteName, hook: &Hook) {
+    async fn reseal(&self, name: &NoteName, hook: &Hook) {
         let sealer = &self.parts.sealer;
-        if hook.secrets.iter().all(|key| sealer.seal_anew(name, key).is_none()) {
+        if hook.secrets.iter().all(|key| sealer.reseal(name, key).is_none()) {
             return;
         }
         let sealed = self.rewrite(name, |hook| {
             let mut hook = hook.ok_or(HookError::NotFound)?;
             for key in &mut hook.secrets {
-                if let Some(anew) = sealer.seal_anew(name, key) {
-                    *key = anew;
+                if let Some(resealed) = sealer.reseal(name, key) {
+                    *key = resealed;
                 }
             }
             Ok(Some(hook))
@@ -384,35 +384,35 @@ impl Hooks {
 
     /// Runs a sender for each webhook while this node owns shard 0. Never returns.
     pub async fn tend(self: Arc<Self>) {
-        let mut running: BTreeMap<NoteName, Running> = BTreeMap::new();
-        let mut readers = ReadersWatch::default();
+        let mut running: BTreeMap<NoteName, SenderTask> = BTreeMap::new();
+        let mut readers = ReaderMonitor::default();
         let mut state_gauges = gauges::StateGauges::default();
         loop {
             // A timeout is the normal case.
-            let _ = tokio::time::timeout(LOOK_EVERY, self.changed.notified()).await;
+            let _ = tokio::time::timeout(POLL_INTERVAL, self.changed.notified()).await;
             let owners = &self.parts.owners;
-            if owners.owner_of(HOME).is_none_or(|owner| owner.node != owners.me()) {
+            if owners.owner_of(WEBHOOK_SHARD).is_none_or(|owner| owner.node != owners.me()) {
                 running.clear();
-                readers.forget();
+                readers.reset();
                 state_gauges.update(&[]);
                 continue;
             }
-            let Ok(home) = self.parts.read.feed_state(HOME).await else { continue };
-            readers.look(self.parts.read.as_ref()).await;
+            let Ok(home) = self.parts.read.feed_state(WEBHOOK_SHARD).await else { continue };
+            readers.check(self.parts.read.as_ref()).await;
             let all: Vec<(&NoteName, u64, Hook)> = hooks_of(&home).collect();
             state_gauges.update(&all);
             // Include ended webhooks: a later PUT resumes them with their existing secret.
             for (name, _, hook) in &all {
-                self.seal_anew(name, hook).await;
+                self.reseal(name, hook).await;
             }
             let sending = all.into_iter().filter(|(_, _, hook)| !hook.is_ended);
             let hooks: BTreeMap<&NoteName, (u64, Hook)> = sending.map(|(name, revision, hook)| (name, (revision, hook))).collect();
-            running.retain(|name, running| !running.task.is_finished() && hooks.get(name).is_some_and(|(_, hook)| running.knows(hook)));
+            running.retain(|name, running| !running.task.is_finished() && hooks.get(name).is_some_and(|(_, hook)| running.is_current(hook)));
             for (name, (revision, hook)) in hooks {
                 if !running.contains_key(name) {
                     let (edition, secrets) = (hook.edition, hook.secrets.clone());
                     let task = tokio::spawn(send::run(Arc::clone(&self), name.clone(), revision, hook));
-                    running.insert(name.clone(), Running { edition, secrets, task });
+                    running.insert(name.clone(), SenderTask { edition, secrets, task });
                 }
             }
         }
@@ -420,20 +420,20 @@ impl Hooks {
 }
 
 /// A sender task, aborted on drop.
-struct Running {
+struct SenderTask {
     edition: u64,
     secrets: Vec<hook::SealedKey>,
     task: JoinHandle<()>,
 }
 
-impl Running {
+impl SenderTask {
     /// Returns whether the edition and secrets are unchanged since the sender started.
-    fn knows(&self, hook: &Hook) -> bool {
+    fn is_current(&self, hook: &Hook) -> bool {
         hook.edition == self.edition && hook.secrets == self.secrets
     }
 }
 
-impl Drop for Running {
+impl Drop for SenderTask {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -452,7 +452,7 @@ fn hooks_of(home: &FeedState) -> impl Iterator<Item = (&NoteName, u64, Hook)> {
     })
 }
 
-fn standing(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
+fn status_of(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
     let shard_count = u16::try_from(states.len()).unwrap_or(u16::MAX);
     let cursor = Cursor::parse(&hook.cursor, shard_count).ok();
     let unread = |cursor: Cursor| states.iter().zip(cursor.positions()).map(|(state, position)| state.kept_after(*position)).sum();
@@ -462,10 +462,10 @@ fn standing(name: &NoteName, hook: Hook, states: &[FeedState]) -> HookStatus {
 
 /// Reports readers that are about to lose outcomes.
 #[derive(Default)]
-struct ReadersWatch {
-    looked_at: Option<Instant>,
+struct ReaderMonitor {
+    checked_at: Option<Instant>,
     /// Readers with exported metrics, and the time of the last warning about each.
-    shown: BTreeMap<ReaderName, Option<Instant>>,
+    exported: BTreeMap<ReaderName, Option<Instant>>,
 }
 
 /// Returns whether `every` has elapsed since `last`, or `last` is `None`.
@@ -473,22 +473,22 @@ fn is_due(last: Option<Instant>, now: Instant, every: Duration) -> bool {
     last.is_none_or(|last| now.saturating_duration_since(last) >= every)
 }
 
-impl ReadersWatch {
-    async fn look(&mut self, read: &dyn Read) {
+impl ReaderMonitor {
+    async fn check(&mut self, read: &dyn Read) {
         let now = clock::monotonic();
-        if !is_due(self.looked_at, now, READERS_EVERY) {
+        if !is_due(self.checked_at, now, READER_CHECK_INTERVAL) {
             return;
         }
-        self.looked_at = Some(now);
+        self.checked_at = Some(now);
         // A failed read is retried at the next check.
         let Ok(all) = readers::all(read).await else { return };
-        let mut shown = BTreeMap::new();
-        for (name, standing) in all {
-            gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(standing.held_percent as f64);
-            let mut warned_at = self.shown.remove(&name).flatten();
-            if standing.is_at_risk() && is_due(warned_at, now, WARN_EVERY) {
+        let mut exported = BTreeMap::new();
+        for (name, status) in all {
+            gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(status.held_percent as f64);
+            let mut warned_at = self.exported.remove(&name).flatten();
+            if status.is_at_risk() && is_due(warned_at, now, WARN_INTERVAL) {
                 warned_at = Some(now);
-                let (behind, held_percent) = (standing.behind, standing.held_percent);
+                let (behind, held_percent) = (status.behind, status.held_percent);
                 warn!(
                     reader = name.as_str(),
                     behind,
@@ -496,23 +496,23 @@ impl ReadersWatch {
                     "reader is about to lose outcomes; hint: catch up, raise outcomes.max_bytes, or delete the reader"
                 );
             }
-            shown.insert(name, warned_at);
+            exported.insert(name, warned_at);
         }
         // The remaining entries are deleted readers.
-        std::mem::replace(&mut self.shown, shown).keys().for_each(zero);
+        std::mem::replace(&mut self.exported, exported).keys().for_each(reset_gauge);
     }
 
     /// Resets the metrics when another node takes over the checks.
-    fn forget(&mut self) {
-        std::mem::take(&mut self.shown).keys().for_each(zero);
-        self.looked_at = None;
+    fn reset(&mut self) {
+        std::mem::apply_spec(&mut self.exported).keys().for_each(reset_gauge);
+        self.checked_at = None;
     }
 }
 
-fn zero(name: &ReaderName) {
+fn reset_gauge(name: &ReaderName) {
     gauge!(names::OUTCOME_READER_HELD_PERCENT, "reader" => name.to_string()).set(0.0);
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
-pub use self::WebhookSpec as Wanted;
+pub use self::{TestResult as Tried, WebhookSpec as Wanted};

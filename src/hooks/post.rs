@@ -15,7 +15,7 @@ use crate::config::ProxyUrl;
 use crate::outbound::{retry_after, with_causes};
 
 /// Time limit for a whole request.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A signed message.
@@ -108,14 +108,14 @@ impl HttpPost {
     fn client(&self, url: &Url, proxy: Option<&ProxyUrl>) -> Result<&Client, reqwest::Error> {
         let is_plain = url.scheme() == "http" && proxy.is_none_or(|proxy| proxy.with_credentials().scheme() == "http");
         let clients = if proxy.is_some() { &self.proxied } else { &self.direct };
-        let kept = if is_plain { &clients.plain } else { &clients.secure };
-        if let Some(client) = kept.get() {
+        let cached = if is_plain { &clients.plain } else { &clients.secure };
+        if let Some(client) = cached.get() {
             return Ok(client);
         }
         // The same provider may already be installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let builder =
-            Client::builder().http1_only().redirect(Policy::none()).no_proxy().timeout(ANSWER_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
+            Client::builder().http1_only().redirect(Policy::none()).no_proxy().timeout(REQUEST_TIMEOUT).connect_timeout(CONNECT_TIMEOUT);
         let builder = builder.user_agent(concat!("engage/", env!("CARGO_PKG_VERSION")));
         let builder = match proxy {
             // This client resolves only the name of the proxy, which may have a private address.
@@ -123,8 +123,8 @@ impl HttpPost {
             None => builder.dns_resolver(Arc::new(self.addresses.clone())),
         };
         let builder = if is_plain { builder.tls_certs_only([]) } else { builder };
-        let made = builder.build()?;
-        Ok(kept.get_or_init(|| made))
+        let built = builder.build()?;
+        Ok(cached.get_or_init(|| built))
     }
 
     /// Describes a failed request for the operator, without the URL or the proxy's credentials.
@@ -152,8 +152,8 @@ impl Post for HttpPost {
         let client = self.client(&url, proxy).map_err(|error| self.describe(error, proxy))?;
         let request = client.post(url).header(CONTENT_TYPE, "application/json").header("webhook-id", id);
         let request = request.header("webhook-timestamp", seconds).header("webhook-signature", signature).body(body);
-        let answer = request.send().await.map_err(|error| self.describe(error, proxy))?;
-        Ok(Received { status: answer.status().as_u16(), retry_after: retry_after(answer.headers()) })
+        let response = request.send().await.map_err(|error| self.describe(error, proxy))?;
+        Ok(Received { status: response.status().as_u16(), retry_after: retry_after(response.headers()) })
     }
 }
 

@@ -24,14 +24,14 @@ const PREFIX: &str = "whsec_";
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 
 /// Generates a random key.
-pub(super) fn draw() -> Key {
+pub(super) fn generate() -> Key {
     let mut key = Zeroizing::new(vec![0; 32]);
     rng().fill_bytes(&mut key);
     key
 }
 
 /// Encodes a key as `whsec_…`, the form in which it is shown once.
-pub(super) fn worded(key: &Key) -> Secret {
+pub(super) fn encode(key: &Key) -> Secret {
     Secret::new(format!("{PREFIX}{}", STANDARD.encode(key)))
 }
 
@@ -110,7 +110,7 @@ impl Sealer {
 
     pub(super) fn seal(&self, name: &NoteName, key: &Key) -> SealedKey {
         let secrets = self.secrets();
-        let mut copies = secrets.sealing().iter().map(|secret| seal_under(secret, name, key));
+        let mut copies = secrets.sealing().iter().map(|secret| seal_with(secret, name, key));
         let sealed = copies.next().expect("invariant: the cluster has a secret");
         SealedKey { sealed, also: copies.collect(), until: None }
     }
@@ -119,15 +119,15 @@ impl Sealer {
     pub(super) fn open(&self, name: &NoteName, key: &SealedKey) -> Option<Key> {
         let secrets = self.secrets();
         let mut known = secrets.current.iter().chain(&secrets.earlier);
-        known.find_map(|secret| key.copies().find_map(|copy| open_under(secret, name, copy)))
+        known.find_map(|secret| key.copies().find_map(|copy| open_with(secret, name, copy)))
     }
 
     /// Re-encrypts a key with the current secrets. Returns `None` if it is up to date or cannot be decrypted.
-    pub(super) fn seal_anew(&self, name: &NoteName, key: &SealedKey) -> Option<SealedKey> {
-        let lies_under = |secret: &Secret| key.copies().any(|copy| open_under(secret, name, copy).is_some());
+    pub(super) fn reseal(&self, name: &NoteName, key: &SealedKey) -> Option<SealedKey> {
+        let is_sealed_with = |secret: &Secret| key.copies().any(|copy| open_with(secret, name, copy).is_some());
         let is_current = {
             let secrets = self.secrets();
-            key.copies().count() == secrets.sealing().len() && secrets.sealing().iter().all(lies_under)
+            key.copies().count() == secrets.sealing().len() && secrets.sealing().iter().all(is_sealed_with)
         };
         if is_current {
             return None;
@@ -137,7 +137,7 @@ impl Sealer {
     }
 }
 
-fn seal_under(secret: &Secret, name: &NoteName, key: &Key) -> String {
+fn seal_with(secret: &Secret, name: &NoteName, key: &Key) -> String {
     let mut text = key.to_vec();
     // A random nonce is safe: a cluster encrypts far too few secrets for 96 bits to collide.
     let mut nonce = [0; NONCE_LEN];
@@ -147,7 +147,7 @@ fn seal_under(secret: &Secret, name: &NoteName, key: &Key) -> String {
     STANDARD.encode([nonce.as_slice(), &text].concat())
 }
 
-fn open_under(secret: &Secret, name: &NoteName, sealed: &str) -> Option<Key> {
+fn open_with(secret: &Secret, name: &NoteName, sealed: &str) -> Option<Key> {
     let bytes = STANDARD.decode(sealed).ok()?;
     let (nonce, text) = bytes.split_at_checked(NONCE_LEN)?;
     let mut text = Zeroizing::new(text.to_vec());
@@ -172,31 +172,31 @@ mod tests {
         let [one, another_one] = [Secret::new("one secret of a cluster"), Secret::new("another one")];
         let (sealer, other) = (Sealer::new(std::slice::from_ref(&one)), Sealer::new(std::slice::from_ref(&another_one)));
         let (name, another) = (NoteName::parse("webhook/a").unwrap(), NoteName::parse("webhook/b").unwrap());
-        let key = draw();
+        let key = generate();
         let sealed = sealer.seal(&name, &key);
         assert!(!sealed.sealed.contains(&STANDARD.encode(&key)));
         assert_eq!(sealer.open(&name, &sealed), Some(key.clone()));
         let broken = SealedKey { sealed: "x".to_owned(), ..sealed.clone() };
         assert_eq!((sealer.open(&another, &sealed), other.open(&name, &sealed), sealer.open(&name, &broken)), (None, None, None));
-        assert_eq!(read(worded(&key).expose()).unwrap(), key);
+        assert_eq!(read(encode(&key).expose()).unwrap(), key);
     }
 
     #[test]
     fn sealed_secret_opens_with_either_secret_during_rotation() {
         let [old, new] = ["the old one", "the new one"].map(Secret::new);
         let [behind, ahead] = [&old, &new].map(|secret| Sealer::new(std::slice::from_ref(secret)));
-        let (sealer, name, key) = (Sealer::new(std::slice::from_ref(&old)), NoteName::parse("webhook/a").unwrap(), draw());
+        let (sealer, name, key) = (Sealer::new(std::slice::from_ref(&old)), NoteName::parse("webhook/a").unwrap(), generate());
         let first = SealedKey { until: Some(7), ..sealer.seal(&name, &key) };
-        assert_eq!(sealer.seal_anew(&name, &first), None);
+        assert_eq!(sealer.reseal(&name, &first), None);
         sealer.replace(&[new.clone(), old]);
-        let both = sealer.seal_anew(&name, &first).expect("the key is not yet encrypted with the new secret");
+        let both = sealer.reseal(&name, &first).expect("the key is not yet encrypted with the new secret");
         assert_eq!(([&behind, &ahead].map(|node| node.open(&name, &both)), both.until), ([Some(key.clone()), Some(key.clone())], Some(7)));
-        assert_eq!(sealer.seal_anew(&name, &both), None);
+        assert_eq!(sealer.reseal(&name, &both), None);
         // Remove the old secret, then reload the unchanged file.
         sealer.replace(std::slice::from_ref(&new));
         sealer.replace(&[new]);
         for sealed in [&first, &both] {
-            let last = sealer.seal_anew(&name, sealed).expect("the key is still encrypted with the old secret");
+            let last = sealer.reseal(&name, sealed).expect("the key is still encrypted with the old secret");
             assert_eq!((ahead.open(&name, &last), behind.open(&name, &last)), (Some(key.clone()), None));
         }
     }

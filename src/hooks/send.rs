@@ -13,10 +13,10 @@ use tracing::{info, warn};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::post::Received;
-use super::{Failure, Hook, Hooks, LOOK_EVERY, UNSIGNED, reader_of};
+use super::{Failure, Hook, Hooks, POLL_INTERVAL, UNDECRYPTABLE_SECRET, reader_of};
 use crate::clock;
 use crate::feed::filter::Filter;
-use crate::feed::pages::{Feed, FeedError, GATHER};
+use crate::feed::pages::{Feed, FeedError, READ_DELAY};
 use crate::feed::readers;
 use crate::ledger::model::ids::NoteName;
 use crate::ledger::outcomes::outcome::Outcome;
@@ -25,14 +25,14 @@ use crate::protocol::api::cursor::Cursor;
 use crate::rng::rng;
 use crate::telemetry::names;
 
-const FIRST_WAIT: Duration = Duration::from_secs(5);
-const LONGEST_WAIT: Duration = Duration::from_secs(3_600);
+const RETRY_DELAY_MIN: Duration = Duration::from_secs(5);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(3_600);
 /// Upper limit on a receiver's `Retry-After`.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// Delay after a failed ledger read or write.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Interval for committing progress past filtered-out outcomes. After a crash, the rest is scanned again.
-const SAVE_EVERY: Duration = Duration::from_secs(30);
+const SAVE_INTERVAL: Duration = Duration::from_secs(30);
 /// A batch ends with the outcome that reaches this size, because receivers and proxies limit request bodies.
 const BODY_BYTES: usize = 64 * 1024;
 /// Stored errors are truncated to this length.
@@ -48,7 +48,7 @@ pub(super) async fn run(hooks: Arc<Hooks>, name: NoteName, revision: u64, hook: 
     };
     let filter = hook.filter();
     let mut sender = Sender { hooks, name, revision, hook, feed, filter, saved_at: clock::monotonic() };
-    while sender.go_on().await {}
+    while sender.send_next().await {}
 }
 
 /// Opens the feed after the last batch, or at the oldest retained outcome if later ones were dropped.
@@ -105,8 +105,8 @@ struct Batch {
 
 impl Sender {
     /// Sends the next batch or waits for one. Returns `false` if this sender must stop.
-    async fn go_on(&mut self) -> bool {
-        let mut news = self.hooks.parts.read.outcomes_changed();
+    async fn send_next(&mut self) -> bool {
+        let mut changed = self.hooks.parts.read.outcomes_changed();
         let page = match self.feed.page(usize::from(self.hook.batch), &self.filter).await {
             Ok(page) => page,
             Err(FeedError::Read(_)) => {
@@ -117,15 +117,15 @@ impl Sender {
             Err(FeedError::Expired(_)) => return false,
         };
         if page.outcomes.is_empty() {
-            let is_late = clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_EVERY;
-            if is_late && self.feed.cursor().to_string() != self.hook.cursor {
+            let is_save_due = clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL;
+            if is_save_due && self.feed.cursor().to_string() != self.hook.cursor {
                 self.hook.cursor = self.feed.cursor().to_string();
                 return self.save().await;
             }
             if !page.has_more {
                 // Read again after either a timeout or a notification.
-                let _ = tokio::time::timeout(SAVE_EVERY, news.changed()).await;
-                tokio::time::sleep(GATHER).await;
+                let _ = tokio::time::timeout(SAVE_INTERVAL, changed.changed()).await;
+                tokio::time::sleep(READ_DELAY).await;
             }
             return true;
         }
@@ -170,7 +170,7 @@ impl Sender {
             if let Some(failure) = &self.hook.failure {
                 tokio::time::sleep(Duration::from_millis(failure.next_try_at.saturating_sub(clock::cluster_ms()))).await;
                 match self.read_again(&batch).await {
-                    Ok(kept) if !kept.is_empty() => batch = self.batch(&kept),
+                    Ok(retained) if !retained.is_empty() => batch = self.batch(&retained),
                     Err(FeedError::Read(_)) => {
                         tokio::time::sleep(RETRY_PAUSE).await;
                         continue;
@@ -189,7 +189,7 @@ impl Sender {
             };
             let received = self.hooks.parts.post.post(outgoing).await;
             let now = clock::cluster_ms();
-            let Some(error) = refusal(&received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
+            let Some(error) = failure_reason(&received).filter(|_| !mutant!(RefusedCountsAsSent)) else {
                 counter!(names::WEBHOOK_OUTCOMES_TOTAL).increment(lines.len() as u64);
                 self.hook.sent += lines.len() as u64;
                 (self.hook.last_sent_at, self.hook.failure) = (Some(now), None);
@@ -214,29 +214,29 @@ impl Sender {
     /// Records that no secret can be decrypted and waits for one. Returns `false` if [`Sender::save`] does.
     async fn wait_for_secret(&mut self) -> bool {
         counter!(names::WEBHOOK_FAILURES_TOTAL).increment(1);
-        warn!(hook = self.name.as_str(), error = UNSIGNED, "webhook paused because its secret cannot be decrypted");
+        warn!(hook = self.name.as_str(), error = UNDECRYPTABLE_SECRET, "webhook paused because its secret cannot be decrypted");
         let now = clock::cluster_ms();
         let since = self.hook.failure.as_ref().map_or(now, |failure| failure.since);
         // Count no attempt and set no delay: the next owner may be able to decrypt the secret.
-        self.hook.failure = Some(Failure { since, tries: 0, error: UNSIGNED.to_owned(), next_try_at: now, is_throttled: false });
+        self.hook.failure = Some(Failure { since, tries: 0, error: UNDECRYPTABLE_SECRET.to_owned(), next_try_at: now, is_throttled: false });
         if !self.save().await {
             return false;
         }
         let can_sign = async {
             while self.hooks.keys(&self.name, &self.hook).is_empty() {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
         // After the timeout, the caller repeats the warning so that it appears in recent logs.
-        let _ = tokio::time::timeout(LONGEST_WAIT, can_sign).await;
+        let _ = tokio::time::timeout(RETRY_DELAY_MAX, can_sign).await;
         true
     }
 
     fn failure(&self, error: String, now: u64, retry_after: Duration) -> Failure {
         let (since, tries) = self.hook.failure.as_ref().map_or((now, 0), |failure| (failure.since, failure.tries));
-        let doubled = FIRST_WAIT.saturating_mul(1 << tries.min(16)).min(LONGEST_WAIT);
+        let doubled = RETRY_DELAY_MIN.saturating_mul(1 << tries.min(16)).min(RETRY_DELAY_MAX);
         let wait = doubled.mul_f64(rng().random_range(1.0..1.25)).max(retry_after.min(RETRY_AFTER_MAX));
-        let is_throttled = retry_after >= LONGEST_WAIT;
+        let is_throttled = retry_after >= RETRY_DELAY_MAX;
         if is_throttled {
             warn!(hook = self.name.as_str(), delay_seconds = wait.as_secs(), error, "webhook delivery failed with a long Retry-After");
         } else if tries.is_power_of_two() || tries == 0 {
@@ -257,9 +257,9 @@ impl Sender {
         };
         // Move the reader last, because a concurrent change to the webhook may have repositioned it.
         if let Ok(cursor) = Cursor::parse(&self.hook.cursor, self.hooks.parts.read.shard_count())
-            && clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_EVERY
+            && clock::monotonic().saturating_duration_since(self.saved_at) >= SAVE_INTERVAL
             // A failure only retains extra outcomes until the next save.
-            && readers::note(self.hooks.parts.users.as_ref(), &reader_of(&self.name), &cursor).await.is_ok()
+            && readers::store_position(self.hooks.parts.users.as_ref(), &reader_of(&self.name), &cursor).await.is_ok()
         {
             self.saved_at = clock::monotonic();
         }
@@ -274,7 +274,7 @@ pub(super) fn body(kind: &str, now: u64, lines: &[String]) -> String {
 }
 
 /// Returns the reason that delivery failed, or `None` on success.
-pub(super) fn refusal(received: &Result<Received, String>) -> Option<String> {
+pub(super) fn failure_reason(received: &Result<Received, String>) -> Option<String> {
     match received {
         Ok(Received { status: 200..=299, .. }) => None,
         Ok(Received { status: status @ 300..=399, .. }) => {

@@ -16,13 +16,13 @@ use crate::ledger::model::version::Version;
 use crate::ports::testing::LoneLedger;
 
 /// An operation that runs in the middle of a merge.
-type Meanwhile = fn(Arc<Merges>) -> BoxFuture<'static, ()>;
+type Interruption = fn(Arc<Merges>) -> BoxFuture<'static, ()>;
 
-/// Wraps a ledger and runs `meanwhile` just before or after the first matching command.
+/// Wraps a ledger and runs `interruption` just before or after the first matching command.
 struct Interrupted {
     ledger: Arc<LoneLedger>,
     when: (Side, fn(&Command) -> bool),
-    meanwhile: Meanwhile,
+    interruption: Interruption,
     has_happened: AtomicBool,
 }
 
@@ -33,22 +33,22 @@ enum Side {
 }
 
 impl Interrupted {
-    fn new(ledger: &Arc<LoneLedger>, when: (Side, fn(&Command) -> bool), meanwhile: Meanwhile) -> Arc<Interrupted> {
-        Arc::new(Interrupted { ledger: ledger.clone(), when, meanwhile, has_happened: AtomicBool::new(false) })
+    fn new(ledger: &Arc<LoneLedger>, when: (Side, fn(&Command) -> bool), interruption: Interruption) -> Arc<Interrupted> {
+        Arc::new(Interrupted { ledger: ledger.clone(), when, interruption, has_happened: AtomicBool::new(false) })
     }
 }
 
 #[async_trait]
 impl Users for Interrupted {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
-        let (side, is_such) = self.when;
-        let is_now = is_such(&command) && !self.has_happened.swap(true, Ordering::Relaxed);
+        let (side, is_trigger) = self.when;
+        let is_now = is_trigger(&command) && !self.has_happened.swap(true, Ordering::Relaxed);
         if is_now && side == Side::Before {
-            (self.meanwhile)(merges(&self.ledger)).await;
+            (self.interruption)(merges(&self.ledger)).await;
         }
         let applied = self.ledger.call(command).await;
         if is_now && side == Side::After {
-            (self.meanwhile)(merges(&self.ledger)).await;
+            (self.interruption)(merges(&self.ledger)).await;
         }
         applied
     }
@@ -84,17 +84,17 @@ fn publish(ledger: &LoneLedger, name: &str) {
 }
 
 /// Returns a ledger at the newest rule version with a pending delivery for `anon`.
-fn visited() -> Arc<LoneLedger> {
+fn ledger_with_anonymous_user() -> Arc<LoneLedger> {
     let ledger = Arc::<LoneLedger>::default();
     ledger.apply(Command::take_over(Settings { version: Version::NEWEST, ..Settings::default() }), LedgerTime(1));
     publish(&ledger, "anon");
     ledger
 }
 
-/// Merges `anon` into `ann`, running `meanwhile` before `step`, and returns the ledger.
-async fn merge_while(step: fn(&Command) -> bool, meanwhile: Meanwhile) -> Arc<LoneLedger> {
-    let ledger = visited();
-    let users = Interrupted::new(&ledger, (Side::Before, step), meanwhile);
+/// Merges `anon` into `ann`, running `interruption` before `step`, and returns the ledger.
+async fn merge_while(step: fn(&Command) -> bool, interruption: Interruption) -> Arc<LoneLedger> {
+    let ledger = ledger_with_anonymous_user();
+    let users = Interrupted::new(&ledger, (Side::Before, step), interruption);
     let merged = Merges::new(users, ledger.clone()).merge(user("ann"), user("anon")).await;
     assert_eq!(merged, Ok(user("ann")));
     assert_eq!(ledger.ledger().merges(), [], "no merge is left unfinished");
@@ -114,14 +114,14 @@ async fn erase_during_merge_leaves_no_dangling_id() {
 
 #[tokio::test]
 async fn merge_ending_during_erase_erases_both_ids() {
-    let (ledger, ann, anon) = (visited(), user("ann"), user("anon"));
+    let (ledger, ann, anon) = (ledger_with_anonymous_user(), user("ann"), user("anon"));
     let merging = merges(&ledger);
     merging.step(&ann, &anon, MergeStep::Begin).await.unwrap();
     let given = merging.step(&anon, &ann, MergeStep::Give { taken: 0 }).await.unwrap();
     let MergeReply::Part(part) = given else { panic!("{given:?}") };
     merging.step(&ann, &anon, MergeStep::Take(part)).await.unwrap();
     merging.step(&anon, &ann, MergeStep::Given).await.unwrap();
-    let end: Meanwhile = |merges| Box::pin(async move { merges.end(&user("ann"), &user("anon")).await.unwrap() });
+    let end: Interruption = |merges| Box::pin(async move { merges.end(&user("ann"), &user("anon")).await.unwrap() });
     let users = Interrupted::new(&ledger, (Side::After, |command| matches!(command, Command::Forget { .. })), end);
     Merges::new(users, ledger.clone()).forget(&ann).await.unwrap();
     let ledger = ledger.ledger();
@@ -131,7 +131,7 @@ async fn merge_ending_during_erase_erases_both_ids() {
 #[tokio::test]
 async fn merge_finished_concurrently_creates_no_duplicates() {
     for step in STEPS {
-        let finish: Meanwhile = |merges| Box::pin(async move { drop(merges.merge(user("ann"), user("anon")).await.unwrap()) });
+        let finish: Interruption = |merges| Box::pin(async move { drop(merges.merge(user("ann"), user("anon")).await.unwrap()) });
         let ledger = merge_while(step, finish).await;
         let ledger = ledger.ledger();
         assert_eq!(ledger.merged_into(&user("anon")), Some(user("ann")));
@@ -142,13 +142,13 @@ async fn merge_finished_concurrently_creates_no_duplicates() {
 #[tokio::test]
 async fn target_merged_again_is_not_erased() {
     for step in STEPS {
-        let go_on: Meanwhile = |merges| {
+        let merge_again: Interruption = |merges| {
             Box::pin(async move {
                 merges.merge(user("ann"), user("anon")).await.unwrap();
                 merges.merge(user("bob"), user("ann")).await.unwrap();
             })
         };
-        let ledger = merge_while(step, go_on).await;
+        let ledger = merge_while(step, merge_again).await;
         let ledger = ledger.ledger();
         assert_eq!((ledger.merged_into(&user("anon")), ledger.merged_into(&user("ann"))), (Some(user("ann")), Some(user("bob"))));
         assert_eq!(ledger.deliveries(&user("bob"), 0, 9).len(), 1);
@@ -167,7 +167,7 @@ async fn merge_aborts_when_ledger_is_full() {
 
 #[tokio::test]
 async fn merge_completes_when_old_id_is_erased_after_handover() {
-    let ledger = visited();
+    let ledger = ledger_with_anonymous_user();
     let step = |of: &str, other: &str, step| {
         let applied = ledger.apply(Command::Merge { user: user(of), other: user(other), step }, LedgerTime(1));
         let Reply::Merge(reply) = applied.reply else { panic!("{:?}", applied.reply) };

@@ -8,7 +8,7 @@ pub use crate::shard::backup::data_dir::DataDirs;
 pub use crate::shard::backup::file::{BackupHeader, FileError, Writer};
 pub use crate::shard::backup::restore::{Input, RestoreError, Summary, check, check_for, check_input};
 
-use super::ownership;
+use super::file_ownership;
 use crate::config::Config;
 use crate::hooks;
 use crate::shard::ShardError;
@@ -42,10 +42,10 @@ pub fn restore_input(input: Input, config: &Config, done: impl FnMut(u16)) -> Re
     let node = NewNode { data_dir, shard_count: config.cluster.shards, name, new_note: hooks::restored_note };
     let restored = restore::restore_input(input, &node, done);
     // Run this after a failure too, because the lock file may be new.
-    let left = ownership::leave_to_owner(node.data_dir);
+    let transferred = file_ownership::leave_to_owner(node.data_dir);
     let summary = restored?;
-    let not_left = |source| ShardError::Io { what: "changing the ownership of", path: node.data_dir.to_owned(), source };
+    let transfer_error = |source| ShardError::Io { what: "changing the ownership of", path: node.data_dir.to_owned(), source };
     // The restore itself is complete at this point.
-    left.map_err(|source| RestoreError::Directory(not_left(source)))?;
+    transferred.map_err(|source| RestoreError::Directory(transfer_error(source)))?;
     Ok(summary)
 }

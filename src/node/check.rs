@@ -14,7 +14,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{CertificateError, RootCertStore};
 
-use super::{NodeError, parts};
+use super::{NodeError, wiring};
 use crate::backup::Location;
 use crate::clock;
 use crate::config::{Config, Problem, secrets};
@@ -29,7 +29,7 @@ pub fn check(config: &Config) -> Vec<Problem> {
     let mut problems = expired(config);
     if auth.has_token_key()
         && auth.jwks_url.is_none()
-        && let Err(error) = parts::verifier(auth)
+        && let Err(error) = wiring::verifier(auth)
     {
         let key = match &error {
             NodeError::TokenKey { key, .. } | NodeError::TokenKeyFile { key, .. } | NodeError::SecretFile { key, .. } => key,
@@ -52,14 +52,14 @@ pub fn check(config: &Config) -> Vec<Problem> {
     {
         problems.push(problem("http.tls_cert", error.to_string()));
     }
-    match parts::link_tls(cluster) {
+    match wiring::link_tls(cluster) {
         Ok(_) => problems.extend(peer_rejections(config).into_iter().map(|message| problem("cluster.tls_cert", message))),
         Err(error) => problems.push(problem("cluster.tls_cert", error.to_string())),
     }
     if let Some(Err(error)) = config.backup.url.as_deref().and_then(|url| url.parse().ok()).map(Location::new) {
         problems.push(problem("backup.url", format!("does not work in this environment: {error}")));
     }
-    if let Some(Err(error)) = config.traces.otlp_url.as_deref().map(traces::judge) {
+    if let Some(Err(error)) = config.traces.otlp_url.as_deref().map(traces::check_url) {
         let (key, message) = ("traces.otlp_url", error.to_string());
         problems.push(problem(key, message.strip_prefix(key).unwrap_or(&message).trim_start()));
     }
@@ -72,7 +72,7 @@ pub fn check(config: &Config) -> Vec<Problem> {
 pub fn advice(config: &Config) -> Option<String> {
     let data_dir = &config.node.data_dir;
     let is_written = config.node.written_dir().is_some() || !secrets::are_configured(config);
-    let error = is_written.then(|| try_folder(data_dir).err()).flatten()?;
+    let error = is_written.then(|| check_writable(data_dir).err()).flatten()?;
     Some(format!(
         "node.data_dir = {data_dir:?} cannot be used by this user: {error}; hint: choose a directory that the node's user can write to or create"
     ))
@@ -85,18 +85,18 @@ pub fn memory_advice(config: &Config) -> Option<String> {
 }
 
 /// Tests write access to a directory, or to its nearest existing ancestor. Leaves nothing behind.
-fn try_folder(folder: &Path) -> io::Result<()> {
-    for place in folder.ancestors() {
+fn check_writable(folder: &Path) -> io::Result<()> {
+    for path in folder.ancestors() {
         // The last ancestor of a relative path is the working directory.
-        let place = if place.as_os_str().is_empty() { Path::new(".") } else { place };
-        match fs::metadata(place) {
+        let path = if path.as_os_str().is_empty() { Path::new(".") } else { path };
+        match fs::metadata(path) {
             Ok(found) if found.is_dir() => {
-                let trial = place.join(format!(".engage-check-{}", std::process::id()));
-                return fs::create_dir(&trial).and_then(|()| fs::remove_dir(&trial));
+                let probe_dir = path.join(format!(".engage-check-{}", std::process::id()));
+                return fs::create_dir(&probe_dir).and_then(|()| fs::remove_dir(&probe_dir));
             }
             Ok(_) => return Err(ErrorKind::NotADirectory.into()),
             // A dangling symlink also prevents creating the directory.
-            Err(error) if error.kind() != ErrorKind::NotFound || fs::symlink_metadata(place).is_ok() => return Err(error),
+            Err(error) if error.kind() != ErrorKind::NotFound || fs::symlink_metadata(path).is_ok() => return Err(error),
             Err(_) => {}
         }
     }
@@ -118,13 +118,13 @@ fn peer_rejections(config: &Config) -> Vec<String> {
     let (Some(path), Some(authority)) = (&config.cluster.tls_cert, &config.cluster.tls_ca) else { return Vec::new() };
     let (chain, mut roots) = (certificates(path), RootCertStore::empty());
     roots.add_parsable_certificates(certificates(authority));
-    let Some((own, others)) = chain.split_first().filter(|_| chain_validity_problem(path).is_none()) else { return Vec::new() };
-    let Ok(parsed) = ParsedCertificate::try_from(own) else { return Vec::new() };
+    let Some((leaf, intermediates)) = chain.split_first().filter(|_| chain_validity_problem(path).is_none()) else { return Vec::new() };
+    let Ok(parsed) = ParsedCertificate::try_from(leaf) else { return Vec::new() };
     let (now, provider) = (now(), Arc::new(aws_lc_rs::default_provider()));
-    let as_server = verify_server_cert_signed_by_trust_anchor(&parsed, &roots, others, now, provider.signature_verification_algorithms.all);
+    let as_server = verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, provider.signature_verification_algorithms.all);
     let clients = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
-    let as_client = clients.map_or(Ok(()), |clients| clients.verify_client_cert(own, others, now).map(drop));
-    let mut wrong = Vec::new();
+    let as_client = clients.map_or(Ok(()), |clients| clients.verify_client_cert(leaf, intermediates, now).map(drop));
+    let mut problems = Vec::new();
     if let Err(error) = as_server.and(as_client) {
         let why = match &error {
             rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
@@ -135,16 +135,16 @@ fn peer_rejections(config: &Config) -> Vec<String> {
             }
             other => other.to_string(),
         };
-        wrong.push(format!("= {path:?} will be rejected by the other nodes: {why}"));
+        problems.push(format!("= {path:?} will be rejected by the other nodes: {why}"));
     }
     let address = config.cluster_address(config.cluster.listen.port());
     let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']);
     if !ServerName::try_from(host).is_ok_and(|name| verify_server_name(&parsed, &name).is_ok()) {
-        wrong.push(format!(
+        problems.push(format!(
             "= {path:?} will be rejected by the other nodes: it is not valid for {host}, the host that they connect to; hint: use a certificate for that host, or change cluster.advertise"
         ));
     }
-    wrong
+    problems
 }
 
 /// Returns the readable certificates in a PEM file.
@@ -174,10 +174,10 @@ fn problem(key: &str, message: impl Into<String>) -> Problem {
 ///
 /// # Errors
 /// Returns the problem, prefixed with `key`.
-pub(super) fn own_time(key: &str, path: Option<&Path>) -> Result<(), String> {
-    let wrong =
-        path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|own| validity_problem(path, &own)));
-    wrong.map_or(Ok(()), |what| Err(format!("{key} {what}")))
+pub(super) fn leaf_validity(key: &str, path: Option<&Path>) -> Result<(), String> {
+    let problem =
+        path.and_then(|path| CertificateDer::pem_file_iter(path).ok()?.flatten().next().and_then(|leaf| validity_problem(path, &leaf)));
+    problem.map_or(Ok(()), |what| Err(format!("{key} {what}")))
 }
 
 /// Describes the first certificate in the chain that is expired or not yet valid. Unreadable files are reported
@@ -193,8 +193,8 @@ fn validity_problem(path: &Path, certificate: &CertificateDer<'_>) -> Option<Str
     let days = |from: UnixTime, to: UnixTime| to.as_secs().saturating_sub(from.as_secs()) / 86_400;
     let parsed = ParsedCertificate::try_from(certificate).ok()?;
     // rustls checks the validity period before the issuer, so an empty root store is enough.
-    let judged = verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], now, algorithms);
-    let Err(rustls::Error::InvalidCertificate(error)) = judged else { return None };
+    let result = verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], now, algorithms);
+    let Err(rustls::Error::InvalidCertificate(error)) = result else { return None };
     let what = match error {
         CertificateError::ExpiredContext { not_after, .. } => format!("expired {} days ago", days(not_after, now)),
         CertificateError::NotValidYetContext { not_before, .. } => format!("is not valid for another {} days", days(now, not_before)),
@@ -221,7 +221,7 @@ mod tests {
     }
 
     /// Checks a node whose certificate for n1.example.com is signed by `issuer` while peers trust `trusted`.
-    fn said(issuer: &Authority, trusted: &Authority, purposes: &[ExtendedKeyUsagePurpose], advertise: &str) -> String {
+    fn problems_for(issuer: &Authority, trusted: &Authority, purposes: &[ExtendedKeyUsagePurpose], advertise: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let mut params = CertificateParams::new(["n1.example.com".to_owned(), "::1".to_owned()]).unwrap();
         params.extended_key_usages = purposes.to_vec();
@@ -229,13 +229,13 @@ mod tests {
         let certificate = params.signed_by(&key, issuer).unwrap();
         let mut config = Config::default();
         config.node.data_dir = folder.path().to_owned();
-        let place = |name: &str, text: String| {
+        let write_file = |name: &str, text: String| {
             std::fs::write(folder.path().join(name), text).unwrap();
             Some(folder.path().join(name))
         };
-        config.cluster.tls_cert = place("cert.pem", certificate.pem());
-        config.cluster.tls_key = place("key.pem", key.serialize_pem());
-        config.cluster.tls_ca = place("ca.pem", trusted.pem());
+        config.cluster.tls_cert = write_file("cert.pem", certificate.pem());
+        config.cluster.tls_key = write_file("key.pem", key.serialize_pem());
+        config.cluster.tls_ca = write_file("ca.pem", trusted.pem());
         config.cluster.advertise = Some(advertise.to_owned());
         check(&config).iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
     }
@@ -244,21 +244,21 @@ mod tests {
     fn data_dir_check_warns_and_leaves_no_files() {
         let folder = tempfile::tempdir().unwrap();
         let inside = |name: &str| folder.path().join(name);
-        let said = |data_dir: &Path| {
+        let advice_for = |data_dir: &Path| {
             let mut config = Config::default();
             config.node.data_dir = data_dir.to_owned();
             assert_eq!(check(&config), [], "an unusable data_dir is only a warning");
             advice(&config).unwrap_or_default()
         };
         for good in [folder.path(), &inside("new"), &inside("new/and/deep")] {
-            assert_eq!(said(good), "", "{good:?}");
+            assert_eq!(advice_for(good), "", "{good:?}");
         }
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
         fs::write(inside("file"), "").unwrap();
         std::os::unix::fs::symlink("nowhere", inside("link")).unwrap();
         for bad in [inside("file"), inside("file/data"), inside("link"), "/proc/engage".into()] {
-            let told = said(&bad);
-            assert!(told.starts_with(&format!("node.data_dir = {bad:?} cannot be used by this user: ")), "{told}");
+            let warning = advice_for(&bad);
+            assert!(warning.starts_with(&format!("node.data_dir = {bad:?} cannot be used by this user: ")), "{warning}");
         }
     }
 
@@ -267,14 +267,14 @@ mod tests {
         let (ours, theirs) = (authority(), authority());
         let both = [ServerAuth, ClientAuth];
         for (purposes, advertise) in [(&both[..], "n1.example.com:7401"), (&[], "n1.example.com:7401"), (&both, "[::1]:7401")] {
-            assert_eq!(said(&ours, &ours, purposes, advertise), "", "{purposes:?} {advertise}");
+            assert_eq!(problems_for(&ours, &ours, purposes, advertise), "", "{purposes:?} {advertise}");
         }
-        let refused = |said: &str, why: &str| assert!(said.starts_with("cluster.tls_cert = ") && said.contains(why), "{said}");
-        refused(&said(&theirs, &ours, &both, "n1.example.com:7401"), "not signed by a CA in cluster.tls_ca");
-        refused(&said(&ours, &ours, &[ServerAuth], "n1.example.com:7401"), "valid for both servers and clients");
-        refused(&said(&ours, &ours, &[ClientAuth], "n1.example.com:7401"), "valid for both servers and clients");
-        refused(&said(&ours, &ours, &both, "n2.example.com:7401"), "it is not valid for n2.example.com, the host that they connect to");
-        let twice = said(&theirs, &ours, &both, "10.0.0.1:7401");
+        let assert_rejected = |report: &str, why: &str| assert!(report.starts_with("cluster.tls_cert = ") && report.contains(why), "{report}");
+        assert_rejected(&problems_for(&theirs, &ours, &both, "n1.example.com:7401"), "not signed by a CA in cluster.tls_ca");
+        assert_rejected(&problems_for(&ours, &ours, &[ServerAuth], "n1.example.com:7401"), "valid for both servers and clients");
+        assert_rejected(&problems_for(&ours, &ours, &[ClientAuth], "n1.example.com:7401"), "valid for both servers and clients");
+        assert_rejected(&problems_for(&ours, &ours, &both, "n2.example.com:7401"), "it is not valid for n2.example.com, the host that they connect to");
+        let twice = problems_for(&theirs, &ours, &both, "10.0.0.1:7401");
         assert!(twice.contains("not signed by a CA") && twice.contains("it is not valid for 10.0.0.1"), "{twice}");
     }
 }

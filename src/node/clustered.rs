@@ -9,12 +9,12 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 use tracing::{error, info};
 
-use super::bridges::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
-use super::disk_notes::DiskNotes;
-use super::figures::Gauges;
-use super::heard::HeardService;
-use super::roster::LinkRoster;
-use super::{NodeError, parts};
+use super::adapters::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
+use super::disk_states::DiskStateFile;
+use super::node_metrics::MetricsCollector;
+use super::raft_gate::GatedService;
+use super::member_addresses::LinkRoster;
+use super::{NodeError, wiring};
 use crate::backup::{BackupProblem, Exports, Fetcher, Schedule};
 use crate::cluster::balancer::Balancer;
 use crate::cluster::balancer::ops::{Leaders, ServeSteps};
@@ -73,19 +73,19 @@ pub(super) struct Clustered {
     pub(super) membership: Arc<Membership>,
     pub(super) status: Arc<ClusterStatus>,
     /// Metrics of all nodes.
-    pub(super) figures: Arc<AllFigures>,
+    pub(super) metrics: Arc<AllFigures>,
     pub(super) shed: Arc<dyn Shed>,
     /// Routes requests to each user's owner.
     pub(super) router: Arc<Router>,
     pub(super) roster: Arc<LinkRoster>,
     /// Set when the cluster rejects this node's settings. The node must then exit.
-    pub(super) is_misfit: Arc<AtomicBool>,
+    pub(super) has_rejected_settings: Arc<AtomicBool>,
     /// Limits the concurrent exports of this node's shards, over HTTP and over the links together.
     pub(super) export_permits: Arc<Semaphore>,
     pub(super) fetcher: Arc<Fetcher>,
     pub(super) backup_problem: watch::Receiver<Option<BackupProblem>>,
     disks: Arc<KnownDisks>,
-    disk_notes: DiskNotes,
+    disk_state_file: DiskStateFile,
     tasks: Vec<JoinHandle<()>>,
 }
 
@@ -104,7 +104,7 @@ impl Clustered {
         let router = Arc::new(router(config, components));
         let replicas = Arc::new(LocalReplicas { shards: Arc::clone(shards), directory: Arc::clone(directory) });
         let heartbeats = heartbeats(components);
-        links.serve(Service::Raft, Arc::new(HeardService { network: links.clone(), service: shards.raft_service() }));
+        links.serve(Service::Raft, Arc::new(GatedService { network: links.clone(), service: shards.raft_service() }));
         links.serve(Service::Shard, Arc::new(ServeSteps::new(replicas.clone(), runtime.clone())));
         links.serve(Service::Session, Arc::new(sessions(components)));
         links.serve(Service::Call, Arc::new(ServeCalls::new(Arc::clone(&components.users), shards.clone(), runtime.clone())));
@@ -114,7 +114,7 @@ impl Clustered {
         links.serve(Service::Disk, components.disks.clone());
         links.serve(Service::Meta, Arc::new(ServeMembership::meta(Arc::clone(&membership))));
         links.serve(Service::Join, Arc::new(ServeMembership::join(Arc::clone(&membership))));
-        let gauges = Arc::new(Gauges::new(config, Arc::clone(shards)));
+        let gauges = Arc::new(MetricsCollector::new(config, Arc::clone(shards)));
         links.serve(Service::Figures, Arc::new(ServeFigures::new(gauges.clone(), runtime.clone())));
         let clocks = WallClocks::new(Arc::clone(directory), links.clone(), runtime.clone());
         links.serve(Service::Clock, clocks.clone());
@@ -125,13 +125,13 @@ impl Clustered {
         let exports = Arc::new(Exports::new(shards.clone(), Arc::clone(&export_permits), runtime.clone()));
         links.serve(Service::Backup, exports.clone());
         let fetcher = Arc::new(Fetcher { exports: exports.clone(), owners: directory.clone(), peers: links.clone() });
-        let news = LinkNotifier {
+        let notifier = LinkNotifier {
             directory: Arc::clone(directory),
             registry: Arc::clone(&components.registry),
             clocks: Arc::clone(&clocks),
             shards: Arc::downgrade(shards),
         };
-        links.on_change(Arc::new(news));
+        links.on_change(Arc::new(notifier));
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let roster = LinkRoster::open(Arc::clone(links), data_dir);
         let addresses = Arc::new(Addresses::new(Arc::clone(directory), links.clone(), roster.clone()));
@@ -139,13 +139,13 @@ impl Clustered {
 
         let leaders = Leaders { me: shards.node_id(), ops: replicas.clone(), peers: links.clone() };
         let balancer = Balancer::new(Arc::clone(directory), log, leaders).replacing_after(config.cluster.replace_after.duration());
-        let (disks, disk_notes) = (Arc::clone(&components.disks), DiskNotes::of(config));
+        let (disks, disk_state_file) = (Arc::clone(&components.disks), DiskStateFile::of(config));
         let mut tasks = vec![
             runtime.spawn(Arc::clone(&disks).tell(Arc::clone(directory), links.clone())),
-            runtime.spawn(disk_notes.clone().keep(Arc::clone(&disks))),
+            runtime.spawn(disk_state_file.clone().persist(Arc::clone(&disks))),
             runtime.spawn(Arc::clone(&membership).follow(roster.clone())),
             runtime.spawn(Arc::clone(&membership).keep_profile(profile(config))),
-            runtime.spawn(Arc::clone(&roster).keep()),
+            runtime.spawn(Arc::clone(&roster).persist()),
             runtime.spawn(Arc::clone(directory).watch_over()),
             runtime.spawn(heartbeats.run()),
             runtime.spawn(problems.run()),
@@ -160,30 +160,30 @@ impl Clustered {
         let backup_problem = schedule.as_ref().map_or_else(|| watch::channel(None).1, |schedule| schedule.problem.subscribe());
         tasks.extend(schedule.map(|schedule| runtime.spawn(schedule.run())));
         let status = Arc::new(ClusterStatus::new(Arc::clone(directory), Arc::clone(&membership), shards.clone(), clocks));
-        let figures = Arc::new(AllFigures::new(Arc::clone(directory), links.clone(), gauges));
+        let metrics = Arc::new(AllFigures::new(Arc::clone(directory), links.clone(), gauges));
         let (links, directory) = (Arc::clone(links), Arc::clone(directory));
-        let is_misfit = Arc::default();
+        let has_rejected_settings = Arc::default();
         Clustered {
             links,
             directory,
             membership,
             status,
-            figures,
+            metrics,
             shed,
             router,
             roster,
-            is_misfit,
+            has_rejected_settings,
             export_permits,
             fetcher,
             backup_problem,
             disks,
-            disk_notes,
+            disk_state_file,
             tasks,
         }
     }
 
     /// Registers the members returned by a join.
-    pub(super) fn meet(&self, others: Vec<(NodeId, String)>) {
+    pub(super) fn add_members(&self, others: Vec<(NodeId, String)>) {
         others.into_iter().for_each(|(node, address)| self.roster.know(node, address));
     }
 
@@ -192,13 +192,13 @@ impl Clustered {
     ///
     /// # Errors
     /// Fails if a single node's shards do not become ready, or if an immutable setting differs from the cluster's.
-    pub(super) async fn present_itself(
+    pub(super) async fn announce_self(
         &self,
         introduction: Introduction,
         config: &Config,
         components: &ClusterParts,
     ) -> Result<(), NodeError> {
-        let (settings, profile) = (parts::meta_settings(config), profile(config));
+        let (settings, profile) = (wiring::meta_settings(config), profile(config));
         if components.shards.is_alone().await? {
             components.shards.wait_until_led(START_TIMEOUT).await?;
             self.membership.found(introduction.clone(), settings.clone()).await?;
@@ -212,13 +212,13 @@ impl Clustered {
         if let Some(difference) = agreed.and_then(|agreed| agreed.fixed_difference(&settings)) {
             return Err(MetaRefusal::from(difference).into());
         }
-        let (membership, is_misfit) = (Arc::clone(&self.membership), Arc::clone(&self.is_misfit));
+        let (membership, has_rejected_settings) = (Arc::clone(&self.membership), Arc::clone(&self.has_rejected_settings));
         components.runtime.spawn(async move {
             membership.report_profile(&profile).await;
             if let Err(refusal) = membership.announce(introduction, settings).await {
                 error!(%refusal, "the cluster rejected this node's announcement");
                 // The check above missed this because the local copy of the metadata was behind.
-                is_misfit.store(matches!(refusal, MetaRefusal::Setting(_)), Ordering::Relaxed);
+                has_rejected_settings.store(matches!(refusal, MetaRefusal::Setting(_)), Ordering::Relaxed);
             }
         });
         Ok(())
@@ -235,35 +235,35 @@ impl Clustered {
     /// Hands this node's shards over to other voters. Returns how many transferable shards it still leads.
     pub(super) async fn hand_over(&self, runtime: &Handle, shards: &Arc<Shards>) -> usize {
         let (shards, directory) = (Arc::clone(shards), Arc::clone(&self.directory));
-        let handing = runtime.spawn(async move {
+        let task = runtime.spawn(async move {
             let load = |node: NodeId| directory.neighbour(node).map_or(usize::MAX, |neighbour| neighbour.about.owned.len());
             shards.hand_over_all(HAND_OVER_TIMEOUT, load).await
         });
-        handing.await.unwrap_or_default()
+        task.await.unwrap_or_default()
     }
 
     /// Follows the cluster's decisions about this node. Disconnects the clients when the node is drained. The returned
     /// receiver becomes true when the node has been removed and must exit.
-    pub(super) fn obey(&self, runtime: &Handle, connections: &Arc<Connections>, limits: &Limits) -> watch::Receiver<bool> {
+    pub(super) fn watch_own_status(&self, runtime: &Handle, connections: &Arc<Connections>, limits: &Limits) -> watch::Receiver<bool> {
         let (removed, is_removed) = watch::channel(false);
-        let (mut standing, mut refused) = (self.membership.standing(), self.links.refused_as_removed());
+        let (mut status, mut rejected) = (self.membership.standing(), self.links.refused_as_removed());
         let connections = Arc::clone(connections);
         let (spread, timeout) = (limits.drain_spread.duration(), limits.drain_timeout.duration());
         runtime.spawn(async move {
-            let leaves = |standing: &Option<MemberStatus>| {
-                matches!(standing, Some(MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed))
+            let is_leaving = |status: &Option<MemberStatus>| {
+                matches!(status, Some(MemberStatus::Draining | MemberStatus::Leaving | MemberStatus::Removed))
             };
             tokio::select! {
-                Ok(_) = standing.wait_for(leaves) => {}
-                Ok(_) = refused.wait_for(|refused| *refused) => {}
+                Ok(_) = status.wait_for(is_leaving) => {}
+                Ok(_) = rejected.wait_for(|rejected| *rejected) => {}
                 else => return,
             }
             let connection_count = connections.count();
             let cut_count = connections.drain(spread, timeout).await;
             info!(connection_count, cut_count, "node drained; clients disconnected");
             tokio::select! {
-                Ok(_) = standing.wait_for(|standing| *standing == Some(MemberStatus::Removed)) => {}
-                Ok(_) = refused.wait_for(|refused| *refused) => {}
+                Ok(_) = status.wait_for(|status| *status == Some(MemberStatus::Removed)) => {}
+                Ok(_) = rejected.wait_for(|rejected| *rejected) => {}
                 else => return,
             }
             removed.send_replace(true);
@@ -275,8 +275,8 @@ impl Clustered {
     pub(super) async fn stop(self) {
         self.tasks.iter().for_each(JoinHandle::abort);
         self.links.stop().await;
-        self.roster.keep_now().await;
-        self.disk_notes.write(self.disks.all()).await;
+        self.roster.persist_now().await;
+        self.disk_state_file.write(self.disks.all()).await;
     }
 }
 
@@ -292,7 +292,7 @@ fn router(config: &Config, components: &ClusterParts) -> Router {
         users: Arc::clone(&components.users),
         read: components.shards.clone(),
         timeout: config.http.request_timeout.duration(),
-        holds_all: Box::new(move || parts::holds_all(&shards)),
+        holds_all: Box::new(move || wiring::has_every_shard(&shards)),
     })
 }
 
@@ -311,8 +311,8 @@ fn backup_schedule(config: &Config, components: &ClusterParts, exports: Arc<Expo
 }
 
 fn heartbeats(components: &ClusterParts) -> Arc<Heartbeats> {
-    let myself = LocalReporter { shards: Arc::clone(&components.shards), connections: Arc::clone(&components.connections) };
-    Arc::new(Heartbeats::new(Arc::clone(&components.directory), Arc::new(myself), components.links.clone()))
+    let reporter = LocalReporter { shards: Arc::clone(&components.shards), connections: Arc::clone(&components.connections) };
+    Arc::new(Heartbeats::new(Arc::clone(&components.directory), Arc::new(reporter), components.links.clone()))
 }
 
 fn sessions(components: &ClusterParts) -> SessionService {

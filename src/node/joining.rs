@@ -12,8 +12,8 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use super::clustered::Clustered;
-use super::roster::LinkRoster;
-use super::{NodeError, parts};
+use super::member_addresses::LinkRoster;
+use super::{NodeError, wiring};
 use crate::cluster::links::GuestError;
 use crate::cluster::membership::wire::{JoinError, JoinRequest, Welcome, read_answer};
 use crate::cluster::meta::command::Introduction;
@@ -25,7 +25,7 @@ use crate::ports::peers::NodeId;
 use crate::shard::{Home, Identity};
 
 /// The delay between join attempts.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often catch-up progress is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -73,13 +73,13 @@ impl JoiningNode<'_> {
     /// Returns [`NodeError::Join`], [`NodeError::Guest`] or a data directory error.
     pub(super) async fn join(&self, home: &Home, joining: &Joining) -> Result<(Identity, Vec<(NodeId, String)>), NodeError> {
         let uuid = home.prepare_join()?;
-        let request = JoinRequest { introduction: self.introduction(&uuid), settings: parts::meta_settings(self.config) };
+        let request = JoinRequest { introduction: self.introduction(&uuid), settings: wiring::meta_settings(self.config) };
         for attempt in 1.. {
             (joining.progress)(Progress::Connecting { peer: joining.peer.clone(), attempt });
             let why = match joining.guest.ask(&uuid, request.body()).await {
-                Ok(answer) => match read_answer(&answer) {
+                Ok(response) => match read_answer(&response) {
                     Ok(Welcome { cluster_id, node, settings, members }) => {
-                        LinkRoster::keep_for_later(self.config, &members);
+                        LinkRoster::store_joined_members(self.config, &members);
                         let identity = home.joined(&cluster_id, node, settings.shards)?;
                         (joining.progress)(Progress::Accepted { node_id: node.0, cluster_id });
                         return Ok((identity, members));
@@ -91,7 +91,7 @@ impl JoiningNode<'_> {
                 Err(error) => error.to_string(),
             };
             (joining.progress)(Progress::Retrying { peer: joining.peer.clone(), why });
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         unreachable!("the retry loop never ends")
     }
@@ -102,7 +102,7 @@ pub(super) struct CatchUpFailures {
     /// The cluster has removed the node.
     pub(super) removed: watch::Receiver<bool>,
     /// The other members have rejected this process.
-    pub(super) unheard: watch::Receiver<Option<IdentityRejection>>,
+    pub(super) rejection: watch::Receiver<Option<IdentityRejection>>,
     /// A Raft group has failed permanently.
     pub(super) failed: watch::Receiver<bool>,
 }
@@ -112,8 +112,8 @@ impl CatchUpFailures {
         if *self.removed.borrow() {
             return Err(NodeError::Removed { data_dir: data_dir.to_owned() });
         }
-        if let Some(why) = self.unheard.borrow().clone() {
-            return Err(NodeError::unheard(why, data_dir));
+        if let Some(why) = self.rejection.borrow().clone() {
+            return Err(NodeError::from_rejection(why, data_dir));
         }
         if *self.failed.borrow() { Err(NodeError::Failed) } else { Ok(()) }
     }
@@ -131,12 +131,12 @@ impl CatchingUp {
     /// # Errors
     /// Fails on any of the [`CatchUpFailures`].
     pub(super) async fn run(&self, clustered: &Clustered, data_dir: &Path) -> Result<(), NodeError> {
-        let mut told = None;
+        let mut reported = None;
         loop {
             self.failures.check(data_dir)?;
             let catching_up = clustered.directory.catching_up();
             let state = (catching_up.is_planned, catching_up.done, catching_up.all);
-            if catching_up.is_planned && told.replace(state) != Some(state) {
+            if catching_up.is_planned && reported.replace(state) != Some(state) {
                 (self.progress)(Progress::CaughtUp { done: catching_up.done, all: catching_up.all });
             }
             if catching_up.is_complete() && clustered.directory.not_ready_reasons().is_empty() {
@@ -154,14 +154,14 @@ impl CatchingUp {
 /// Returns [`NodeError::ClusterListen`] if binding fails.
 pub(super) fn bind(cluster: &Cluster) -> Result<TcpListener, NodeError> {
     let address = cluster.listen;
-    let refused = |error| NodeError::ClusterListen { address, error };
+    let listen_error = |error| NodeError::ClusterListen { address, error };
     match TcpListener::bind(address) {
         Err(error) if error.kind() == ErrorKind::AddrInUse && address == Cluster::default().listen => {
-            let listener = TcpListener::bind(SocketAddr::new(address.ip(), 0)).map_err(refused)?;
-            let taken = listener.local_addr().map_err(refused)?;
+            let listener = TcpListener::bind(SocketAddr::new(address.ip(), 0)).map_err(listen_error)?;
+            let taken = listener.local_addr().map_err(listen_error)?;
             warn!(%address, %taken, "the default cluster port is in use, using another port; hint: set cluster.listen");
             Ok(listener)
         }
-        bound => bound.map_err(refused),
+        bound => bound.map_err(listen_error),
     }
 }

@@ -6,7 +6,7 @@
 use metrics::gauge;
 use tracing::{info, warn};
 
-use super::parts;
+use super::wiring;
 use crate::config::{Config, Limits, Size, Storage};
 use crate::telemetry::{self, names};
 
@@ -51,7 +51,7 @@ pub(super) fn ledger_limit(config: &Config) -> u64 {
 fn reserved_bytes(config: &Config) -> u64 {
     let stores = match config.node.storage {
         Storage::Disk => 0,
-        Storage::Memory => parts::outcomes_bytes(config) + config.responses_max_bytes(),
+        Storage::Memory => wiring::outcomes_bytes(config) + config.responses_max_bytes(),
     };
     BASE_BYTES + SHARD_BYTES * u64::from(config.cluster.shards) + stores
 }
@@ -97,8 +97,8 @@ mod tests {
     #[test]
     fn derived_limit_reaches_the_shards_but_not_the_cluster_settings() {
         let config = with_memory(4_096);
-        assert_eq!(parts::shards_config(&config).settings.ledger_bytes_max, 117 * MIB);
-        assert_eq!(parts::meta_settings(&config).ledger["limits.ledger_bytes_per_shard"], (512 * MIB).to_string());
+        assert_eq!(wiring::shards_config(&config).settings.ledger_bytes_max, 117 * MIB);
+        assert_eq!(wiring::meta_settings(&config).ledger["limits.ledger_bytes_per_shard"], (512 * MIB).to_string());
     }
 
     #[test]

@@ -16,10 +16,10 @@ use crate::config::Config;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The content hash of each file, or 0 if it is unreadable.
-pub(super) type Marks = BTreeMap<PathBuf, u64>;
+pub(super) type FileHashes = BTreeMap<PathBuf, u64>;
 
 /// A value that is loaded from files.
-pub(super) struct Reloaded {
+pub(super) struct Reloadable {
     /// The value's name in log messages.
     pub(super) what: &'static str,
     pub(super) files: Vec<PathBuf>,
@@ -29,35 +29,35 @@ pub(super) struct Reloaded {
 
 /// Hashes all reloadable files of a configuration. Call this before the files are first read, so that changes during
 /// startup are detected.
-pub(super) fn marks(config: &Config) -> Marks {
+pub(super) fn hashes(config: &Config) -> FileHashes {
     let Config { auth, cluster, http, .. } = config;
     let secrets = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file, &auth.api_keys_file, &cluster.secret_file];
     let certificates = [&http.tls_cert, &http.tls_key, &cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca];
-    marks_of(secrets.into_iter().chain(certificates).flatten())
+    hashes_of(secrets.into_iter().chain(certificates).flatten())
 }
 
-fn marks_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> Marks {
-    let mark = |path: &Path| std::fs::read(path).map_or(0, |bytes| xxh3_64(&bytes));
-    files.into_iter().map(|path| (path.clone(), mark(path))).collect()
+fn hashes_of<'a>(files: impl IntoIterator<Item = &'a PathBuf>) -> FileHashes {
+    let hash = |path: &Path| std::fs::read(path).map_or(0, |bytes| xxh3_64(&bytes));
+    files.into_iter().map(|path| (path.clone(), hash(path))).collect()
 }
 
 /// Watches the files until cancelled. `known` holds the hashes of the contents in use.
-pub(super) async fn run(all: Vec<Reloaded>, known: Marks) {
+pub(super) async fn run(all: Vec<Reloadable>, known: FileHashes) {
     let mut hang_up = match signal(SignalKind::hangup()) {
         Ok(hang_up) => hang_up,
         Err(error) => return warn!(%error, "cannot listen for SIGHUP; files will not be reloaded"),
     };
-    let mut all: Vec<Watched> = all.into_iter().map(|reloaded| Watched::new(reloaded, &known)).collect();
+    let mut all: Vec<Watched> = all.into_iter().map(|reloadable| Watched::new(reloadable, &known)).collect();
     let mut trigger = ReloadTrigger::IfChanged;
     loop {
         for watched in &mut all {
-            watched.look(trigger).await;
+            watched.reload_if_needed(trigger).await;
         }
         trigger = tokio::select! {
-            Some(()) = hang_up.recv() => ReloadTrigger::Anyway,
+            Some(()) = hang_up.recv() => ReloadTrigger::Forced,
             () = tokio::time::sleep(POLL_INTERVAL) => ReloadTrigger::IfChanged,
         };
-        if trigger == ReloadTrigger::Anyway && known.is_empty() {
+        if trigger == ReloadTrigger::Forced && known.is_empty() {
             info!("received SIGHUP, but no reloadable files are configured");
         }
     }
@@ -67,35 +67,35 @@ pub(super) async fn run(all: Vec<Reloaded>, known: Marks) {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ReloadTrigger {
     IfChanged,
-    Anyway,
+    Forced,
 }
 
 /// A reloadable value and the result of its last load.
 struct Watched {
-    reloaded: Arc<Reloaded>,
-    marks: Marks,
+    reloadable: Arc<Reloadable>,
+    hashes: FileHashes,
     /// The error of the last load, if it failed.
     failed: Option<String>,
 }
 
 impl Watched {
-    fn new(reloaded: Reloaded, known: &Marks) -> Watched {
-        let marks = reloaded.files.iter().filter_map(|path| Some((path.clone(), *known.get(path)?))).collect();
-        Watched { reloaded: Arc::new(reloaded), marks, failed: None }
+    fn new(reloadable: Reloadable, known: &FileHashes) -> Watched {
+        let hashes = reloadable.files.iter().filter_map(|path| Some((path.clone(), *known.get(path)?))).collect();
+        Watched { reloadable: Arc::new(reloadable), hashes, failed: None }
     }
 
-    async fn look(&mut self, trigger: ReloadTrigger) {
-        let reloaded = Arc::clone(&self.reloaded);
+    async fn reload_if_needed(&mut self, trigger: ReloadTrigger) {
+        let reloadable = Arc::clone(&self.reloadable);
         // On failure, retry in the next round.
-        let Ok(marks) = blocking::run(move || marks_of(&reloaded.files)).await else { return };
-        let is_new = trigger == ReloadTrigger::Anyway || marks != self.marks;
+        let Ok(hashes) = blocking::run(move || hashes_of(&reloadable.files)).await else { return };
+        let is_new = trigger == ReloadTrigger::Forced || hashes != self.hashes;
         // Retry a failed file even if it is unchanged, because a certificate may have become valid.
         if !is_new && self.failed.is_none() {
             return;
         }
-        self.marks = marks;
-        let (reloaded, what) = (Arc::clone(&self.reloaded), self.reloaded.what);
-        let read = blocking::run(move || (reloaded.read)()).await.unwrap_or_else(|error| Err(error.to_string()));
+        self.hashes = hashes;
+        let (reloadable, what) = (Arc::clone(&self.reloadable), self.reloadable.what);
+        let read = blocking::run(move || (reloadable.read)()).await.unwrap_or_else(|error| Err(error.to_string()));
         match &read {
             Ok(()) => info!(what, "files reloaded"),
             Err(error) if is_new || self.failed.as_ref() != Some(error) => {
@@ -118,7 +118,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("secret");
         std::fs::write(&file, "before").unwrap();
-        let known = marks_of([&file]);
+        let known = hashes_of([&file]);
         let count = Arc::new(AtomicUsize::new(0));
         let read = {
             let count = Arc::clone(&count);
@@ -127,12 +127,12 @@ mod tests {
                 Ok(())
             }
         };
-        let mut watched = Watched::new(Reloaded { what: "a secret", files: vec![file.clone()], read: Box::new(read) }, &known);
-        watched.look(ReloadTrigger::IfChanged).await;
+        let mut watched = Watched::new(Reloadable { what: "a secret", files: vec![file.clone()], read: Box::new(read) }, &known);
+        watched.reload_if_needed(ReloadTrigger::IfChanged).await;
         assert_eq!(count.load(Ordering::Relaxed), 0);
         std::fs::write(&file, "after").unwrap();
         for _ in 0..2 {
-            watched.look(ReloadTrigger::IfChanged).await;
+            watched.reload_if_needed(ReloadTrigger::IfChanged).await;
             assert_eq!(count.load(Ordering::Relaxed), 1);
         }
     }

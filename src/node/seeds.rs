@@ -14,10 +14,10 @@ use tokio::runtime::Handle;
 use tracing::error;
 
 use super::NodeError;
-use super::forming::Forming;
+use super::bootstrap::Bootstrap;
 use super::joining::JoinTransport;
-use super::parts::LinkKeys;
-use super::roster::LinkRoster;
+use super::wiring::LinkKeys;
+use super::member_addresses::LinkRoster;
 use crate::cluster::directory::Directory;
 use crate::cluster::links::{Answering, GuestConfig, GuestError, Host, Seen, Starting, ask_as_guest, hosts_at, look_at};
 use crate::cluster::membership::wire::{JoinError, read_answer};
@@ -29,8 +29,8 @@ use crate::shard::{Home, Identity};
 /// The timeout of a probe. It is short because a node with data can start without its seeds.
 const HANDSHAKE_TIMEOUT_MS: u64 = 500;
 /// The backoff between probes while a member is missing.
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
-const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+const BACKOFF_MIN: Duration = Duration::from_millis(250);
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 /// The seed addresses and the results of probing them.
 pub(super) struct Seeds {
@@ -54,9 +54,9 @@ impl Seeds {
     }
 
     /// Prepares a bootstrap with at least `expect` nodes and the given settings.
-    pub(super) fn forming(&self, expect: usize, settings: Settings, progress: Watcher) -> Forming {
+    pub(super) fn bootstrap(&self, expect: usize, settings: Settings, progress: Watcher) -> Bootstrap {
         let (names, own_name) = (self.addresses.clone(), self.own_name.clone());
-        Forming { expect, names, own_name, settings, guest: self.probe_config(), progress }
+        Bootstrap { expect, names, own_name, settings, guest: self.probe_config(), progress }
     }
 
     fn probe_config(&self) -> GuestConfig {
@@ -76,12 +76,12 @@ impl Seeds {
 
     /// Returns the responding members and the nodes that are still starting. Allows more time for a node that has bound
     /// its port but does not respond yet.
-    pub(super) async fn look(&self) -> (Vec<Host>, Vec<Host>) {
+    pub(super) async fn probe(&self) -> (Vec<Host>, Vec<Host>) {
         let guest = GuestConfig { answer_timeout_ms: HANDSHAKE_TIMEOUT_MS, ..self.guest.clone() };
-        let places = join_all(self.addresses.iter().map(|address| look_at(address, &guest))).await;
+        let probes = join_all(self.addresses.iter().map(|address| look_at(address, &guest))).await;
         let (mut members, mut starting) = (Vec::new(), Vec::new());
-        for place in places.into_iter().flatten().flatten() {
-            match place.seen {
+        for probe in probes.into_iter().flatten().flatten() {
+            match probe.seen {
                 Seen::Member(host) => members.push(host),
                 Seen::Starting(host) => starting.push(host),
                 Seen::Itself | Seen::Unformed { .. } | Seen::Nobody { .. } => {}
@@ -94,7 +94,7 @@ impl Seeds {
     ///
     /// # Errors
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
-    pub(super) fn answer_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<Answering, NodeError> {
+    pub(super) fn respond_as(&self, identity: &Identity, listener: &TcpListener, runtime: &Handle) -> Result<Answering, NodeError> {
         let starting = Starting {
             secret: self.guest.secret.clone(),
             tls: self.guest.tls.clone(),
@@ -103,8 +103,8 @@ impl Seeds {
             uuid: identity.node_uuid.clone(),
             name: self.guest.name.clone(),
         };
-        let refused = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
-        starting.answer(listener, runtime).map_err(refused)
+        let listen_error = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
+        starting.answer(listener, runtime).map_err(listen_error)
     }
 
     /// Checks that all hosts belong to one cluster, which must be this node's cluster if it has data. Two clusters that
@@ -113,18 +113,18 @@ impl Seeds {
     ///
     /// # Errors
     /// Returns [`NodeError::OtherCluster`], [`NodeError::NeverServed`] or [`NodeError::SeedsDiffer`].
-    pub(super) fn meet(&mut self, mut hosts: Vec<Host>, home: &Home, data_dir: &Path) -> Result<(), NodeError> {
+    pub(super) fn check_hosts(&mut self, mut hosts: Vec<Host>, home: &Home, data_dir: &Path) -> Result<(), NodeError> {
         let Some(first) = hosts.first() else { return Ok(()) };
         let ours = home.identity().map(|identity| identity.cluster_id);
         let expected = ours.as_ref().unwrap_or(&first.cluster_id).clone();
         if let Some(host) = hosts.iter().find(|host| host.cluster_id != expected) {
-            let word = |host: &Host| format!("{} at {}", host.name, host.address);
+            let describe = |host: &Host| format!("{} at {}", host.name, host.address);
             let Some(ours) = ours else {
-                let word = |host: &Host| format!("{} in {}", word(host), host.cluster_id);
-                return Err(NodeError::SeedsDiffer { one: word(first), other: word(host) });
+                let describe = |host: &Host| format!("{} in {}", describe(host), host.cluster_id);
+                return Err(NodeError::SeedsDiffer { one: describe(first), other: describe(host) });
             };
             if hosts.iter().all(|host| host.cluster_id != expected) {
-                let (data_dir, peer, theirs) = (data_dir.to_owned(), word(host), host.cluster_id.clone());
+                let (data_dir, peer, theirs) = (data_dir.to_owned(), describe(host), host.cluster_id.clone());
                 // Restored data must not be set aside in favour of the cluster that it replaces.
                 return Err(match home.is_founding() {
                     true => NodeError::NeverServed { data_dir, ours, peer, theirs },
@@ -144,13 +144,13 @@ impl Seeds {
 
     /// Probes the seeds whenever a member has no link, because all members may have changed address. Runs until
     /// cancelled.
-    pub(super) async fn look_out(self: Arc<Self>, cluster_id: String, directory: Arc<Directory>, roster: Arc<LinkRoster>) {
-        let mut pause = FIRST_PAUSE;
+    pub(super) async fn probe_while_members_missing(self: Arc<Self>, cluster_id: String, directory: Arc<Directory>, roster: Arc<LinkRoster>) {
+        let mut backoff = BACKOFF_MIN;
         let mut foreign_members = self.foreign_members.clone();
         loop {
-            if !roster.is_anybody_missing(&directory) {
-                pause = FIRST_PAUSE;
-                tokio::time::sleep(LONGEST_PAUSE / 10).await;
+            if !roster.is_any_member_missing(&directory) {
+                backoff = BACKOFF_MIN;
+                tokio::time::sleep(BACKOFF_MAX / 10).await;
                 continue;
             }
             for host in self.hosts().await {
@@ -161,8 +161,8 @@ impl Seeds {
                     log_foreign_member(&mut foreign_members, host, &cluster_id);
                 }
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            tokio::time::sleep(backoff).await;
+            backoff = (backoff * 2).min(BACKOFF_MAX);
         }
     }
 }
@@ -191,8 +191,8 @@ impl JoinTransport for Seeds {
         for address in self.members.iter().chain(&self.addresses) {
             match ask_as_guest(address, &guest, body.clone()).await {
                 // This member may be cut off from the others, so try the next one.
-                Ok(answer) if matches!(read_answer(&answer), Err(JoinError::NotNow)) => not_now = Some(answer),
-                Ok(answer) => return Ok(answer),
+                Ok(response) if matches!(read_answer(&response), Err(JoinError::NotNow)) => not_now = Some(response),
+                Ok(response) => return Ok(response),
                 Err(error) if failed.as_ref().is_none_or(|failed: &GuestError| !failed.is_final()) => failed = Some(error),
                 Err(_) => {}
             }

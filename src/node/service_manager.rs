@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use sd_notify::NotifyState;
 use tracing::warn;
 
-use super::forming::ALL_UP;
+use super::bootstrap::ALL_UP;
 use crate::ports::joining::{Progress, Watcher};
 
 /// The unit's status line. It is set only if startup was reported as complete before the node served.
@@ -31,15 +31,15 @@ pub(super) fn report_bootstrap(watcher: Watcher) -> Watcher {
 /// Reports that the node is serving.
 pub(super) fn report_serving() {
     replace_status("serving");
-    tell(NotifyState::Ready);
+    notify(NotifyState::Ready);
 }
 
 fn report_waiting(text: String) {
     let mut status = STATUS.lock().unwrap_or_else(PoisonError::into_inner);
     if status.as_ref() != Some(&text) {
-        tell(NotifyState::Status(&text));
+        notify(NotifyState::Status(&text));
         if status.replace(text).is_none() {
-            tell(NotifyState::Ready);
+            notify(NotifyState::Ready);
         }
     }
 }
@@ -48,25 +48,25 @@ fn report_waiting(text: String) {
 fn replace_status(text: &str) {
     let mut status = STATUS.lock().unwrap_or_else(PoisonError::into_inner);
     if status.as_deref().is_some_and(|status| status != text) {
-        tell(NotifyState::Status(text));
+        notify(NotifyState::Status(text));
         *status = Some(text.to_owned());
     }
 }
 
 /// Sends a notification. Does nothing if `NOTIFY_SOCKET` is unset.
-pub(super) fn tell(state: NotifyState<'_>) {
+pub(super) fn notify(state: NotifyState<'_>) {
     let socket = std::env::var("NOTIFY_SOCKET").unwrap_or_default();
-    let told = match socket.strip_prefix('@') {
-        Some(name) => tell_at(name, &state),
+    let result = match socket.strip_prefix('@') {
+        Some(name) => notify_abstract_socket(name, &state),
         None => sd_notify::notify(&[state]),
     };
-    if let Err(error) = told {
+    if let Err(error) = result {
         warn!(%error, "cannot notify the service manager; hint: check NOTIFY_SOCKET");
     }
 }
 
 /// Sends to an abstract socket, as used in containers. `sd_notify` supports only socket files.
-fn tell_at(name: &str, state: &NotifyState<'_>) -> io::Result<()> {
+fn notify_abstract_socket(name: &str, state: &NotifyState<'_>) -> io::Result<()> {
     let address = SocketAddr::from_abstract_name(name)?;
     UnixDatagram::unbound()?.send_to_addr(format!("{state}\n").as_bytes(), &address).map(drop)
 }
@@ -79,9 +79,9 @@ mod tests {
     fn notification_reaches_abstract_socket() {
         let name = format!("engage-test-{}", std::process::id());
         let listening = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
-        tell_at(&name, &NotifyState::Ready).unwrap();
-        let mut said = [0; 16];
-        let count = listening.recv(&mut said).unwrap();
-        assert_eq!(&said[..count], b"READY=1\n");
+        notify_abstract_socket(&name, &NotifyState::Ready).unwrap();
+        let mut buffer = [0; 16];
+        let count = listening.recv(&mut buffer).unwrap();
+        assert_eq!(&buffer[..count], b"READY=1\n");
     }
 }

@@ -7,15 +7,15 @@ use tokio::runtime::Handle;
 use tracing::info;
 
 use super::clustered::Clustered;
-use super::forming::Formed;
-use super::inner::{Foundation, Inner, Joining};
+use super::bootstrap::BootstrapOutcome;
+use super::core::{CoreInputs, NodeCore, Joining};
 use super::joining::{self, CatchUpFailures, CatchingUp, JoiningNode};
-use super::parts::LinkKeys;
-use super::reload::{self, Reloaded};
-use super::roster::LinkRoster;
+use super::wiring::LinkKeys;
+use super::reload::{self, Reloadable};
+use super::member_addresses::LinkRoster;
 use super::seeds::Seeds;
-use super::threads::Threads;
-use super::{Node, NodeError, alone, check, files, parts, watch};
+use super::shard_runtime::ShardRuntime;
+use super::{Node, NodeError, concurrent_start, check, file_limit, wiring, supervisor};
 use crate::clock;
 use crate::cluster::links::{Answering, LinkTls, Links};
 use crate::config::{Config, Storage, secrets};
@@ -29,32 +29,32 @@ use crate::shard::data_dir::set_aside;
 use crate::traces;
 
 /// The resources that a node acquires before it knows its identity.
-struct Base {
+struct Resources {
     listener: TcpListener,
     cluster_listener: TcpListener,
     secrets: secrets::Origin,
     server: server::Settings,
-    threads: Threads,
+    threads: ShardRuntime,
 }
 
-impl Base {
-    fn lay(config: &mut Config) -> Result<Base, NodeError> {
+impl Resources {
+    fn acquire(config: &mut Config) -> Result<Resources, NodeError> {
         // Bind before writing anything, so that the start after a bind failure still counts as the first start.
         let listener = server::bind(config.http.listen)?;
         let cluster_listener = joining::bind(&config.cluster)?;
         let secrets = secrets::fill(config)?;
-        let budget = files::make_room(u64::from(config.limits.connections));
+        let budget = file_limit::raise_limit(u64::from(config.limits.connections));
         config.limits.connections = u32::try_from(budget.connections_max).unwrap_or(u32::MAX);
         crate::telemetry::install_metrics()?;
         metrics::gauge!(crate::telemetry::names::CONNECTIONS_MAX).set(f64::from(config.limits.connections));
         super::memory::detect(config);
-        let server = parts::server_settings(config, budget)?;
-        let threads = Threads::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
+        let server = wiring::server_settings(config, budget)?;
+        let threads = ShardRuntime::start(usize::from(config.cluster.threads)).map_err(NodeError::Threads)?;
         if let Some(url) = &config.traces.otlp_url {
             let settings = traces::Settings { url, percent: config.traces.sample_percent, node: &config.node.name };
             traces::start(&settings, &threads.handle())?;
         }
-        Ok(Base { listener, cluster_listener, secrets, server, threads })
+        Ok(Resources { listener, cluster_listener, secrets, server, threads })
     }
 }
 
@@ -69,38 +69,38 @@ pub(super) struct JoinTarget {
 
 /// Starts a node; see [`Node::start`] and [`Node::join`].
 pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) -> Result<Node, NodeError> {
-    let marks = reload::marks(&config);
+    let hashes = reload::hashes(&config);
     // Reload the API keys, because a node that restarts under a new ID does so long after loading its configuration.
     config.auth.read_api_keys().map_err(|what| NodeError::SecretFile { key: "auth.api_keys_file", what })?;
-    let base = Base::lay(&mut config)?;
-    let (run, keys) = (parts::draw_edge(), LinkKeys::read(&config)?);
+    let resources = Resources::acquire(&mut config)?;
+    let (run, keys) = (wiring::random_edge_id(), LinkKeys::read(&config)?);
     // Finding the cluster may take long, possibly because the secret is outdated, so start reloading now. From here on,
     // SIGHUP no longer terminates the process.
-    let early_reload = base.threads.spawn(reload::run(of_link_keys(&config, &keys), marks.clone()));
-    let cluster_address = base.cluster_listener.local_addr().map_err(ServerError::Start)?;
+    let early_reload = resources.threads.spawn(reload::run(link_key_reloaders(&config, &keys), hashes.clone()));
+    let cluster_address = resources.cluster_listener.local_addr().map_err(ServerError::Start)?;
     let home = home(&config)?;
     let has_made_cluster = join_target.is_none() && home.identity().is_none();
-    let SeedOutcome { seeds, joining, answering } = match join_target {
+    let SeedOutcome { seeds, joining, responder } = match join_target {
         None => SeedOutcome::default(),
-        Some(target) => meet(target, &home, (&config, &keys), (&base.cluster_listener, &base.threads.handle())).await?,
+        Some(target) => find_cluster(target, &home, (&config, &keys), (&resources.cluster_listener, &resources.threads.handle())).await?,
     };
-    let http_address = base.listener.local_addr().map_err(ServerError::Start)?;
+    let http_address = resources.listener.local_addr().map_err(ServerError::Start)?;
     let joining_node = JoiningNode { config: &config, run, http: http_address, cluster: cluster_address };
     let mut links = None;
-    let started = Inner::start(
-        Foundation {
+    let started = NodeCore::start(
+        CoreInputs {
             config: &config,
             run,
             http: http_address,
             cluster: cluster_address,
             home,
-            post: parts::post(&config),
-            runtime: base.threads.handle(),
+            post: wiring::post(&config),
+            runtime: resources.threads.handle(),
             network: &mut |identity, disks| {
-                let link_config = parts::link_config(&joining_node, keys.clone(), (identity, Arc::clone(disks)));
-                let made = Links::new(link_config, base.threads.handle());
-                links = Some(Arc::clone(&made));
-                Ok(made)
+                let link_config = wiring::link_config(&joining_node, keys.clone(), (identity, Arc::clone(disks)));
+                let new_links = Links::new(link_config, resources.threads.handle());
+                links = Some(Arc::clone(&new_links));
+                Ok(new_links)
             },
             tune: &|_| {},
         },
@@ -108,50 +108,50 @@ pub(super) async fn node(mut config: Config, join_target: Option<JoinTarget>) ->
     )
     .await;
     if let Some(links) = links.as_ref().filter(|_| started.is_ok()) {
-        links.listen(base.cluster_listener);
+        links.listen(resources.cluster_listener);
     }
-    if let Some(answering) = answering {
+    if let Some(responder) = responder {
         // Stop only after the links listen. In a gap, another starting cluster would not see this node.
-        answering.end().await;
+        responder.end().await;
     }
-    let inner = started?;
+    let core = started?;
     let links = links.expect("a started node has links");
     if let Some(seeds) = seeds {
-        let Clustered { directory, roster, .. } = &inner.clustered;
-        base.threads.spawn(seeds.look_out(inner.shards.cluster_id().to_owned(), Arc::clone(directory), Arc::clone(roster)));
+        let Clustered { directory, roster, .. } = &core.clustered;
+        resources.threads.spawn(seeds.probe_while_members_missing(core.shards.cluster_id().to_owned(), Arc::clone(directory), Arc::clone(roster)));
     }
-    if let Err(unheard) = until_heard(&links).await {
-        inner.end().await;
-        return Err(NodeError::unheard(unheard, &config.node.data_dir));
+    if let Err(rejection) = until_accepted(&links).await {
+        core.end().await;
+        return Err(NodeError::from_rejection(rejection, &config.node.data_dir));
     }
 
-    let certificate = base.server.tls.clone();
-    let site = Site::new(inner.served(), socket::on_connect(&inner.edge.limits));
-    let server = match Server::start(base.listener, base.server, site).await {
+    let certificate = resources.server.tls.clone();
+    let site = Site::new(core.served(), socket::on_connect(&core.edge.limits));
+    let server = match Server::start(resources.listener, resources.server, site).await {
         Ok(server) => server,
         Err(error) => {
-            inner.end().await;
+            core.end().await;
             return Err(error.into());
         }
     };
-    info!(address = %server.address(), node = config.node.name, node_id = inner.shards.node_id().0, "node started");
-    let (threads, secrets) = (base.threads, base.secrets);
-    let mut reloaded = inner.reloaded_keys(&config);
-    reloaded.extend(certificate.map(|certificate| of_http(&config, certificate)));
-    reloaded.extend(inner.reloaded_secret(&config, keys.secret));
-    reloaded.extend(keys.tls.map(|tls| of_links(&config, tls)));
+    info!(address = %server.address(), node = config.node.name, node_id = core.shards.node_id().0, "node started");
+    let (threads, secrets) = (resources.threads, resources.secrets);
+    let mut reloaders = core.key_reloaders(&config);
+    reloaders.extend(certificate.map(|certificate| http_cert_reloader(&config, certificate)));
+    reloaders.extend(core.secret_reloader(&config, keys.secret));
+    reloaders.extend(keys.tls.map(|tls| link_cert_reloader(&config, tls)));
     early_reload.abort();
-    threads.spawn(reload::run(reloaded, marks));
-    if let Some(address) = parts::key_address(&config) {
-        threads.spawn(address.follow(Arc::clone(&inner.edge)));
+    threads.spawn(reload::run(reloaders, hashes));
+    if let Some(address) = wiring::jwks_source(&config) {
+        threads.spawn(address.keep_fresh(Arc::clone(&core.edge)));
     }
-    let failed = watch::over(&threads, &inner.shards, &links, &inner.clustered);
+    let failed = supervisor::spawn(&threads, &core.shards, &links, &core.clustered);
     let catching_up = joining.map(|Joining { progress, .. }| {
-        let failures = CatchUpFailures { removed: links.refused_as_removed(), unheard: links.unheard(), failed: failed.clone() };
+        let failures = CatchUpFailures { removed: links.refused_as_removed(), rejection: links.unheard(), failed: failed.clone() };
         CatchingUp { failures, progress }
     });
-    let removed = inner.obey(&config.limits);
-    Ok(Node { config, secrets, has_made_cluster, threads, inner, removed, server, cluster_address, failed, catching_up })
+    let removed = core.obey(&config.limits);
+    Ok(Node { config, secrets, has_made_cluster, threads, core, removed, server, cluster_address, failed, catching_up })
 }
 
 /// The result of probing the seeds.
@@ -160,11 +160,11 @@ struct SeedOutcome {
     seeds: Option<Arc<Seeds>>,
     joining: Option<Joining>,
     /// Announces this node's identity until its links listen.
-    answering: Option<Answering>,
+    responder: Option<Answering>,
 }
 
 /// Probes the seeds and decides whether this node creates a cluster, joins one or continues in its own.
-async fn meet(
+async fn find_cluster(
     JoinTarget { peers, expect, progress }: JoinTarget,
     home: &Home,
     (config, keys): (&Config, &LinkKeys),
@@ -173,63 +173,63 @@ async fn meet(
     let progress = super::service_manager::report_bootstrap(progress);
     let mut seeds = Seeds::new(peers, config, keys.clone(), listener.local_addr().map_err(ServerError::Start)?);
     let data_dir = &config.node.data_dir;
-    let (mut answering, mut joins) = (None, true);
+    let (mut responder, mut joins) = (None, true);
     match (home.identity(), expect) {
         (None, Some(expect)) => {
-            let forming = seeds.forming(expect, parts::meta_settings(config), Arc::clone(&progress));
-            match forming.run(listener).await? {
-                Formed::Found => {
+            let bootstrap = seeds.bootstrap(expect, wiring::meta_settings(config), Arc::clone(&progress));
+            match bootstrap.run(listener).await? {
+                BootstrapOutcome::Create => {
                     home.give_up_join()?;
                     joins = false;
                 }
-                Formed::Join(hosts) => seeds.meet(hosts, home, data_dir)?,
+                BootstrapOutcome::Join(hosts) => seeds.check_hosts(hosts, home, data_dir)?,
             }
         }
         // Only a single-node cluster needs this check. A member of a larger cluster cannot serve without its peers.
         (Some(identity), _) if !LinkRoster::has_others(config) => {
-            answering = Some(alone::wait_for_turn(&mut seeds, (home, &identity), (listener, runtime), data_dir).await?);
+            responder = Some(concurrent_start::wait_for_turn(&mut seeds, (home, &identity), (listener, runtime), data_dir).await?);
         }
         _ => {
             let hosts = seeds.hosts().await;
-            seeds.meet(hosts, home, data_dir)?;
+            seeds.check_hosts(hosts, home, data_dir)?;
         }
     }
     let seeds = Arc::new(seeds);
     let joining = Joining { peer: seeds.names(), progress, guest: Arc::clone(&seeds) as _ };
-    Ok(SeedOutcome { seeds: Some(seeds), joining: joins.then_some(joining), answering })
+    Ok(SeedOutcome { seeds: Some(seeds), joining: joins.then_some(joining), responder })
 }
 
 /// Returns the reloader for the HTTP certificate.
-fn of_http(config: &Config, certificate: Arc<Certificate>) -> Reloaded {
+fn http_cert_reloader(config: &Config, certificate: Arc<Certificate>) -> Reloadable {
     let files = [&config.http.tls_cert, &config.http.tls_key].into_iter().flatten().cloned().collect();
     let path = config.http.tls_cert.clone();
     let read = move || {
-        check::own_time("http.tls_cert", path.as_deref()).and_then(|()| certificate.read_again().map_err(|error| error.to_string()))
+        check::leaf_validity("http.tls_cert", path.as_deref()).and_then(|()| certificate.read_again().map_err(|error| error.to_string()))
     };
-    Reloaded { what: "HTTP certificate and key", files, read: Box::new(read) }
+    Reloadable { what: "HTTP certificate and key", files, read: Box::new(read) }
 }
 
 /// Returns the reloader for the cluster certificates.
-fn of_links(config: &Config, tls: LinkTls) -> Reloaded {
+fn link_cert_reloader(config: &Config, tls: LinkTls) -> Reloadable {
     let cluster = &config.cluster;
     let files = [&cluster.tls_cert, &cluster.tls_key, &cluster.tls_ca].into_iter().flatten().cloned().collect();
     let path = cluster.tls_cert.clone();
     let read =
-        move || check::own_time("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()));
-    Reloaded { what: "cluster certificates and key", files, read: Box::new(read) }
+        move || check::leaf_validity("cluster.tls_cert", path.as_deref()).and_then(|()| tls.read_again().map_err(|error| error.to_string()));
+    Reloadable { what: "cluster certificates and key", files, read: Box::new(read) }
 }
 
 /// Returns the reloaders for the link credentials, which are all that a node needs while it looks for its cluster.
-fn of_link_keys(config: &Config, keys: &LinkKeys) -> Vec<Reloaded> {
+fn link_key_reloaders(config: &Config, keys: &LinkKeys) -> Vec<Reloadable> {
     let (cluster, links) = (config.cluster.clone(), keys.secret.clone());
     let secret = cluster.secret_file.clone().map(|file| {
         let read = move || {
             links.replace(cluster.good_secrets()?.iter().map(|secret| secret.expose().as_bytes().to_vec()));
             Ok(())
         };
-        Reloaded { what: "cluster secret", files: vec![file], read: Box::new(read) }
+        Reloadable { what: "cluster secret", files: vec![file], read: Box::new(read) }
     });
-    secret.into_iter().chain(keys.tls.clone().map(|tls| of_links(config, tls))).collect()
+    secret.into_iter().chain(keys.tls.clone().map(|tls| link_cert_reloader(config, tls))).collect()
 }
 
 /// Opens the node's storage, first completing any interrupted set-aside.
@@ -237,25 +237,25 @@ fn home(config: &Config) -> Result<Home, NodeError> {
     match config.node.storage {
         Storage::Disk => set_aside::finish(&config.node.data_dir)?,
         Storage::Memory => {
-            info!(max_bytes = parts::outcomes_bytes(config), "storing outcomes in memory, with this limit across all shards")
+            info!(max_bytes = wiring::outcomes_bytes(config), "storing outcomes in memory, with this limit across all shards")
         }
     }
-    parts::home(config)
+    wiring::home(config)
 }
 
 /// If no peer responds within this time, the node serves what it can.
-const HEARD_TIMEOUT: Duration = Duration::from_secs(1);
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Waits until another member accepts this process, because a rejected process must not serve.
-async fn until_heard(links: &Links) -> Result<(), IdentityRejection> {
-    let (unheard, started) = (links.unheard(), clock::monotonic());
+async fn until_accepted(links: &Links) -> Result<(), IdentityRejection> {
+    let (rejection, started) = (links.unheard(), clock::monotonic());
     loop {
-        if let Some(why) = unheard.borrow().clone() {
+        if let Some(why) = rejection.borrow().clone() {
             return Err(why);
         }
-        let is_late = clock::monotonic().saturating_duration_since(started) >= HEARD_TIMEOUT;
-        if !links.knows_anybody() || !links.up().is_empty() || (is_late && !links.is_doubted()) {
+        let is_timed_out = clock::monotonic().saturating_duration_since(started) >= ACCEPT_TIMEOUT;
+        if !links.knows_anybody() || !links.up().is_empty() || (is_timed_out && !links.is_doubted()) {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -273,19 +273,19 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (cert, key) = (folder.path().join("cert.pem"), folder.path().join("key.pem"));
         let issue = |last_year| {
-            let (pair, mut wanted) = (KeyPair::generate().unwrap(), CertificateParams::new(vec!["engage.example".to_owned()]).unwrap());
-            (wanted.not_before, wanted.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(last_year, 1, 1));
-            std::fs::write(&cert, wanted.self_signed(&pair).unwrap().pem()).unwrap();
+            let (pair, mut params) = (KeyPair::generate().unwrap(), CertificateParams::new(vec!["engage.example".to_owned()]).unwrap());
+            (params.not_before, params.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(last_year, 1, 1));
+            std::fs::write(&cert, params.self_signed(&pair).unwrap().pem()).unwrap();
             std::fs::write(&key, pair.serialize_pem()).unwrap();
         };
         issue(2090);
         let mut config = Config::default();
         config.http.tls_cert = Some(cert.clone());
-        let reloaded = of_http(&config, Certificate::read(&cert, &key).unwrap());
+        let reloaders = http_cert_reloader(&config, Certificate::read(&cert, &key).unwrap());
         issue(2021);
-        let error = (reloaded.read)().unwrap_err();
+        let error = (reloaders.read)().unwrap_err();
         assert!(error.contains("expired"), "{error}");
         issue(2091);
-        (reloaded.read)().unwrap();
+        (reloaders.read)().unwrap();
     }
 }

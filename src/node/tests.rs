@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::joining::JoinTransport as _;
-use super::parts::LinkKeys;
+use super::wiring::LinkKeys;
 use super::seeds::Seeds;
 use super::*;
 use crate::clock;
@@ -66,8 +66,8 @@ impl Caller {
     }
 
     async fn send(&self, request: reqwest::RequestBuilder) -> (u16, Value) {
-        let answer = request.bearer_auth(&self.key).send().await.unwrap();
-        (answer.status().as_u16(), serde_json::from_str(&answer.text().await.unwrap()).unwrap_or_default())
+        let response = request.bearer_auth(&self.key).send().await.unwrap();
+        (response.status().as_u16(), serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default())
     }
 }
 
@@ -86,8 +86,8 @@ async fn fresh_node_starts_and_serves() {
     let (status, cluster) = caller.get("/v1/cluster").await;
     assert_eq!((status, &cluster["nodes"][0]["name"], &cluster["nodes"][0]["state"]), (200, &json!("n1"), &json!("ready")));
     assert_eq!((&cluster["nodes"][0]["leaders"], &cluster["shards"][1]["leader"]), (&json!(2), &json!("n1")));
-    let stranger = Caller { key: "not-the-key-of-this-node".to_owned(), ..caller };
-    assert_eq!(stranger.get("/v1/users/u1").await.1["code"], "unauthorized");
+    let unauthorized = Caller { key: "not-the-key-of-this-node".to_owned(), ..caller };
+    assert_eq!(unauthorized.get("/v1/users/u1").await.1["code"], "unauthorized");
     node.stop().await;
     assert!(!dir.path().join("data/log").exists(), "in-memory storage writes only the secrets");
 }
@@ -161,12 +161,12 @@ async fn stray_cluster_does_not_block_a_member() {
     let mut both = seeds(&[&stray_node, &own_node]);
     let hosts = wait_for_hosts(&both, 2).await;
     // This must succeed, or `--set-aside` would move the node's data away.
-    both.meet(hosts.clone(), &home, own.path()).unwrap();
-    let newcomer = both.meet(hosts, &Home::open(None).unwrap(), own.path()).unwrap_err();
+    both.check_hosts(hosts.clone(), &home, own.path()).unwrap();
+    let newcomer = both.check_hosts(hosts, &Home::open(None).unwrap(), own.path()).unwrap_err();
     assert!(matches!(newcomer, NodeError::SeedsDiffer { .. }), "{newcomer}");
     let mut one = seeds(&[&stray_node]);
     let hosts = wait_for_hosts(&one, 1).await;
-    let elsewhere = one.meet(hosts, &home, own.path()).unwrap_err();
+    let elsewhere = one.check_hosts(hosts, &home, own.path()).unwrap_err();
     assert!(matches!(elsewhere, NodeError::OtherCluster { .. }) && elsewhere.is_about_its_data(), "{elsewhere}");
     for node in [own_node, stray_node] {
         node.stop().await;
@@ -183,7 +183,7 @@ async fn join_tries_responsive_member_first() {
     let keys = LinkKeys::read(member.config()).unwrap();
     let mut seeds = Seeds::new(names.to_vec(), member.config(), keys, "127.0.0.1:1".parse().unwrap());
     let hosts = wait_for_hosts(&seeds, 1).await;
-    seeds.meet(hosts, &Home::open(None).unwrap(), folder.path()).unwrap();
+    seeds.check_hosts(hosts, &Home::open(None).unwrap(), folder.path()).unwrap();
     silent.set_nonblocking(true).unwrap();
     // Discard the connections of the probes.
     while silent.accept().is_ok() {}
@@ -228,18 +228,18 @@ async fn shutdown_sends_bye_to_every_client() {
         clients.push(hello(&url, &token(secret.expose(), &format!("u{number}"))).await);
     }
     assert_eq!(node.connection_count(), 20);
-    let goodbyes = tokio::spawn(async move {
-        let mut goodbye_count = 0;
+    let closes = tokio::spawn(async move {
+        let mut close_count = 0;
         for client in clients {
             let seen: Vec<String> = client.map(|message| format!("{:?}", message.unwrap())).collect().await;
             let seen = seen.join("\n");
             assert!(seen.contains("draining") && seen.contains("bye") && seen.contains("Close"), "{seen}");
-            goodbye_count += 1;
+            close_count += 1;
         }
-        goodbye_count
+        close_count
     });
     tokio::time::timeout(Duration::from_secs(30), node.stop()).await.expect("the node stops once its clients have left");
-    assert_eq!(goodbyes.await.unwrap(), 20);
+    assert_eq!(closes.await.unwrap(), 20);
 }
 
 type Client = tokio_tungstenite::WebSocketStream<tokio_tungstenite::MaybeTlsStream<tokio::net::TcpStream>>;

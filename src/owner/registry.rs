@@ -31,7 +31,7 @@ use crate::ports::calls::{CallError, Users};
 use crate::ports::owners::Owners;
 use crate::ports::peers::NodeId;
 use crate::ports::session::{DeviceMessage, Item, ToOwner};
-use crate::ports::{CarryOut, Propose, Read};
+use crate::ports::{EffectSink, Propose, Read};
 use crate::telemetry::names;
 
 /// How many times a message is tried if actors keep dying before they receive it.
@@ -315,7 +315,7 @@ impl Users for Registry {
     }
 }
 
-impl CarryOut for Registry {
+impl EffectSink for Registry {
     fn carry_out(&self, effects: Vec<Effect>) {
         let mut by_user: HashMap<UserId, Vec<Effect>> = HashMap::new();
         for effect in effects {

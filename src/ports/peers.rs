@@ -121,20 +121,24 @@ pub trait Peers: Send + Sync {
 pub trait Serve: Send + Sync {
     /// Handles a one-way message.
     fn told(&self, from: NodeId, body: Bytes);
-    /// Handles a request. If `answer` is dropped, the requester times out.
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer);
+    /// Handles a request. If `responder` is dropped, the requester times out.
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder);
 }
 
 /// Sends the response to a request.
-pub struct PeerAnswer(Box<dyn FnOnce(Bytes) + Send>);
+pub struct PeerResponder(Box<dyn FnOnce(Bytes) + Send>);
 
-impl PeerAnswer {
+impl PeerResponder {
     /// `send` queues the response and must not block.
-    pub fn new(send: impl FnOnce(Bytes) + Send + 'static) -> PeerAnswer {
-        PeerAnswer(Box::new(send))
+    pub fn new(send: impl FnOnce(Bytes) + Send + 'static) -> PeerResponder {
+        PeerResponder(Box::new(send))
     }
 
     pub fn send(self, body: Bytes) {
         (self.0)(body);
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::PeerResponder as PeerAnswer;

@@ -48,7 +48,7 @@ pub fn install_logs(level: &str, format: LogFormat) -> Result<(), LogError> {
 ///
 /// # Errors
 /// Returns the reason why the filter is invalid.
-pub fn judge_filter(filter: &str) -> Result<(), String> {
+pub fn check_filter(filter: &str) -> Result<(), String> {
     filter_of(filter).map(drop).map_err(|error| error.reason)
 }
 

@@ -80,25 +80,25 @@ fn describe_all() {
 #[must_use]
 pub fn render() -> String {
     let text = HANDLE.get().map(PrometheusHandle::render).unwrap_or_default();
-    let gone = gone_nodes();
-    if gone.is_empty() { text } else { without(&text, &gone) }
+    let removed = removed_nodes();
+    if removed.is_empty() { text } else { without(&text, &removed) }
 }
 
 /// Names of removed nodes. The recorder never deletes a series, so theirs are filtered out during rendering.
-static GONE_NODES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+static REMOVED_NODES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-fn gone_nodes() -> MutexGuard<'static, BTreeSet<String>> {
-    GONE_NODES.lock().unwrap_or_else(PoisonError::into_inner)
+fn removed_nodes() -> MutexGuard<'static, BTreeSet<String>> {
+    REMOVED_NODES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Hides the series whose `node` label is `name`.
 pub fn hide_node(name: &str) {
-    gone_nodes().insert(name.to_owned());
+    removed_nodes().insert(name.to_owned());
 }
 
 /// Reverses [`hide_node`] when a new node reuses the name.
 pub fn show_node(name: &str) {
-    gone_nodes().remove(name);
+    removed_nodes().remove(name);
 }
 
 fn without(text: &str, nodes: &BTreeSet<String>) -> String {

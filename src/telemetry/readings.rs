@@ -38,7 +38,7 @@ impl Readings {
     /// Sums the series of a metric that match `labels`.
     #[must_use]
     pub fn sum(&self, name: &str, labels: &[(&str, &str)]) -> u64 {
-        whole(self.lines(name, labels).map(|reading| reading.value).sum())
+        to_count(self.lines(name, labels).map(|reading| reading.value).sum())
     }
 
     /// Sums the series of a metric, grouped by the value of `label`.
@@ -48,7 +48,7 @@ impl Readings {
         for reading in self.lines(name, &[]) {
             *sums.entry(reading.label(label).unwrap_or_default().to_owned()).or_default() += reading.value;
         }
-        sums.into_iter().map(|(value, sum)| (value, whole(sum))).collect()
+        sums.into_iter().map(|(value, sum)| (value, to_count(sum))).collect()
     }
 
     /// Returns non-cumulative bucket counts, summed over the series that match `labels`. The last is the `+Inf` bucket.
@@ -64,7 +64,7 @@ impl Readings {
         }
         up_to.sort_by(|(one, _), (other, _)| one.total_cmp(other));
         let before = std::iter::once(0.0).chain(up_to.iter().map(|(_, count)| *count));
-        up_to.iter().zip(before).map(|((_, count), before)| whole(count - before)).collect()
+        up_to.iter().zip(before).map(|((_, count), before)| to_count(count - before)).collect()
     }
 
     fn lines<'a>(&'a self, name: &'a str, labels: &'a [(&str, &str)]) -> impl Iterator<Item = &'a SeriesLine> {
@@ -74,7 +74,7 @@ impl Readings {
 
 /// Rounds a count to an integer. Counts stay well within the range that an `f64` represents exactly.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
-fn whole(value: f64) -> u64 {
+fn to_count(value: f64) -> u64 {
     value.max(0.0).round() as u64
 }
 

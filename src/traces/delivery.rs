@@ -17,7 +17,7 @@ use crate::ledger::model::reply::{AckReply, Confirm, PublishReply, Reply};
 use crate::ledger::{Applied, Command};
 
 /// A completed span.
-pub(super) struct Ended {
+pub(super) struct FinishedSpan {
     pub name: Cow<'static, str>,
     pub kind: SpanKind,
     pub context: SpanContext,
@@ -29,7 +29,7 @@ pub(super) struct Ended {
     pub status: Status,
 }
 
-impl Ended {
+impl FinishedSpan {
     /// Ends the span now and queues it for export.
     pub fn send(self, traces: &Traces) {
         let mut links = SpanLinks::default();
@@ -62,15 +62,15 @@ pub(super) fn attributes(id: &EngagementId, window: WindowId) -> Vec<KeyValue> {
 pub(super) fn traced(user: &UserId, id: &EngagementId, window: WindowId) -> Option<(&'static Traces, DeliveryTrace)> {
     let traces = traces()?;
     let trace = DeliveryTrace::of(user, id, window);
-    trace.is_among(traces.percent).then_some((traces, trace))
+    trace.is_sampled_at(traces.percent).then_some((traces, trace))
 }
 
 /// Records a child of the delivery's root span, from `start` until now.
-fn part(name: &'static str, (user, id, window): (&UserId, &EngagementId, WindowId), start: SystemTime, more: Vec<KeyValue>) {
+fn record_child_span(name: &'static str, (user, id, window): (&UserId, &EngagementId, WindowId), start: SystemTime, extra_attributes: Vec<KeyValue>) {
     let Some((traces, trace)) = traced(user, id, window) else { return };
     let mut attributes = attributes(id, window);
-    attributes.extend(more);
-    let ended = Ended {
+    attributes.extend(extra_attributes);
+    let ended = FinishedSpan {
         name: name.into(),
         kind: SpanKind::Internal,
         context: trace.next(),
@@ -88,14 +88,14 @@ fn part(name: &'static str, (user, id, window): (&UserId, &EngagementId, WindowI
 pub fn offered(user: &UserId, offer: &Offer) {
     if traces().is_some() {
         let count = vec![KeyValue::new("engage.offer", i64::from(offer.offer))];
-        part("offer", (user, &offer.id, offer.window), UNIX_EPOCH + Duration::from_millis(offer.at.0), count);
+        record_child_span("offer", (user, &offer.id, offer.window), UNIX_EPOCH + Duration::from_millis(offer.at.0), count);
     }
 }
 
 /// Records an `ack` span, from receiving the device's message at `taken_at` until its confirm.
 pub fn confirmed(user: &UserId, confirm: &Confirm, taken_at: Instant) {
     if traces().is_some() {
-        part("ack", (user, &confirm.id, confirm.window), clock::cluster_time(taken_at), state_of(confirm));
+        record_child_span("ack", (user, &confirm.id, confirm.window), clock::cluster_time(taken_at), state_of(confirm));
     }
 }
 
@@ -134,6 +134,6 @@ impl Commit {
             _ => return,
         };
         let what = vec![KeyValue::new("engage.command", command)];
-        part("commit", (&self.user, &self.id, window), clock::cluster_time(self.proposed_at), what);
+        record_child_span("commit", (&self.user, &self.id, window), clock::cluster_time(self.proposed_at), what);
     }
 }

@@ -85,13 +85,13 @@ pub fn start(settings: &Settings<'_>, threads: &Handle) -> Result<(), StartError
 ///
 /// # Errors
 /// Returns the [`StartError`] that [`start`] would return.
-pub fn judge(url: &str) -> Result<(), StartError> {
+pub fn check_url(url: &str) -> Result<(), StartError> {
     if is_sdk_disabled() {
         return Ok(());
     }
     let url = with_path(url);
     client(&url)?;
-    exporter(url, Nowhere)?;
+    exporter(url, StubClient)?;
     Ok(())
 }
 
@@ -118,7 +118,7 @@ pub async fn end() {
 
 /// Returns whether tracing is enabled.
 #[must_use]
-pub fn are_wanted() -> bool {
+pub fn is_enabled() -> bool {
     traces().is_some()
 }
 
@@ -170,10 +170,10 @@ fn with_path(url: &str) -> String {
 
 /// Stub HTTP client for validating the exporter configuration.
 #[derive(Debug)]
-struct Nowhere;
+struct StubClient;
 
 #[async_trait]
-impl HttpClient for Nowhere {
+impl HttpClient for StubClient {
     async fn send_bytes(&self, _: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         Err("this client only validates the configuration and cannot send requests".into())
     }

@@ -28,8 +28,8 @@ impl DeliveryTrace {
     }
 
     /// Returns whether the trace is sampled at the rate `percent`. All nodes reach the same decision.
-    pub fn is_among(&self, percent: u8) -> bool {
-        is_among(self.trace, percent)
+    pub fn is_sampled_at(&self, percent: u8) -> bool {
+        is_sampled_at(self.trace, percent)
     }
 
     /// Returns the context of the root span, `publish`.
@@ -39,21 +39,21 @@ impl DeliveryTrace {
 
     /// Creates the context of a new span in this trace.
     pub fn next(&self) -> SpanContext {
-        sampled(self.trace, draw_span())
+        sampled(self.trace, random_span_id())
     }
 }
 
 /// Starts a random trace. Returns `None` if it is not sampled at the rate `percent`.
-pub(super) fn draw(percent: u8) -> Option<SpanContext> {
+pub(super) fn random_trace(percent: u8) -> Option<SpanContext> {
     let trace = TraceId::from(rng().random::<u128>().max(1));
-    is_among(trace, percent).then(|| sampled(trace, draw_span()))
+    is_sampled_at(trace, percent).then(|| sampled(trace, random_span_id()))
 }
 
-pub(super) fn draw_span() -> SpanId {
+pub(super) fn random_span_id() -> SpanId {
     SpanId::from(rng().random::<u64>().max(1))
 }
 
-fn is_among(trace: TraceId, percent: u8) -> bool {
+fn is_sampled_at(trace: TraceId, percent: u8) -> bool {
     u128::from_be_bytes(trace.to_bytes()) % 100 < u128::from(percent)
 }
 
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn sampling_matches_percentage() {
-        let count = |percent| (0..2_000).filter(|index| of("ann", &format!("e{index}"), 1).is_among(percent)).count();
+        let count = |percent| (0..2_000).filter(|index| of("ann", &format!("e{index}"), 1).is_sampled_at(percent)).count();
         assert_eq!((count(0), count(100)), (0, 2_000));
         assert!((400..600).contains(&count(25)), "{}", count(25));
     }

@@ -16,5 +16,9 @@ mod request;
 mod transport;
 
 pub use delivery::{Commit, confirmed, offered};
-pub use exporter::{Settings, StartError, are_wanted, end, judge, start};
+pub use exporter::{Settings, StartError, is_enabled, end, check_url, start};
 pub use request::{Caller, RequestSpan};
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{check_url as judge, is_enabled as are_wanted};

@@ -8,7 +8,7 @@ use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceContextEx
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 
-use super::delivery::{Ended, attributes, traced};
+use super::delivery::{FinishedSpan, attributes, traced};
 use super::exporter::traces;
 use super::identity;
 use crate::clock;
@@ -57,10 +57,10 @@ impl RequestSpan {
         let traces = traces()?;
         let parent = parent_of(caller);
         let context = match &parent {
-            None => identity::draw(traces.percent),
+            None => identity::random_trace(traces.percent),
             Some(parent) => parent.is_sampled().then(|| {
                 let (trace, flags, state) = (parent.trace_id(), parent.trace_flags(), parent.trace_state().clone());
-                SpanContext::new(trace, identity::draw_span(), flags, false, state)
+                SpanContext::new(trace, identity::random_span_id(), flags, false, state)
             }),
         };
         let parent = parent.map_or(SpanId::INVALID, |parent| parent.span_id());
@@ -81,7 +81,7 @@ impl RequestSpan {
         }
         drop(published);
         if is_new {
-            let ended = Ended {
+            let ended = FinishedSpan {
                 name: "publish".into(),
                 kind: SpanKind::Producer,
                 context: trace.first(),
@@ -99,7 +99,7 @@ impl RequestSpan {
     /// Ends the span with the response status.
     pub fn end(&self, method: &'static str, route: &str, status: u16) {
         let (Some(traces), Some(context)) = (traces(), self.context.clone()) else { return };
-        let ended = Ended {
+        let ended = FinishedSpan {
             name: format!("{method} {route}").into(),
             kind: SpanKind::Server,
             context,

@@ -97,10 +97,10 @@ impl Transport {
             }
             body.extend_from_slice(&chunk);
         }
-        let mut whole = Response::new(Bytes::from(body));
-        *whole.status_mut() = response.status();
-        *whole.headers_mut() = response.headers().clone();
-        Ok(whole)
+        let mut buffered = Response::new(Bytes::from(body));
+        *buffered.status_mut() = response.status();
+        *buffered.headers_mut() = response.headers().clone();
+        Ok(buffered)
     }
 }
 

@@ -23,7 +23,7 @@ use crate::ports::calls::Users;
 use crate::ports::peers::{NodeId, Serve as _};
 use crate::ports::session::{AttachRefused, Attempt, DeviceMessage, Item, NewToken};
 use crate::ports::testing::LoneLedger;
-use crate::ports::{CarryOut as _, ProposeError};
+use crate::ports::{EffectSink as _, ProposeError};
 use futures_util::poll;
 use std::time::Duration;
 

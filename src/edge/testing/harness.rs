@@ -23,7 +23,7 @@ use crate::owner::limits::Limits;
 use crate::owner::registry::OwnedShards;
 use crate::owner::registry::{ClusterUsers, Registry, Shared};
 use crate::owner::session_message::SessionMessage;
-use crate::ports::CarryOut as _;
+use crate::ports::EffectSink as _;
 use crate::ports::owners::{Owner, Owners};
 use crate::ports::peers::{Lane, NodeId, PeerError, Peers, Service};
 use crate::protocol::batch::Batch;

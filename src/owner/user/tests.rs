@@ -17,7 +17,7 @@ use crate::owner::limits::Limits;
 use crate::ports::calls::CallError;
 use crate::ports::calls::Users as _;
 use crate::ports::session::DeviceMessage;
-use crate::ports::{CarryOut as _, ProposeError};
+use crate::ports::{EffectSink as _, ProposeError};
 use crate::protocol::code::Code;
 use crate::protocol::refusal::Refusal;
 

@@ -26,15 +26,15 @@ pub(super) struct SocketBudget {
 
 /// Raises the limit to what `connections_max` needs, or at least to the hard limit, and returns the resulting budget.
 /// Logs if the limit is still too low.
-pub(super) fn make_room(connections_max: u64) -> SocketBudget {
+pub(super) fn raise_limit(connections_max: u64) -> SocketBudget {
     let needed = connections_max.saturating_add(OTHER_FILES);
     let limit = getrlimit(Resource::Nofile);
     // `None` means unlimited.
     let hard = limit.maximum.unwrap_or(u64::MAX);
     let is_enough = hard >= needed;
     // Only a privileged process can raise the hard limit. Others fall back to the current hard limit.
-    let beyond = Rlimit { current: Some(needed), maximum: Some(needed) };
-    if is_enough || setrlimit(Resource::Nofile, beyond).is_err() {
+    let above_hard = Rlimit { current: Some(needed), maximum: Some(needed) };
+    if is_enough || setrlimit(Resource::Nofile, above_hard).is_err() {
         let up_to_hard = Rlimit { current: limit.maximum, maximum: limit.maximum };
         if let Err(error) = setrlimit(Resource::Nofile, up_to_hard) {
             warn!(%error, "cannot raise the open file limit");

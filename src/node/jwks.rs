@@ -20,36 +20,36 @@ use crate::edge::token_keys::REFRESH_INTERVAL_MIN;
 use crate::protocol::token::{Rules, Verifier};
 use crate::telemetry::names;
 
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const DOCUMENT_MAX_BYTES: usize = 1 << 20;
 /// The default, minimum and maximum cache lifetime of the keys.
-const AGE: Duration = Duration::from_secs(3_600);
-const AGE_MIN: Duration = Duration::from_secs(60);
-const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
+const MAX_AGE_DEFAULT: Duration = Duration::from_secs(3_600);
+const MAX_AGE_MIN: Duration = Duration::from_secs(60);
+const MAX_AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// The cache file in the data directory.
 pub(super) const FILE_NAME: &str = "jwks.json";
 /// The member of the cache file that records the source URL. JWKS readers ignore unknown members.
-const ADDRESS_MEMBER: &str = "engage_jwks_url";
+const URL_MEMBER: &str = "engage_jwks_url";
 
 /// The JWKS URL and the validation rules for tokens.
-pub(super) struct KeyAddress {
+pub(super) struct JwksSource {
     pub(super) url: String,
     pub(super) rules: Rules,
     pub(super) data_dir: PathBuf,
 }
 
-impl KeyAddress {
+impl JwksSource {
     /// Returns a verifier with the cached keys for this URL, or with no keys if none are cached.
-    pub(super) fn kept(&self) -> Verifier {
-        let kept = std::fs::read_to_string(self.file()).ok().filter(|document| self.may_have_said(document));
-        let keys = kept.and_then(|document| Verifier::from_jwks(&document).ok());
+    pub(super) fn cached_verifier(&self) -> Verifier {
+        let cached = std::fs::read_to_string(self.file()).ok().filter(|document| self.may_be_source_of(document));
+        let keys = cached.and_then(|document| Verifier::from_jwks(&document).ok());
         keys.unwrap_or_else(Verifier::of_nobody).by(self.rules.clone())
     }
 
     /// Whether a cached document may have come from this URL. Files from earlier builds do not record a URL.
-    fn may_have_said(&self, document: &str) -> bool {
+    fn may_be_source_of(&self, document: &str) -> bool {
         let members: Map<String, Value> = serde_json::from_str(document).unwrap_or_default();
-        members.get(ADDRESS_MEMBER).is_none_or(|address| *address == self.url)
+        members.get(URL_MEMBER).is_none_or(|address| *address == self.url)
     }
 
     fn file(&self) -> PathBuf {
@@ -57,12 +57,12 @@ impl KeyAddress {
     }
 
     /// Keeps the edge's keys up to date. Runs until cancelled.
-    pub(super) async fn follow(self, edge: Arc<Edge>) {
-        let (mut known, mut last_error) = (String::new(), None::<String>);
+    pub(super) async fn keep_fresh(self, edge: Arc<Edge>) {
+        let (mut current, mut last_error) = (String::new(), None::<String>);
         let url = shown_address(&self.url);
         record_state(&edge, None);
         loop {
-            let age = match self.refresh(&edge, &mut known).await {
+            let age = match self.refresh(&edge, &mut current).await {
                 Ok(age) => {
                     if last_error.take().is_some() {
                         info!(url, "JWKS endpoint is reachable again");
@@ -86,41 +86,41 @@ impl KeyAddress {
         }
     }
 
-    /// Fetches the keys, installs them if they differ from the `known` document, and returns their cache lifetime.
-    async fn refresh(&self, edge: &Edge, known: &mut String) -> Result<Duration, String> {
-        let (document, age) = self.ask().await?;
+    /// Fetches the keys, installs them if they differ from the `current` document, and returns their cache lifetime.
+    async fn refresh(&self, edge: &Edge, current: &mut String) -> Result<Duration, String> {
+        let (document, age) = self.fetch().await?;
         let keys = Verifier::from_jwks(&document).map_err(|error| format!("invalid JWKS response: {error}"))?;
-        if document != *known {
+        if document != *current {
             let url = shown_address(&self.url);
             info!(url, "loaded token keys from JWKS endpoint");
             edge.keys.replace(keys.by(self.rules.clone()));
-            if let Err(error) = self.keep(&document).await {
+            if let Err(error) = self.write_cache(&document).await {
                 warn!(path = %self.file().display(), %error, "cannot cache JWKS for the next start");
             }
-            *known = document;
+            *current = document;
         }
         Ok(age)
     }
 
-    async fn keep(&self, document: &str) -> std::io::Result<()> {
+    async fn write_cache(&self, document: &str) -> std::io::Result<()> {
         // An in-memory node with configured secrets has no data directory yet.
         DirBuilder::new().recursive(true).mode(0o700).create(&self.data_dir).await?;
         let path = self.file();
-        let aside = path.with_extension("json.new");
+        let temp_path = path.with_extension("json.new");
         let document = match serde_json::from_str::<Map<String, Value>>(document) {
             Ok(mut members) => {
-                members.insert(ADDRESS_MEMBER.to_owned(), Value::from(self.url.as_str()));
+                members.insert(URL_MEMBER.to_owned(), Value::from(self.url.as_str()));
                 Value::from(members).to_string()
             }
             Err(_) => document.to_owned(),
         };
-        tokio::fs::write(&aside, document).await?;
-        tokio::fs::rename(&aside, path).await
+        tokio::fs::write(&temp_path, document).await?;
+        tokio::fs::rename(&temp_path, path).await
     }
 
     /// Fetches the document and returns it with its cache lifetime.
-    async fn ask(&self) -> Result<(String, Duration), String> {
-        let words = |error: reqwest::Error| {
+    async fn fetch(&self) -> Result<(String, Duration), String> {
+        let describe_error = |error: reqwest::Error| {
             let error = error.without_url();
             let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
             causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
@@ -128,28 +128,28 @@ impl KeyAddress {
         // This fails harmlessly if the same provider is already installed.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let user_agent = concat!("engage/", env!("CARGO_PKG_VERSION"));
-        let builder = || Client::builder().http1_only().timeout(ANSWER_TIMEOUT).user_agent(user_agent).redirect(Policy::custom(redirect));
+        let builder = || Client::builder().http1_only().timeout(FETCH_TIMEOUT).user_agent(user_agent).redirect(Policy::custom(redirect));
         let client = match builder().build() {
             // Building fails on a machine without CA certificates, which plain HTTP does not need. Try with them first,
             // because an HTTP URL may redirect to HTTPS.
             Err(_) if self.url.starts_with("http://") => builder().tls_certs_only([]).build(),
             built => built,
         };
-        let client = client.map_err(words)?;
-        let answer = client.get(&self.url).header(ACCEPT, "application/json").send().await.map_err(words)?;
-        if !answer.status().is_success() {
-            return Err(format!("the server returned status {}", answer.status().as_u16()));
+        let client = client.map_err(describe_error)?;
+        let response = client.get(&self.url).header(ACCEPT, "application/json").send().await.map_err(describe_error)?;
+        if !response.status().is_success() {
+            return Err(format!("the server returned status {}", response.status().as_u16()));
         }
-        let said = answer.headers().get(CACHE_CONTROL).and_then(|value| value.to_str().ok()).map(str::to_owned);
-        let (mut document, mut parts) = (Vec::new(), answer.bytes_stream());
-        while let Some(part) = parts.next().await {
-            document.extend_from_slice(&part.map_err(words)?);
+        let cache_control = response.headers().get(CACHE_CONTROL).and_then(|value| value.to_str().ok()).map(str::to_owned);
+        let (mut document, mut chunks) = (Vec::new(), response.bytes_stream());
+        while let Some(chunk) = chunks.next().await {
+            document.extend_from_slice(&chunk.map_err(describe_error)?);
             if document.len() > DOCUMENT_MAX_BYTES {
                 return Err("the response is larger than 1 MiB".to_owned());
             }
         }
         let document = String::from_utf8(document).map_err(|_| "the response is not UTF-8".to_owned())?;
-        Ok((document, age_of(said.as_deref())))
+        Ok((document, cache_lifetime(cache_control.as_deref())))
     }
 }
 
@@ -172,12 +172,12 @@ fn drops_tls(previous: &[Url], next: &Url) -> bool {
 }
 
 /// Returns the clamped `max-age` of a `Cache-Control` header. `no-store` and `no-cache` give the minimum.
-fn age_of(cache_control: Option<&str>) -> Duration {
-    let said = cache_control.unwrap_or_default().to_ascii_lowercase();
+fn cache_lifetime(cache_control: Option<&str>) -> Duration {
+    let directives = cache_control.unwrap_or_default().to_ascii_lowercase();
     let seconds_of =
         |word: &str| if matches!(word, "no-store" | "no-cache") { Some(0) } else { word.strip_prefix("max-age=")?.parse().ok() };
-    let seconds = said.split(',').map(str::trim).filter_map(seconds_of).min();
-    seconds.map_or(AGE, Duration::from_secs).clamp(AGE_MIN, AGE_MAX)
+    let seconds = directives.split(',').map(str::trim).filter_map(seconds_of).min();
+    seconds.map_or(MAX_AGE_DEFAULT, Duration::from_secs).clamp(MAX_AGE_MIN, MAX_AGE_MAX)
 }
 
 #[cfg(test)]
@@ -189,8 +189,8 @@ mod tests {
     #[tokio::test]
     async fn key_cache_creates_the_data_dir() {
         let folder = tempfile::tempdir().unwrap();
-        let address = KeyAddress { url: String::new(), rules: Rules::default(), data_dir: folder.path().join("data") };
-        address.keep("keys").await.unwrap();
+        let address = JwksSource { url: String::new(), rules: Rules::default(), data_dir: folder.path().join("data") };
+        address.write_cache("keys").await.unwrap();
         assert_eq!(std::fs::read_to_string(address.file()).unwrap(), "keys");
         assert_eq!(std::fs::metadata(&address.data_dir).unwrap().permissions().mode() & 0o777, 0o700);
     }
@@ -200,16 +200,16 @@ mod tests {
         const DOCUMENT: &str =
             r#"{"keys":[{"kty":"OKP","crv":"Ed25519","alg":"EdDSA","kid":"k","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
         let folder = tempfile::tempdir().unwrap();
-        let at = |url: &str| KeyAddress { url: url.to_owned(), rules: Rules::default(), data_dir: folder.path().to_owned() };
+        let at = |url: &str| JwksSource { url: url.to_owned(), rules: Rules::default(), data_dir: folder.path().to_owned() };
         let (old, new) = (at("https://old.example/jwks.json"), at("https://new.example/jwks.json"));
-        let kept = || [&old, &new].map(|address| format!("{:?}", address.kept()));
-        old.keep(DOCUMENT).await.unwrap();
-        assert_eq!(kept(), ["Verifier(<1 keys>)", "Verifier(<0 keys>)"]);
+        let cached = || [&old, &new].map(|address| format!("{:?}", address.cached_verifier()));
+        old.write_cache(DOCUMENT).await.unwrap();
+        assert_eq!(cached_verifier(), ["Verifier(<1 keys>)", "Verifier(<0 keys>)"]);
         // Earlier builds can read the file unchanged.
         assert!(Verifier::from_jwks(&std::fs::read_to_string(old.file()).unwrap()).is_ok());
         // They stored the response as it was, without the URL.
         std::fs::write(old.file(), DOCUMENT).unwrap();
-        assert_eq!(kept(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
+        assert_eq!(cached_verifier(), ["Verifier(<1 keys>)", "Verifier(<1 keys>)"]);
     }
 
     #[test]
@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn cache_lifetime_is_clamped_max_age() {
-        for (said, seconds) in [
+        for (cache_control, seconds) in [
             (None, 3_600),
             (Some("public, max-age=600"), 600),
             (Some("Public, Max-Age=70"), 70),
@@ -232,7 +232,7 @@ mod tests {
             (Some("max-age=600, no-cache"), 60),
             (Some("max-age=999999999"), 86_400),
         ] {
-            assert_eq!(age_of(said).as_secs(), seconds, "{said:?}");
+            assert_eq!(cache_lifetime(cache_control).as_secs(), seconds, "{cache_control:?}");
         }
     }
 }

@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use rustix::path::Arg;
 use rustix::process::geteuid;
 
-use super::key_address;
+use super::jwks;
 use crate::config::secrets;
 use crate::shard::data_dir::set_aside;
 
@@ -24,28 +24,28 @@ pub(super) fn leave_to_owner(data_dir: &Path) -> io::Result<()> {
     if !geteuid().is_root() || owner.uid() == ROOT {
         return Ok(());
     }
-    let others = [set_aside::FOLDER, set_aside::RESTORING, "lock", secrets::FILE_NAME, key_address::FILE_NAME];
-    set_aside::DATA.into_iter().chain(others).try_for_each(|name| give(&folder, name, &owner))
+    let others = [set_aside::FOLDER, set_aside::RESTORING, "lock", secrets::FILE_NAME, jwks::FILE_NAME];
+    set_aside::DATA.into_iter().chain(others).try_for_each(|name| chown_recursively(&folder, name, &owner))
 }
 
 /// Transfers an entry recursively. Skips symlinks and hard-linked files, which an attacker could have planted for root.
-fn give(folder: &File, name: impl Arg, owner: &Metadata) -> io::Result<()> {
+fn chown_recursively(folder: &File, name: impl Arg, owner: &Metadata) -> io::Result<()> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-    let found = match openat(folder, name, flags, Mode::empty()) {
-        Ok(found) => File::from(found),
+    let file = match openat(folder, name, flags, Mode::empty()) {
+        Ok(file) => File::from(file),
         Err(Errno::NOENT | Errno::LOOP) => return Ok(()),
         Err(error) => return Err(error.into()),
     };
-    let about = found.metadata()?;
-    if about.uid() == ROOT && (about.is_dir() || about.nlink() == 1) {
-        fchown(&found, Some(owner.uid()), Some(owner.gid()))?;
+    let metadata = file.metadata()?;
+    if metadata.uid() == ROOT && (metadata.is_dir() || metadata.nlink() == 1) {
+        fchown(&file, Some(owner.uid()), Some(owner.gid()))?;
     }
-    if about.is_dir() {
-        for entry in Dir::read_from(&found)? {
+    if metadata.is_dir() {
+        for entry in Dir::read_from(&file)? {
             let entry = entry?;
             let name = entry.file_name();
             if name != c"." && name != c".." {
-                give(&found, name, owner)?;
+                chown_recursively(&file, name, owner)?;
             }
         }
     }

@@ -31,27 +31,27 @@ const FAST_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// members try to reach their peers at least this often.
 const STABLE_PERIOD: Duration = Duration::from_secs(2);
 /// Advertised instead of the node list after contact from a member of an existing cluster. Sent on the wire.
-const LOOKED_FOR: &[u8] = b"looked for";
+const CONTACTED_MARKER: &[u8] = b"looked for";
 
 /// Bootstrap nodes started with the same arguments agree within this time.
-const AGREED_BY: Duration = Duration::from_secs(6);
+const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(6);
 
-const APART: &str = "all bootstrap nodes are up but see different sets of nodes; hint: start all of them with the same --expect and the same addresses in the same order; a DNS name for several nodes must always resolve to all of them";
+const DISAGREEMENT_REASON: &str = "all bootstrap nodes are up but see different sets of nodes; hint: start all of them with the same --expect and the same addresses in the same order; a DNS name for several nodes must always resolve to all of them";
 /// The reason for waiting when the cluster is about to be created.
 pub(super) const ALL_UP: &str = "all bootstrap nodes are up";
-const OLDER: &str = "members of an existing cluster are trying to reach a bootstrap node; hint: to keep that cluster, give the address of one of its members; otherwise stop them";
+const EXISTING_CLUSTER_REASON: &str = "members of an existing cluster are trying to reach a bootstrap node; hint: to keep that cluster, give the address of one of its members; otherwise stop them";
 
 /// The result of the bootstrap.
 #[derive(Debug)]
-pub(super) enum Formed {
+pub(super) enum BootstrapOutcome {
     /// This node must create the cluster.
-    Found,
+    Create,
     /// These members of one or more existing clusters were found.
     Join(Vec<Host>),
 }
 
 /// The bootstrap settings of a node.
-pub(super) struct Forming {
+pub(super) struct Bootstrap {
     /// The minimum number of bootstrap nodes.
     pub(super) expect: usize,
     /// Node addresses, with the bootstrap nodes first.
@@ -73,7 +73,7 @@ struct DiscoveryRound {
     /// Bootstrap nodes that did not respond.
     missing: Vec<String>,
     /// A permanent error from one of the missing nodes.
-    refused: Option<String>,
+    rejection: Option<String>,
 }
 
 /// A bootstrap node that does not belong to a cluster yet.
@@ -95,7 +95,7 @@ struct StablePeriod {
 impl StablePeriod {
     /// Records a complete round. If the set of nodes changed, restarts the period and returns true. Otherwise, a DNS
     /// name that returns a varying subset of nodes could produce several clusters.
-    fn is_broken_by(&mut self, nodes: &[&str], now: Instant) -> bool {
+    fn restart_if_changed(&mut self, nodes: &[&str], now: Instant) -> bool {
         if self.nodes == nodes {
             return false;
         }
@@ -104,20 +104,20 @@ impl StablePeriod {
         true
     }
 
-    fn left(&self, now: Instant) -> Duration {
+    fn remaining(&self, now: Instant) -> Duration {
         STABLE_PERIOD.saturating_sub(now.saturating_duration_since(self.since))
     }
 }
 
-impl Forming {
+impl Bootstrap {
     /// Waits until this node must either create the cluster or join one. `listener` is the node's cluster port.
     ///
     /// # Errors
     /// Returns [`NodeError::ClusterListen`] if the listener cannot be used.
-    pub(super) async fn run(&self, listener: &TcpListener) -> Result<Formed, NodeError> {
-        let refused = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
-        let listener = listener.try_clone().and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(refused)?;
-        let listener = tokio::net::TcpListener::from_std(listener).map_err(refused)?;
+    pub(super) async fn run(&self, listener: &TcpListener) -> Result<BootstrapOutcome, NodeError> {
+        let listen_error = |error| NodeError::ClusterListen { address: self.guest.listening.expect("the listen address is set"), error };
+        let listener = listener.try_clone().and_then(|listener| listener.set_nonblocking(true).map(|()| listener)).map_err(listen_error)?;
+        let listener = tokio::net::TcpListener::from_std(listener).map_err(listen_error)?;
         let me = Arc::new(Unformed {
             secret: self.guest.secret.clone(),
             tls: self.guest.tls.clone(),
@@ -128,80 +128,80 @@ impl Forming {
             not_now: not_now(),
             is_looked_for: AtomicBool::new(false),
         });
-        let answering = tokio::spawn(Arc::clone(&me).answer(listener));
+        let responder = tokio::spawn(Arc::clone(&me).answer(listener));
         let formed = self.until_formed(&me).await;
-        answering.abort();
+        responder.abort();
         // Wait for the task to end, so that the links can take over the port.
-        drop(answering.await);
+        drop(responder.await);
         Ok(formed)
     }
 
-    async fn until_formed(&self, me: &Unformed) -> Formed {
+    async fn until_formed(&self, me: &Unformed) -> BootstrapOutcome {
         let mut stable = StablePeriod { since: clock::monotonic(), nodes: Vec::new() };
         // When the current run of complete rounds began, and when the last complete round was.
-        let (mut whole_since, mut whole_at) = (None, None);
+        let (mut complete_since, mut last_complete_at) = (None, None);
         loop {
-            let look = self.look(&me.uuid).await;
-            if !look.members.is_empty() {
-                return Formed::Join(look.members);
+            let round = self.probe_all(&me.uuid).await;
+            if !round.members.is_empty() {
+                return BootstrapOutcome::Join(round.members);
             }
             let now = clock::monotonic();
-            let mut seen: Vec<&str> = look.unformed.iter().map(|node| node.uuid.as_str()).collect();
-            seen.extend(look.is_bootstrap_node.then_some(me.uuid.as_str()));
+            let mut seen: Vec<&str> = round.unformed.iter().map(|node| node.uuid.as_str()).collect();
+            seen.extend(round.is_bootstrap_node.then_some(me.uuid.as_str()));
             seen.sort_unstable();
-            let is_whole = look.missing.is_empty() && seen.len() >= self.expect;
-            if is_whole && stable.is_broken_by(&seen, now) {
+            let is_complete = round.missing.is_empty() && seen.len() >= self.expect;
+            if is_complete && stable.restart_if_changed(&seen, now) {
                 // Retract the previously advertised set so that no node acts on it.
                 me.says.store(Arc::default());
             }
             if me.is_looked_for.swap(false, Ordering::AcqRel) {
                 stable.since = now;
-                me.says.store(Arc::new(Bytes::from_static(LOOKED_FOR)));
+                me.says.store(Arc::new(Bytes::from_static(CONTACTED_MARKER)));
             }
-            let says = Bytes::from(format!("{}\n{}", self.expect, seen.join("\n")));
-            let do_agree = look.unformed.iter().all(|node| node.says == says) && self.difference(&look).is_none();
+            let advertised = Bytes::from(format!("{}\n{}", self.expect, seen.join("\n")));
+            let do_agree = round.unformed.iter().all(|node| node.says == advertised) && self.difference(&round).is_none();
             let is_first = seen.first() == Some(&me.uuid.as_str());
-            let stable_left = stable.left(now);
+            let stable_remaining = stable.remaining(now);
             // Advertise only after the stable period. Until then, a member of an existing cluster may still make
             // contact.
-            if stable_left.is_zero() {
-                me.says.store(Arc::new(says));
+            if stable_remaining.is_zero() {
+                me.says.store(Arc::new(advertised));
             }
             let seen_count = seen.len();
-            if is_whole && do_agree && is_first && stable_left.is_zero() {
+            if is_complete && do_agree && is_first && stable_remaining.is_zero() {
                 info!(founders = seen_count, "all bootstrap nodes are up and none belongs to a cluster; creating the cluster");
-                return Formed::Found;
+                return BootstrapOutcome::Create;
             }
-            whole_since = whole_since.or(Some(now)).filter(|_| is_whole);
-            whole_at = if is_whole { Some(now) } else { whole_at };
-            let is_within = |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREED_BY);
-            let are_apart = whole_since.is_some() && !is_within(whole_since);
-            let why = if **me.says.load() == LOOKED_FOR { Some(OLDER.to_owned()) } else { self.why(&look, seen_count) };
-            let why = why.unwrap_or_else(|| if are_apart { APART } else { ALL_UP }.to_owned());
+            complete_since = complete_since.or(Some(now)).filter(|_| is_complete);
+            last_complete_at = if is_complete { Some(now) } else { last_complete_at };
+            let is_within = |since: Option<Instant>| since.is_some_and(|since| now.saturating_duration_since(since) < AGREEMENT_TIMEOUT);
+            let is_disagreeing = complete_since.is_some() && !is_within(complete_since);
+            let why = if **me.says.load() == CONTACTED_MARKER { Some(EXISTING_CLUSTER_REASON.to_owned()) } else { self.wait_reason(&round, seen_count) };
+            let why = why.unwrap_or_else(|| if is_disagreeing { DISAGREEMENT_REASON } else { ALL_UP }.to_owned());
             (self.progress)(Progress::Waiting { why });
-            let pause = if is_within(whole_at) && !are_apart { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
-            tokio::time::sleep(if stable_left.is_zero() { pause } else { stable_left.min(POLL_INTERVAL) }).await;
+            let pause = if is_within(last_complete_at) && !is_disagreeing { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
+            tokio::time::sleep(if stable_remaining.is_zero() { pause } else { stable_remaining.min(POLL_INTERVAL) }).await;
         }
     }
 
     /// Explains the wait if a bootstrap node is missing, has been contacted by an existing cluster, or has other
     /// settings.
-    fn why(&self, look: &DiscoveryRound, seen_count: usize) -> Option<String> {
-        if look.unformed.iter().any(|node| node.says == LOOKED_FOR) {
-            Some(OLDER.to_owned())
-        } else if !look.missing.is_empty() {
-            let why = look.refused.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-            Some(format!("waiting for {}{why}", look.missing.join(", ")))
+    fn wait_reason(&self, round: &DiscoveryRound, seen_count: usize) -> Option<String> {
+        if round.unformed.iter().any(|node| node.says == CONTACTED_MARKER) {
+            Some(EXISTING_CLUSTER_REASON.to_owned())
+        } else if !round.missing.is_empty() {
+            let why = round.rejection.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+            Some(format!("waiting for {}{why}", round.missing.join(", ")))
         } else if seen_count < self.expect {
             Some(format!("waiting for {} more to form a cluster of {}", self.expect - seen_count, self.expect))
         } else {
-            self.difference(look)
+            self.difference(round)
         }
     }
 
     /// Describes a setting that differs between this node and another bootstrap node.
-    fn difference(&self, look: &DiscoveryRound) -> Option<String> {
-        look.unformed.iter().find_map(|node| {
+    fn difference(&self, round: &DiscoveryRound) -> Option<String> {
+        round.unformed.iter().find_map(|node| {
             let Difference { key, ours, theirs } = self.settings.difference(node.settings.as_ref()?)?;
             let name = &node.name;
             Some(format!(
@@ -211,40 +211,40 @@ impl Forming {
     }
 
     /// Probes all addresses. `uuid` identifies this process.
-    async fn look(&self, uuid: &str) -> DiscoveryRound {
+    async fn probe_all(&self, uuid: &str) -> DiscoveryRound {
         // With at least `expect` names, each of the first `expect` is one bootstrap node. With fewer, every address
         // that they resolve to is a bootstrap node.
         let bootstrap_count = if self.has_a_name_for_each() { self.expect } else { self.names.len() };
-        let mut look = DiscoveryRound::default();
+        let mut round = DiscoveryRound::default();
         for (index, found) in join_all(self.names.iter().map(|name| look_at(name, &self.guest))).await.into_iter().enumerate() {
             let (name, is_bootstrap_node) = (&self.names[index], index < bootstrap_count);
-            let places = match found {
-                Ok(places) => places,
+            let probes = match found {
+                Ok(probes) => probes,
                 Err(error) => {
-                    look.missing.extend(is_bootstrap_node.then(|| format!("{name} ({error})")));
+                    round.missing.extend(is_bootstrap_node.then(|| format!("{name} ({error})")));
                     continue;
                 }
             };
             if is_bootstrap_node {
-                self.note_missing(name, &places, &mut look);
+                self.record_missing(name, &probes, &mut round);
             }
-            for Place { seen, .. } in places {
+            for Place { seen, .. } in probes {
                 match seen {
-                    Seen::Itself => look.is_bootstrap_node |= is_bootstrap_node,
+                    Seen::Itself => round.is_bootstrap_node |= is_bootstrap_node,
                     // This process, reached through an address that does not look local.
-                    Seen::Unformed { host, .. } if host.uuid == uuid => look.is_bootstrap_node |= is_bootstrap_node,
-                    Seen::Member(host) => look.members.push(host),
-                    Seen::Unformed { host, says, settings }
-                        if is_bootstrap_node && look.unformed.iter().all(|known| known.uuid != host.uuid) =>
+                    Seen::Unformed { host, .. } if host.uuid == uuid => round.is_bootstrap_node |= is_bootstrap_node,
+                    Seen::Member(host) => round.members.push(host),
+                    Seen::Unformed { host, says: advertised, settings }
+                        if is_bootstrap_node && round.unformed.iter().all(|known| known.uuid != host.uuid) =>
                     {
                         let settings = read_founder_settings(&settings);
-                        look.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says, settings });
+                        round.unformed.push(BootstrapNode { name: host.name, uuid: host.uuid, says: advertised, settings });
                     }
                     Seen::Unformed { .. } | Seen::Starting(_) | Seen::Nobody { .. } => {}
                 }
             }
         }
-        look
+        round
     }
 
     fn has_a_name_for_each(&self) -> bool {
@@ -254,53 +254,53 @@ impl Forming {
     /// Records the addresses of a bootstrap name that did not respond. A node may listen on only some of its machine's
     /// addresses. An address that could be another machine is waited for, because that machine could create its own
     /// cluster.
-    fn note_missing(&self, name: &str, places: &[Place], look: &mut DiscoveryRound) {
-        let is_silent = |place: &&Place| matches!(place.seen, Seen::Nobody { .. } | Seen::Starting(_));
-        let silent: Vec<&Place> = places.iter().filter(is_silent).collect();
-        let is_one = self.has_a_name_for_each() && are_of_one_machine(places);
-        if is_one && silent.len() < places.len() {
+    fn record_missing(&self, name: &str, probes: &[Place], round: &mut DiscoveryRound) {
+        let is_silent = |probe: &&Place| matches!(probe.seen, Seen::Nobody { .. } | Seen::Starting(_));
+        let silent: Vec<&Place> = probes.iter().filter(is_silent).collect();
+        let is_one_machine = self.has_a_name_for_each() && are_of_one_machine(probes);
+        if is_one_machine && silent.len() < probes.len() {
             return;
         }
-        if is_one && self.is_own(name, places) {
-            look.is_bootstrap_node = true;
+        if is_one_machine && self.is_own(name, probes) {
+            round.is_bootstrap_node = true;
             return;
         }
-        if is_one || places.is_empty() {
-            look.missing.push(name.to_owned());
+        if is_one_machine || probes.is_empty() {
+            round.missing.push(name.to_owned());
         } else if self.has_a_name_for_each() {
-            let hint = if silent.len() < places.len() {
+            let hint = if silent.len() < probes.len() {
                 ", which may be another machine (hint: use an IP address, or listen on all addresses)"
             } else {
                 ""
             };
-            look.missing.extend(silent.iter().map(|place| format!("{name} at {}{hint}", place.address)));
+            round.missing.extend(silent.iter().map(|probe| format!("{name} at {}{hint}", probe.address)));
         } else {
-            look.missing.extend(silent.iter().map(|place| place.address.to_string()));
+            round.missing.extend(silent.iter().map(|probe| probe.address.to_string()));
         }
-        let why = |place: &&Place| if let Seen::Nobody { why } = &place.seen { why.clone() } else { None };
-        look.refused = look.refused.take().or_else(|| silent.iter().find_map(why));
+        let why = |probe: &&Place| if let Seen::Nobody { why } = &probe.seen { why.clone() } else { None };
+        round.rejection = round.rejection.take().or_else(|| silent.iter().find_map(why));
     }
 
     /// Whether an unresponsive name refers to this node. A machine may be unable to reach itself by its public name;
     /// Debian, for example, resolves it to 127.0.1.1.
-    fn is_own(&self, name: &str, places: &[Place]) -> bool {
+    fn is_own(&self, name: &str, probes: &[Place]) -> bool {
         let listening = self.guest.listening.expect("the listen address is set");
-        let is_home = |place: &Place| place.address.ip().is_loopback() && place.address.port() == listening.port();
+        let is_own_loopback = |probe: &Place| probe.address.ip().is_loopback() && probe.address.port() == listening.port();
         let is_named = name == self.own_name && self.expect > 1;
         // With `--expect 1`, no peer can contradict this node, so a name that may come from a copied configuration is
         // not enough.
-        !places.is_empty() && (is_named || (!listening.ip().is_loopback() && places.iter().all(is_home)))
+        !probes.is_empty() && (is_named || (!listening.ip().is_loopback() && probes.iter().all(is_own_loopback)))
     }
 }
 
 /// Whether the addresses can belong to one machine: all are local, or there is at most one IPv4 and one IPv6 address.
-fn are_of_one_machine(places: &[Place]) -> bool {
-    let elsewhere = || places.iter().filter(|place| !place.is_here);
-    if elsewhere().count() < places.len() {
-        return elsewhere().next().is_none();
+fn are_of_one_machine(probes: &[Place]) -> bool {
+    let remote = || probes.iter().filter(|probe| !probe.is_here);
+    if remote().count() < probes.len() {
+        return remote().next().is_none();
     }
-    let old_count = elsewhere().filter(|place| place.address.is_ipv4()).count();
-    old_count <= 1 && elsewhere().count() - old_count <= 1
+    let ipv4_count = remote().filter(|probe| probe.address.is_ipv4()).count();
+    ipv4_count <= 1 && remote().count() - ipv4_count <= 1
 }
 
 #[cfg(test)]
@@ -316,28 +316,28 @@ mod tests {
         let start = clock::monotonic();
         let after = |ms| start + Duration::from_millis(ms);
         let mut stable = StablePeriod { since: start, nodes: Vec::new() };
-        assert!(stable.is_broken_by(&["a", "b", "c"], after(500)));
-        assert!(!stable.is_broken_by(&["a", "b", "c"], after(2_400)));
-        assert_eq!(stable.left(after(2_400)), Duration::from_millis(100));
+        assert!(stable.restart_if_changed(&["a", "b", "c"], after(500)));
+        assert!(!stable.restart_if_changed(&["a", "b", "c"], after(2_400)));
+        assert_eq!(stable.remaining(after(2_400)), Duration::from_millis(100));
         // DNS returns three of five nodes, and now a different three.
-        assert!(stable.is_broken_by(&["c", "d", "e"], after(2_450)));
-        assert_eq!(stable.left(after(2_500)), STABLE_PERIOD - Duration::from_millis(50));
+        assert!(stable.restart_if_changed(&["c", "d", "e"], after(2_450)));
+        assert_eq!(stable.remaining(after(2_500)), STABLE_PERIOD - Duration::from_millis(50));
     }
 
-    fn forming(expect: usize, names: &[&str], listening: &str) -> Forming {
+    fn forming(expect: usize, names: &[&str], listening: &str) -> Bootstrap {
         let guest = GuestConfig {
             listening: Some(listening.parse().unwrap()),
             ..GuestConfig::new(LinkSecret::new("s"), String::new(), "n1".to_owned())
         };
         let settings = Settings { shards: 1, replication: 3, lease_ms: 1, ledger: BTreeMap::new() };
         let names = names.iter().map(|name| (*name).to_owned()).collect();
-        Forming { expect, names, own_name: "n1:7401".to_owned(), settings, guest, progress: Arc::new(|_| ()) }
+        Bootstrap { expect, names, own_name: "n1:7401".to_owned(), settings, guest, progress: Arc::new(|_| ()) }
     }
 
     /// Builds the probe result for one address.
-    fn place(address: &str, is_here: bool, is_answered: bool) -> Place {
+    fn probe_result(address: &str, is_here: bool, has_responded: bool) -> Place {
         let host = Host { cluster_id: String::new(), uuid: "u".to_owned(), node: NodeId(0), name: "n2".to_owned(), address: String::new() };
-        let seen = match is_answered {
+        let seen = match has_responded {
             true => Seen::Unformed { host, says: Bytes::new(), settings: Bytes::new() },
             false => Seen::Nobody { why: None },
         };
@@ -348,62 +348,62 @@ mod tests {
     async fn unresolvable_name_is_reported() {
         // A name without a port fails before any DNS lookup.
         let forming = forming(1, &["n3"], "127.0.0.1:7401");
-        let look = forming.look("uuid").await;
-        let why = forming.why(&look, 0).unwrap();
+        let round = forming.probe_all("uuid").await;
+        let why = forming.wait_reason(&round, 0).unwrap();
         assert!(why.starts_with("waiting for n3 (invalid "), "{why}");
     }
 
     #[test]
     fn node_is_up_if_one_address_responds() {
         let forming = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
-        let missing = |places: &[Place]| {
-            let mut look = DiscoveryRound::default();
-            forming.note_missing("n2:7401", places, &mut look);
-            look.missing
+        let missing = |probes: &[Place]| {
+            let mut round = DiscoveryRound::default();
+            forming.record_missing("n2:7401", probes, &mut round);
+            round.missing
         };
         // The node listens on 0.0.0.0.
-        assert!(missing(&[place("[fd00::2]:7401", false, false), place("10.0.0.2:7401", false, true)]).is_empty());
+        assert!(missing(&[probe_result("[fd00::2]:7401", false, false), probe_result("10.0.0.2:7401", false, true)]).is_empty());
         // `localhost`, or a host name that resolves to all of this machine's addresses.
-        let of_this_machine = ["[::1]:7401", "[fd00::1]:7401", "[fe80::1]:7401"].map(|address| place(address, true, false));
-        assert!(missing(&[&of_this_machine[..], &[place("127.0.0.1:7401", true, true)]].concat()).is_empty());
+        let of_this_machine = ["[::1]:7401", "[fd00::1]:7401", "[fe80::1]:7401"].map(|address| probe_result(address, true, false));
+        assert!(missing(&[&of_this_machine[..], &[probe_result("127.0.0.1:7401", true, true)]].concat()).is_empty());
         assert_eq!(missing(&of_this_machine), ["n2:7401"], "once");
         assert_eq!(missing(&[]), ["n2:7401"]);
     }
 
     #[test]
     fn bootstrap_waits_for_every_possible_machine() {
-        let pods = [place("10.0.0.2:7401", false, true), place("10.0.0.3:7401", false, false)];
-        let beside_this_one = [place("10.0.0.1:7401", true, true), place("[fd00::3]:7401", false, false)];
-        for (expect, name, places, missing) in [
+        let pods = [probe_result("10.0.0.2:7401", false, true), probe_result("10.0.0.3:7401", false, false)];
+        let beside_this_one = [probe_result("10.0.0.1:7401", true, true), probe_result("[fd00::3]:7401", false, false)];
+        for (expect, name, probes, missing) in [
             (3, "engage:7401", &pods, "10.0.0.3:7401"),
             (1, "engage:7401", &pods, "engage:7401 at 10.0.0.3:7401, which may be another machine"),
             (1, "engage:7401", &beside_this_one, "engage:7401 at [fd00::3]:7401, which may be another machine"),
         ] {
-            let mut look = DiscoveryRound::default();
-            forming(expect, &[name], "10.0.0.1:7401").note_missing(name, places, &mut look);
-            let [said] = &look.missing[..] else { panic!("{:?}", look.missing) };
-            assert_eq!(said.split(" (hint").next(), Some(missing));
+            let mut round = DiscoveryRound::default();
+            forming(expect, &[name], "10.0.0.1:7401").record_missing(name, probes, &mut round);
+            let [entry] = &round.missing[..] else { panic!("{:?}", round.missing) };
+            assert_eq!(entry.split(" (hint").next(), Some(missing));
         }
     }
 
     #[test]
     fn node_counts_itself_when_own_name_is_unreachable() {
-        let (debian, outside) = (place("127.0.1.1:7401", true, false), place("192.0.2.1:7401", false, false));
-        let is_there = |forming: &Forming, name: &str, place: &Place| {
-            let mut look = DiscoveryRound::default();
-            forming.note_missing(name, std::slice::from_ref(place), &mut look);
-            assert_ne!(look.is_bootstrap_node, look.missing == [name]);
-            look.is_bootstrap_node
+        let (debian, outside) = (probe_result("127.0.1.1:7401", true, false), probe_result("192.0.2.1:7401", false, false));
+        let is_counted = |forming: &Bootstrap, name: &str, probe: &Place| {
+            let mut round = DiscoveryRound::default();
+            forming.record_missing(name, std::slice::from_ref(probe), &mut round);
+            assert_ne!(round.is_bootstrap_node, round.missing == [name]);
+            round.is_bootstrap_node
         };
         let two = forming(2, &["n1:7401", "n2:7401"], "10.0.0.1:7401");
-        assert!(is_there(&two, "n1:7401", &outside) && is_there(&two, "its-host-name:7401", &debian));
-        assert!(!is_there(&two, "n2:7401", &outside));
+        assert!(is_counted(&two, "n1:7401", &outside) && is_counted(&two, "its-host-name:7401", &debian));
+        assert!(!is_counted(&two, "n2:7401", &outside));
         let alone = forming(1, &["n1:7401"], "10.0.0.1:7401");
         assert!(
-            is_there(&alone, "n1:7401", &debian) && !is_there(&alone, "n1:7401", &outside),
+            is_counted(&alone, "n1:7401", &debian) && !is_counted(&alone, "n1:7401", &outside),
             "another machine may have a copy of the configuration"
         );
         let on_loopback = forming(2, &["127.0.0.1:7401", "127.0.0.2:7401"], "127.0.0.1:7401");
-        assert!(!is_there(&on_loopback, "127.0.0.2:7401", &place("127.0.0.2:7401", true, false)), "that is another node");
+        assert!(!is_counted(&on_loopback, "127.0.0.2:7401", &probe_result("127.0.0.2:7401", true, false)), "that is another node");
     }
 }

@@ -6,31 +6,31 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use crate::ledger::model::effect::Effect;
 use crate::ledger::model::ids::ShardId;
 use crate::owner::registry::Registry;
-use crate::ports::CarryOut;
+use crate::ports::EffectSink;
 
 /// The shards start before the actors that depend on them. Until the actors exist, effects are dropped, because no
 /// client can be connected yet, and shard ownership is buffered.
 #[derive(Default)]
-pub(super) struct LateEffects(Mutex<Late>);
+pub(super) struct EffectRelay(Mutex<RelayState>);
 
-enum Late {
+enum RelayState {
     /// The owned shards and their terms, buffered until the registry exists.
-    Early(BTreeMap<ShardId, u64>),
+    Buffering(BTreeMap<ShardId, u64>),
     /// Weak, because the actors hold the shards.
-    Led(Weak<Registry>),
+    Connected(Weak<Registry>),
 }
 
-impl Default for Late {
+impl Default for RelayState {
     fn default() -> Self {
-        Late::Early(BTreeMap::new())
+        RelayState::Buffering(BTreeMap::new())
     }
 }
 
-impl LateEffects {
+impl EffectRelay {
     /// Connects the registry and replays the buffered ownership.
-    pub(super) fn lead_to(&self, registry: &Arc<Registry>) {
-        let mut late = self.late();
-        let Late::Early(owned) = std::mem::replace(&mut *late, Late::Led(Arc::downgrade(registry))) else {
+    pub(super) fn connect(&self, registry: &Arc<Registry>) {
+        let mut state = self.state();
+        let RelayState::Buffering(owned) = std::mem::replace(&mut *state, RelayState::Connected(Arc::downgrade(registry))) else {
             unreachable!("the registry is connected only once");
         };
         for (shard, term) in owned {
@@ -38,47 +38,47 @@ impl LateEffects {
         }
     }
 
-    /// Returns the registry if it is connected. Otherwise applies `early` to the buffered ownership.
-    fn led(&self, early: impl FnOnce(&mut BTreeMap<ShardId, u64>)) -> Option<Arc<Registry>> {
-        match &mut *self.late() {
-            Late::Early(owned) => {
-                early(owned);
+    /// Returns the registry if it is connected. Otherwise applies `buffer` to the buffered ownership.
+    fn registry_or_buffer(&self, buffer: impl FnOnce(&mut BTreeMap<ShardId, u64>)) -> Option<Arc<Registry>> {
+        match &mut *self.state() {
+            RelayState::Buffering(owned) => {
+                buffer(owned);
                 None
             }
-            Late::Led(registry) => registry.upgrade(),
+            RelayState::Connected(registry) => registry.upgrade(),
         }
     }
 
-    fn late(&self) -> MutexGuard<'_, Late> {
+    fn state(&self) -> MutexGuard<'_, RelayState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl CarryOut for LateEffects {
+impl EffectSink for EffectRelay {
     fn carry_out(&self, effects: Vec<Effect>) {
-        if let Some(registry) = self.led(|_| {}) {
+        if let Some(registry) = self.registry_or_buffer(|_| {}) {
             registry.carry_out(effects);
         }
     }
 
     fn has_backlog(&self) -> bool {
-        self.led(|_| {}).is_some_and(|registry| registry.has_backlog())
+        self.registry_or_buffer(|_| {}).is_some_and(|registry| registry.has_backlog())
     }
 
     fn owned(&self, shard: ShardId, term: u64) {
-        let early = |owned: &mut BTreeMap<ShardId, u64>| {
+        let buffer = |owned: &mut BTreeMap<ShardId, u64>| {
             owned.insert(shard, term);
         };
-        if let Some(registry) = self.led(early) {
+        if let Some(registry) = self.registry_or_buffer(buffer) {
             registry.owned(shard, term);
         }
     }
 
     fn disowned(&self, shard: ShardId) {
-        let early = |owned: &mut BTreeMap<ShardId, u64>| {
+        let buffer = |owned: &mut BTreeMap<ShardId, u64>| {
             owned.remove(&shard);
         };
-        if let Some(registry) = self.led(early) {
+        if let Some(registry) = self.registry_or_buffer(buffer) {
             registry.disowned(shard);
         }
     }

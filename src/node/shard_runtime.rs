@@ -6,17 +6,17 @@ use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
 
 /// A runtime that is safe to drop in an async context.
-pub(super) struct Threads(Option<Runtime>);
+pub(super) struct ShardRuntime(Option<Runtime>);
 
-impl Threads {
+impl ShardRuntime {
     /// Starts `count` threads. 0 means one fewer than the number of cores, but at least one.
-    pub(super) fn start(count: usize) -> io::Result<Threads> {
+    pub(super) fn start(count: usize) -> io::Result<ShardRuntime> {
         // Leave a core for connections and the log. An idle worker is woken for every task that it might steal, so on
         // two cores a second worker costs about 20%.
         let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         let count = if count == 0 { (cores() - 1).max(1) } else { count };
         let runtime = Builder::new_multi_thread().worker_threads(count).thread_name("shards").enable_all().build()?;
-        Ok(Threads(Some(runtime)))
+        Ok(ShardRuntime(Some(runtime)))
     }
 
     pub(super) fn handle(&self) -> Handle {
@@ -41,7 +41,7 @@ impl Threads {
     }
 }
 
-impl Drop for Threads {
+impl Drop for ShardRuntime {
     fn drop(&mut self) {
         // Dropping a runtime blocks, which Tokio forbids on an executor thread.
         if let Some(runtime) = self.0.take() {

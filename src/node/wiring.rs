@@ -7,9 +7,9 @@ use rand::RngExt as _;
 
 use super::NodeError;
 use super::clustered::Clustered;
-use super::files::SocketBudget;
+use super::file_limit::SocketBudget;
 use super::joining::JoiningNode;
-use super::key_address::KeyAddress;
+use super::jwks::JwksSource;
 use crate::campaigns::{self, Campaigns};
 use crate::cluster::directory::DirectoryParts;
 use crate::cluster::known_disks::KnownDisks;
@@ -41,22 +41,22 @@ use crate::shard::config::{ShardsConfig, Tuning};
 use crate::shard::{Home, Identity, Shards, hash};
 
 /// Generates a random, unique ID for this process run.
-pub(super) fn draw_edge() -> EdgeId {
+pub(super) fn random_edge_id() -> EdgeId {
     EdgeId(rng().random())
 }
 
 /// Returns the initial keys for verifying client tokens.
 pub(super) fn token_keys(config: &Config) -> Result<TokenKeys, NodeError> {
-    match key_address(config) {
-        Some(address) => Ok(TokenKeys::of_address(address.kept())),
+    match jwks_source(config) {
+        Some(address) => Ok(TokenKeys::of_address(address.cached_verifier())),
         None => verifier(&config.auth).map(TokenKeys::new),
     }
 }
 
 /// Returns the JWKS source if `auth.jwks_url` is set.
-pub(super) fn key_address(config: &Config) -> Option<KeyAddress> {
+pub(super) fn jwks_source(config: &Config) -> Option<JwksSource> {
     // In-memory nodes also cache the keys on disk. Otherwise no client could connect while the provider is down.
-    Some(KeyAddress { url: config.auth.jwks_url.clone()?, rules: rules(&config.auth), data_dir: config.node.data_dir.clone() })
+    Some(JwksSource { url: config.auth.jwks_url.clone()?, rules: rules(&config.auth), data_dir: config.node.data_dir.clone() })
 }
 
 fn rules(auth: &Auth) -> Rules {
@@ -79,10 +79,10 @@ fn keys_of(auth: &Auth) -> Result<Verifier, NodeError> {
         return Verifier::from_jwks(&read(key, path)?).map_err(|error| NodeError::TokenKey { key, error });
     }
     let key = auth.token_secrets_key();
-    let bad = |error| NodeError::TokenKey { key, error };
+    let key_error = |error| NodeError::TokenKey { key, error };
     let secrets = auth.token_secrets().map_err(|what| NodeError::SecretFile { key, what })?;
-    let mut all = secrets.iter().map(|secret| Verifier::from_secret(secret.expose().as_bytes()).map_err(bad));
-    let first = all.next().unwrap_or(Err(bad(KeyError::ShortSecret)))?;
+    let mut all = secrets.iter().map(|secret| Verifier::from_secret(secret.expose().as_bytes()).map_err(key_error));
+    let first = all.next().unwrap_or(Err(key_error(KeyError::ShortSecret)))?;
     all.try_fold(first, |keys, more| Ok(keys.or(more?)))
 }
 
@@ -130,8 +130,8 @@ fn ledger_settings(config: &Config) -> Settings {
 
 /// The size limit for the outcomes of all shards. In-memory storage has a lower cap.
 pub(super) fn outcomes_bytes(config: &Config) -> u64 {
-    let most = config.outcomes.max_bytes.bytes();
-    if config.node.storage == Storage::Memory { most.min(Outcomes::IN_MEMORY_MAX.bytes()) } else { most }
+    let max_bytes = config.outcomes.max_bytes.bytes();
+    if config.node.storage == Storage::Memory { max_bytes.min(Outcomes::IN_MEMORY_MAX.bytes()) } else { max_bytes }
 }
 
 pub(super) fn shards_config(config: &Config) -> ShardsConfig {
@@ -303,12 +303,12 @@ pub(super) fn link_config(joining_node: &JoiningNode<'_>, keys: LinkKeys, (ident
 }
 
 pub(super) fn directory(joining_node: &JoiningNode<'_>, identity: &Identity, meta: Arc<Meta>) -> DirectoryParts {
-    let about = joining_node.introduction(&identity.node_uuid);
+    let introduction = joining_node.introduction(&identity.node_uuid);
     DirectoryParts {
         me: identity.node_id,
         run: joining_node.run,
-        http: about.http,
-        cluster: about.cluster,
+        http: introduction.http,
+        cluster: introduction.cluster,
         shard_count: identity.shards,
         lease_ms: joining_node.config.cluster.lease.ms(),
         shard_of: hash::shard_of,
@@ -339,7 +339,7 @@ pub(super) fn meta_settings(config: &Config) -> meta::Settings {
 }
 
 /// Whether this node has a replica of every shard.
-pub(super) fn holds_all(shards: &Shards) -> bool {
+pub(super) fn has_every_shard(shards: &Shards) -> bool {
     let me = shards.node_id();
     (0..shards.shard_count()).all(|shard| shards.members(ShardId(shard)).is_some_and(|members| members.has(me)))
 }

@@ -12,13 +12,13 @@ use tokio::task::JoinHandle;
 use tracing::error;
 
 use super::clustered::{ClusterParts, Clustered};
-use super::disk_notes::DiskNotes;
+use super::disk_states::DiskStateFile;
 use super::health::HealthMonitor;
-use super::heard::HeardPeers;
+use super::raft_gate::GatedPeers;
 use super::joining::JoiningNode;
 pub use super::joining::{JoinTransport, Joining};
-use super::reload::Reloaded;
-use super::{NodeError, late_effects, parts};
+use super::reload::Reloadable;
+use super::{NodeError, effect_relay, wiring};
 use crate::campaigns::Campaigns;
 use crate::cluster::directory::Directory;
 use crate::cluster::known_disks::KnownDisks;
@@ -54,8 +54,8 @@ pub type MakeNetwork<'a> = &'a mut dyn FnMut(&Identity, &Arc<KnownDisks>) -> Res
 /// Adjusts the shards' tuning parameters.
 pub type Tune<'a> = &'a dyn Fn(&mut Tuning);
 
-/// The inputs of [`Inner::start`].
-pub struct Foundation<'a> {
+/// The inputs of [`NodeCore::start`].
+pub struct CoreInputs<'a> {
     /// A validated configuration with all secrets filled in.
     pub config: &'a Config,
     /// The unique ID of this process run.
@@ -75,8 +75,8 @@ pub struct Foundation<'a> {
     pub tune: Tune<'a>,
 }
 
-/// A node without sockets. To stop it, call [`Inner::give_away`], [`Inner::send_away`] and [`Inner::end`] in order.
-pub struct Inner {
+/// A node without sockets. To stop it, call [`NodeCore::give_away`], [`NodeCore::send_away`] and [`NodeCore::end`] in order.
+pub struct NodeCore {
     pub shards: Arc<Shards>,
     pub edge: Arc<Edge>,
     pub(super) clustered: Clustered,
@@ -88,37 +88,37 @@ pub struct Inner {
     campaigns: web::Data<Campaigns>,
     merges: web::Data<Merges>,
     /// The webhook delivery task.
-    sending: JoinHandle<()>,
+    webhook_task: JoinHandle<()>,
     /// The background tasks for campaigns, merges and health.
-    tending: [JoinHandle<()>; 3],
+    background_tasks: [JoinHandle<()>; 3],
     registry: Arc<Registry>,
     pub(super) runtime: Handle,
 }
 
-impl Inner {
+impl NodeCore {
     /// Builds and starts a node as an existing member, a joining node or the first node of a new cluster. Other nodes
     /// can already reach it while this runs.
     ///
     /// # Errors
     /// Returns [`NodeError`] if the node cannot start. Nothing is left running.
-    pub async fn start(foundation: Foundation<'_>, joining: Option<&Joining>) -> Result<Inner, NodeError> {
-        let Foundation { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
-        let (keys, secrets) = (parts::token_keys(config)?, parts::cluster_secrets(config)?);
+    pub async fn start(foundation: CoreInputs<'_>, joining: Option<&Joining>) -> Result<NodeCore, NodeError> {
+        let CoreInputs { config, run, http, cluster, home, post, runtime, network, tune } = foundation;
+        let (keys, secrets) = (wiring::token_keys(config)?, wiring::cluster_secrets(config)?);
         let joining_node = JoiningNode { config, run, http, cluster };
         let (identity, others) = resolve_identity(&joining_node, &home, joining).await?;
-        let disks = DiskNotes::of(config).read(run);
+        let disks = DiskStateFile::of(config).read(run);
         let links = network(&identity, &disks)?;
         let (components, limits) = start_components(&joining_node, (home, &identity, tune), (links, disks, runtime)).await?;
         let clustered = Clustered::start(config, &components);
-        clustered.meet(others);
+        clustered.add_members(others);
         let introduction = joining_node.introduction(&identity.node_uuid);
-        if let Err(error) = clustered.present_itself(introduction, config, &components).await {
+        if let Err(error) = clustered.announce_self(introduction, config, &components).await {
             components.shards.stop().await;
             clustered.stop().await;
             return Err(error);
         }
-        let hooks = parts::hooks(&secrets, &clustered, post);
-        Ok(Inner::assemble(config, (components, limits, keys), clustered, hooks))
+        let hooks = wiring::hooks(&secrets, &clustered, post);
+        Ok(NodeCore::assemble(config, (components, limits, keys), clustered, hooks))
     }
 
     fn assemble(
@@ -126,24 +126,24 @@ impl Inner {
         (components, limits, keys): (ClusterParts, Arc<Limits>, TokenKeys),
         clustered: Clustered,
         hooks: Arc<Hooks>,
-    ) -> Inner {
+    ) -> NodeCore {
         let ClusterParts { shards, registry, sessions, connections, runtime, .. } = components;
-        let api = Api::new(parts::api(config, &clustered));
+        let api = Api::new(wiring::api(config, &clustered));
         let edge = Arc::new(Edge { sessions, connections, keys, limits, events: Arc::clone(&api.events) });
         let clients = ClientEdge::new(Arc::clone(&edge), clustered.router.clone(), config.http.allowed_origins.clone());
         let cluster =
-            Cluster::new(clustered.status.clone(), clustered.figures.clone(), shards.clone(), config.http.request_timeout.duration());
+            Cluster::new(clustered.status.clone(), clustered.metrics.clone(), shards.clone(), config.http.request_timeout.duration());
         let cluster = cluster.with_advice(config.token_advice()).with_scheme(config.http.scheme());
         let cluster = cluster.with_exports(clustered.fetcher.clone(), Arc::clone(&clustered.export_permits));
-        let campaigns = parts::campaigns(config, &clustered);
-        let merges = parts::merges(&clustered);
-        let everyone: Arc<dyn Users> = clustered.router.clone();
-        registry.lead_to(&everyone);
+        let campaigns = wiring::campaigns(config, &clustered);
+        let merges = wiring::merges(&clustered);
+        let users: Arc<dyn Users> = clustered.router.clone();
+        registry.lead_to(&users);
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let monitor = HealthMonitor::new(config, &clustered, shards.clone(), Arc::clone(&campaigns));
-        Inner {
-            sending: runtime.spawn(Arc::clone(&hooks).tend()),
-            tending: [
+        NodeCore {
+            webhook_task: runtime.spawn(Arc::clone(&hooks).tend()),
+            background_tasks: [
                 runtime.spawn(Arc::clone(&campaigns).tend()),
                 runtime.spawn(Arc::clone(&merges).tend()),
                 runtime.spawn(monitor.run()),
@@ -185,13 +185,13 @@ impl Inner {
     }
 
     /// Returns the reloaders for token keys and API keys that come from files.
-    pub(super) fn reloaded_keys(&self, config: &Config) -> Vec<Reloaded> {
+    pub(super) fn key_reloaders(&self, config: &Config) -> Vec<Reloadable> {
         let (auth, edge, api) = (config.auth.clone(), Arc::clone(&self.edge), self.api.clone());
         let files = [&auth.jwt_secret_file, &auth.jwt_public_key_file, &auth.jwks_file].into_iter().flatten().cloned().collect::<Vec<_>>();
         let tokens = {
             let auth = auth.clone();
-            let read = move || parts::verifier(&auth).map(|keys| edge.keys.replace(keys)).map_err(|error| error.to_string());
-            Reloaded { what: "token keys", files, read: Box::new(read) }
+            let read = move || wiring::verifier(&auth).map(|keys| edge.keys.replace(keys)).map_err(|error| error.to_string());
+            Reloadable { what: "token keys", files, read: Box::new(read) }
         };
         let files = auth.api_keys_file.iter().cloned().collect();
         let read = move || {
@@ -201,13 +201,13 @@ impl Inner {
             api.keys.replace(auth.api_keys);
             Ok(())
         };
-        let callers = Reloaded { what: "API keys", files, read: Box::new(read) };
-        [tokens, callers].into_iter().filter(|reloaded| !reloaded.files.is_empty()).collect()
+        let api_keys = Reloadable { what: "API keys", files, read: Box::new(read) };
+        [tokens, api_keys].into_iter().filter(|reloaded| !reloaded.files.is_empty()).collect()
     }
 
     /// Returns the reloader for `cluster.secret_file`. The secret authenticates links and encrypts webhook secrets in
     /// the ledger.
-    pub(super) fn reloaded_secret(&self, config: &Config, links: LinkSecret) -> Option<Reloaded> {
+    pub(super) fn secret_reloader(&self, config: &Config, links: LinkSecret) -> Option<Reloadable> {
         let (cluster, hooks) = (config.cluster.clone(), self.hooks.clone());
         let files = vec![cluster.secret_file.clone()?];
         let read = move || {
@@ -216,7 +216,7 @@ impl Inner {
             hooks.take_cluster_secrets(&secrets);
             Ok(())
         };
-        Some(Reloaded { what: "cluster secret", files, read: Box::new(read) })
+        Some(Reloadable { what: "cluster secret", files, read: Box::new(read) })
     }
 
     /// Adds a thread on which user actors can run.
@@ -242,10 +242,10 @@ impl Inner {
         self.clustered.links.unheard()
     }
 
-    /// Starts following the cluster's decisions about this node; see [`Clustered::obey`]. The receiver becomes true
+    /// Starts following the cluster's decisions about this node; see [`Clustered::watch_own_status`]. The receiver becomes true
     /// when the node has been removed and must exit.
     pub fn obey(&self, limits: &config::Limits) -> watch::Receiver<bool> {
-        self.clustered.obey(&self.runtime, &self.edge.connections, limits)
+        self.clustered.watch_own_status(&self.runtime, &self.edge.connections, limits)
     }
 
     /// Shutdown step 1: reports not ready and hands the shards over. Returns how many could not be handed over.
@@ -270,8 +270,8 @@ impl Inner {
 
     /// Shutdown step 3: syncs and stops the shards, then stops the links.
     pub async fn end(self) {
-        self.sending.abort();
-        self.tending.iter().for_each(JoinHandle::abort);
+        self.webhook_task.abort();
+        self.background_tasks.iter().for_each(JoinHandle::abort);
         self.shards.stop().await;
         self.clustered.stop().await;
     }
@@ -304,10 +304,10 @@ async fn start_components(
 ) -> Result<(ClusterParts, Arc<Limits>), NodeError> {
     let config = joining_node.config;
     let meta = Arc::new(Meta::default());
-    let directory = Arc::new(Directory::new(parts::directory(joining_node, identity, Arc::clone(&meta))));
-    let effects = Arc::new(late_effects::LateEffects::default());
-    let ports = ShardPorts { peers: Arc::new(HeardPeers(links.clone())), effects: effects.clone(), meta };
-    let mut shards_config = parts::shards_config(config);
+    let directory = Arc::new(Directory::new(wiring::directory(joining_node, identity, Arc::clone(&meta))));
+    let effects = Arc::new(effect_relay::EffectRelay::default());
+    let ports = ShardPorts { peers: Arc::new(GatedPeers(links.clone())), effects: effects.clone(), meta };
+    let mut shards_config = wiring::shards_config(config);
     tune(&mut shards_config.tuning);
     let shards = Shards::start(shards_config, home, ports, runtime.clone()).await?;
     let (group, me) = (Arc::downgrade(&shards), shards.node_id());
@@ -318,9 +318,9 @@ async fn start_components(
     if let Some(count) = shards.sync_count() {
         disks.count_own(count);
     }
-    let limits = Arc::new(parts::actor_limits(config));
-    let registry = Registry::new(parts::shared(shards.clone(), directory.clone(), limits.clone()));
-    effects.lead_to(&registry);
+    let limits = Arc::new(wiring::actor_limits(config));
+    let registry = Registry::new(wiring::shared(shards.clone(), directory.clone(), limits.clone()));
+    effects.connect(&registry);
     let edge_routes = Routes::new(directory.clone(), links.clone(), registry.clone(), config.node.name.clone());
     let sessions = Sessions::new(edge_routes, identity.shards);
     runtime.spawn(Sessions::tend(Arc::downgrade(&sessions)));
@@ -330,6 +330,6 @@ async fn start_components(
     Ok((ClusterParts { links, disks, directory, shards, registry, sessions, connections, users, runtime }, limits))
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
-pub use self::JoinTransport as Guest;
+pub use self::{CoreInputs as Foundation, JoinTransport as Guest, NodeCore as Inner};

@@ -10,8 +10,8 @@ use crate::http::spec::openapi;
 use crate::protocol::code::Code;
 use crate::telemetry::names;
 
-const PUBLISHED: [&str; 4] = ["queued", "duplicate", "updated", "sent"];
-const PUBLISH_REFUSED: [Code; 8] = [
+const PUBLISH_STATUSES: [&str; 4] = ["queued", "duplicate", "updated", "sent"];
+const PUBLISH_ERRORS: [Code; 8] = [
     Code::BadRequest,
     Code::UnknownField,
     Code::DifferentEngagement,
@@ -21,11 +21,11 @@ const PUBLISH_REFUSED: [Code; 8] = [
     Code::Unavailable,
     Code::Internal,
 ];
-const ACK_REFUSED: [Code; 7] =
+const ACK_ERRORS: [Code; 7] =
     [Code::BadMessage, Code::UnknownDelivery, Code::StepOutOfRange, Code::TooLarge, Code::RateLimited, Code::Unavailable, Code::Internal];
 
 /// Counters with a single label: metric name, label name and label values.
-const COUNTED: [(&str, &str, &[&str]); 8] = [
+const LABELED_COUNTERS: [(&str, &str, &[&str]); 8] = [
     (names::SESSION_DROPPED_TOTAL, "reason", &["attempt", "lease", "offered", "gone"]),
     (names::SESSION_ATTACHES_TOTAL, "greeting", &["hello", "again"]),
     (names::CONNECTIONS_OPENED_TOTAL, "kind", &["websocket", "stream"]),
@@ -53,9 +53,9 @@ const COUNTED: [(&str, &str, &[&str]); 8] = [
 ];
 
 /// Registers the series. Existing series keep their values.
-pub(super) fn begin() {
+pub(super) fn register() {
     let series = |name: &'static str, label: &'static str, value: &'static str| drop(counter!(name, label => value));
-    for (name, label, values) in COUNTED {
+    for (name, label, values) in LABELED_COUNTERS {
         values.iter().for_each(|value| series(name, label, value));
     }
     // The AsyncAPI schemas list all message types.
@@ -65,8 +65,8 @@ pub(super) fn begin() {
         let kind = schema["properties"]["type"]["const"].as_str().expect("every message schema has a type");
         drop(counter!(name, "type" => kind.to_owned()));
     }
-    PUBLISHED.into_iter().chain(PUBLISH_REFUSED.map(Code::name)).for_each(|status| series(names::PUBLISHES_TOTAL, "status", status));
-    ["confirm"].into_iter().chain(ACK_REFUSED.map(Code::name)).for_each(|result| series(names::ACKS_TOTAL, "result", result));
+    PUBLISH_STATUSES.into_iter().chain(PUBLISH_ERRORS.map(Code::name)).for_each(|status| series(names::PUBLISHES_TOTAL, "status", status));
+    ["confirm"].into_iter().chain(ACK_ERRORS.map(Code::name)).for_each(|result| series(names::ACKS_TOTAL, "result", result));
     let closing = Code::ALL.into_iter().filter(|code| code.meaning().close.is_some());
     closing.for_each(|code| series(names::CONNECTIONS_CLOSED_TOTAL, "code", code.name()));
     LinkRefusal::ALL.into_iter().for_each(|refusal| series(names::LINK_REFUSED_TOTAL, "reason", refusal.word()));

@@ -10,13 +10,13 @@ use bytes::Bytes;
 
 use crate::ledger::model::version::Version;
 use crate::ports::network::Network;
-use crate::ports::peers::{Lane, NodeId, PeerAnswer, PeerError, Peers, Serve, Service};
+use crate::ports::peers::{Lane, NodeId, PeerResponder, PeerError, Peers, Serve, Service};
 
 /// Gates outgoing Raft messages.
-pub(super) struct HeardPeers(pub Arc<dyn Network>);
+pub(super) struct GatedPeers(pub Arc<dyn Network>);
 
 #[async_trait]
-impl Peers for HeardPeers {
+impl Peers for GatedPeers {
     fn version(&self) -> Version {
         self.0.version()
     }
@@ -35,21 +35,21 @@ impl Peers for HeardPeers {
 }
 
 /// Gates incoming Raft messages. Until this process is accepted, peers get no response, as if it had not started.
-pub(super) struct HeardService {
+pub(super) struct GatedService {
     pub network: Arc<dyn Network>,
     pub service: Arc<dyn Serve>,
 }
 
-impl Serve for HeardService {
+impl Serve for GatedService {
     fn told(&self, from: NodeId, body: Bytes) {
         if self.network.is_heard() {
             self.service.told(from, body);
         }
     }
 
-    fn asked(&self, from: NodeId, body: Bytes, answer: PeerAnswer) {
+    fn asked(&self, from: NodeId, body: Bytes, responder: PeerResponder) {
         if self.network.is_heard() {
-            self.service.asked(from, body, answer);
+            self.service.asked(from, body, responder);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Collects this node's metrics from telemetry, the shards and the operating system into [`NodeFigures`].
+//! Collects this node's metrics from telemetry, the shards and the operating system into [`NodeMetrics`].
 
 mod series;
 
@@ -10,40 +10,40 @@ use std::sync::Arc;
 use crate::blocking;
 use crate::clock;
 use crate::config::Config;
-use crate::ports::figures::{Bounds, Counts, DiskFigures, LinkFigures, Measure, NodeFigures, OwnedFigures, Times};
+use crate::ports::metrics::{ConfiguredLimits, Counts, DiskMetrics, LinkMetrics, LocalMetrics, NodeMetrics, OwnedShardMetrics, Latencies};
 use crate::ports::{Read as _, ShardStatus};
 use crate::shard::Shards;
 use crate::telemetry::{self, Readings, names};
 
-/// Implements [`Measure`].
-pub(super) struct Gauges(Arc<Measured>);
+/// Implements [`LocalMetrics`].
+pub(super) struct MetricsCollector(Arc<MetricSources>);
 
 /// The sources of the metrics.
-struct Measured {
+struct MetricSources {
     shards: Arc<Shards>,
     /// `None` with in-memory storage.
     data_dir: Option<PathBuf>,
-    bounds: Bounds,
+    bounds: ConfiguredLimits,
 }
 
-impl Gauges {
-    pub(super) fn new(config: &Config, shards: Arc<Shards>) -> Gauges {
-        series::begin();
+impl MetricsCollector {
+    pub(super) fn new(config: &Config, shards: Arc<Shards>) -> MetricsCollector {
+        series::register();
         let data_dir = config.node.written_dir().map(Path::to_owned);
-        let bounds = Bounds {
+        let bounds = ConfiguredLimits {
             replication: config.cluster.replication,
             connections: u64::from(config.limits.connections),
             open_files: getrlimit(Resource::Nofile).current,
             ledger_bytes_per_shard: super::memory::ledger_limit(config),
             shard_queue_commands: u64::from(config.limits.shard_queue_commands),
         };
-        Gauges(Arc::new(Measured { shards, data_dir, bounds }))
+        MetricsCollector(Arc::new(MetricSources { shards, data_dir, bounds }))
     }
 }
 
 #[async_trait]
-impl Measure for Gauges {
-    async fn measure(&self) -> NodeFigures {
+impl LocalMetrics for MetricsCollector {
+    async fn measure(&self) -> NodeMetrics {
         let sources = Arc::clone(&self.0);
         // Measuring reads files and parses the metrics text, so it runs on a blocking thread. That fails only during
         // runtime shutdown.
@@ -51,11 +51,11 @@ impl Measure for Gauges {
     }
 }
 
-impl Measured {
-    fn measure(&self) -> NodeFigures {
+impl MetricSources {
+    fn measure(&self) -> NodeMetrics {
         let readings = Readings::now();
         let shards = self.shards.status();
-        NodeFigures {
+        NodeMetrics {
             at: clock::wall_ms(),
             up_ms: clock::monotonic_ms(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -72,9 +72,9 @@ impl Measured {
         }
     }
 
-    fn disk(&self) -> Option<DiskFigures> {
+    fn disk(&self) -> Option<DiskMetrics> {
         let space = telemetry::disk_space(self.data_dir.as_ref()?)?;
-        Some(DiskFigures { free_bytes: space.free_bytes, all_bytes: space.size_bytes })
+        Some(DiskMetrics { free_bytes: space.free_bytes, all_bytes: space.size_bytes })
     }
 }
 
@@ -92,8 +92,8 @@ fn counts(readings: &Readings) -> Counts {
     }
 }
 
-fn times(readings: &Readings) -> Times {
-    Times {
+fn times(readings: &Readings) -> Latencies {
+    Latencies {
         publish: readings.histogram(names::PUBLISH_SECONDS, &[]),
         confirm: readings.histogram(names::ACK_SECONDS, &[]),
         commit: readings.histogram(names::COMMIT_SECONDS, &[]),
@@ -102,11 +102,11 @@ fn times(readings: &Readings) -> Times {
 }
 
 /// Returns the link metrics for every other member.
-fn links(readings: &Readings) -> Vec<LinkFigures> {
+fn links(readings: &Readings) -> Vec<LinkMetrics> {
     let link = |(node, up): (String, u64)| {
         let labels: &[(&str, &str)] = &[("node", &node)];
         let bytes = |direction: &str| readings.sum(names::LINK_BYTES_TOTAL, &[("node", &node), ("direction", direction)]);
-        LinkFigures {
+        LinkMetrics {
             is_up: up > 0,
             opened: readings.sum(names::LINK_OPENED_TOTAL, labels),
             round_trip: readings.histogram(names::LINK_ROUND_TRIP_SECONDS, labels),
@@ -120,8 +120,8 @@ fn links(readings: &Readings) -> Vec<LinkFigures> {
     readings.by(names::LINK_UP, "node").into_iter().map(link).collect()
 }
 
-fn owned(status: &ShardStatus) -> Option<OwnedFigures> {
-    status.is_owner.then(|| OwnedFigures {
+fn owned(status: &ShardStatus) -> Option<OwnedShardMetrics> {
+    status.is_owner.then(|| OwnedShardMetrics {
         shard: status.shard,
         quorum_age_ms: status.quorum_age_ms.unwrap_or_default(),
         queued: status.queued_count,

@@ -29,15 +29,15 @@ pub(super) struct LinkRoster {
     /// Locked only briefly.
     known: Mutex<Members>,
     /// The file's contents. Locked during a write, so that an older list cannot overwrite a newer one.
-    kept: Mutex<Members>,
-    /// Wakes [`LinkRoster::keep`] when there is a change to write.
+    stored: Mutex<Members>,
+    /// Wakes [`LinkRoster::persist`] when there is a change to write.
     changed: Notify,
 }
 
 type Members = BTreeMap<NodeId, String>;
 
 #[derive(Serialize, Deserialize)]
-struct KeptRoster {
+struct StoredMembers {
     version: u32,
     members: Members,
 }
@@ -51,7 +51,7 @@ impl LinkRoster {
         for (node, address) in &known {
             links.know(*node, address.clone());
         }
-        Arc::new(LinkRoster { links, file, kept: Mutex::new(known.clone()), known: Mutex::new(known), changed: Notify::new() })
+        Arc::new(LinkRoster { links, file, stored: Mutex::new(known.clone()), known: Mutex::new(known), changed: Notify::new() })
     }
 
     /// Whether the data directory lists other members.
@@ -61,7 +61,7 @@ impl LinkRoster {
 
     /// Stores the members returned by a join. Call this before storing the identity: a node that knows its ID but no
     /// peers could never reconnect.
-    pub(super) fn keep_for_later(config: &Config, members: &[(NodeId, String)]) {
+    pub(super) fn store_joined_members(config: &Config, members: &[(NodeId, String)]) {
         if config.node.storage == Storage::Disk {
             // `write_members` logs any error.
             write_members(&config.node.data_dir.join(FILE_NAME), members.iter().cloned().collect()).ok();
@@ -70,15 +70,15 @@ impl LinkRoster {
 
     /// Writes the members whenever they change, until cancelled. This is a separate task because changes are reported
     /// on threads that must not block on disk I/O.
-    pub(super) async fn keep(self: Arc<Self>) {
+    pub(super) async fn persist(self: Arc<Self>) {
         loop {
             self.changed.notified().await;
-            self.keep_now().await;
+            self.persist_now().await;
         }
     }
 
     /// Writes any pending changes.
-    pub(super) async fn keep_now(self: &Arc<Self>) {
+    pub(super) async fn persist_now(self: &Arc<Self>) {
         let roster = Arc::clone(self);
         // This fails only during shutdown. Peers then update the node after its next start.
         blocking::run(move || roster.write()).await.ok();
@@ -86,15 +86,15 @@ impl LinkRoster {
 
     fn write(&self) {
         let Some(file) = &self.file else { return };
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
         let known = self.known().clone();
-        if *kept != known && write_members(file, known.clone()).is_ok() {
-            *kept = known;
+        if *stored != known && write_members(file, known.clone()).is_ok() {
+            *stored = known;
         }
     }
 
     /// Whether a member has no link, or no members are known because the list may have been lost.
-    pub(super) fn is_anybody_missing(&self, directory: &Directory) -> bool {
+    pub(super) fn is_any_member_missing(&self, directory: &Directory) -> bool {
         let known = self.known();
         known.is_empty() || known.keys().any(|node| !directory.is_reachable(*node))
     }
@@ -137,7 +137,7 @@ impl Roster for LinkRoster {
 
 /// Writes the member list and logs any error.
 fn write_members(file: &Path, members: Members) -> io::Result<()> {
-    let text = serde_json::to_vec_pretty(&KeptRoster { version: VERSION, members }).expect("members are serializable");
+    let text = serde_json::to_vec_pretty(&StoredMembers { version: VERSION, members }).expect("members are serializable");
     write(file, &text).inspect_err(|error| {
         error!(path = %file.display(), %error, "cannot store the member list; this node may not find its peers after a restart");
     })
@@ -152,10 +152,10 @@ fn read(file: &PathBuf) -> Members {
             return BTreeMap::new();
         }
     };
-    match serde_json::from_slice::<KeptRoster>(&text) {
-        Ok(kept) if kept.version == VERSION => kept.members,
-        Ok(kept) => {
-            warn!(path = %file.display(), version = kept.version, "ignoring a member list written by another version of engage");
+    match serde_json::from_slice::<StoredMembers>(&text) {
+        Ok(stored) if stored.version == VERSION => stored.members,
+        Ok(stored) => {
+            warn!(path = %file.display(), version = stored.version, "ignoring a member list written by another version of engage");
             BTreeMap::new()
         }
         Err(error) => {
@@ -167,11 +167,11 @@ fn read(file: &PathBuf) -> Members {
 
 /// Replaces a file atomically.
 pub(super) fn write(file: &Path, text: &[u8]) -> io::Result<()> {
-    let aside = file.with_extension("json.new");
-    let mut out = fs::File::create(&aside)?;
+    let temp_path = file.with_extension("json.new");
+    let mut out = fs::File::create(&temp_path)?;
     out.write_all(text)?;
     out.sync_all()?;
-    fs::rename(&aside, file)
+    fs::rename(&temp_path, file)
 }
 
 #[cfg(test)]
@@ -209,13 +209,13 @@ mod tests {
         roster.forget(NodeId(3));
         roster.know(NodeId(4), "elsewhere:7401".to_owned());
         assert!(!file.exists(), "the caller wrote the file itself");
-        tokio::spawn(Arc::clone(&roster).keep());
+        tokio::spawn(Arc::clone(&roster).persist());
         let expected = BTreeMap::from([(NodeId(2), "n2:7401".to_owned()), (NodeId(4), "elsewhere:7401".to_owned())]);
-        let kept = async {
+        let stored = async {
             while read(&file) != expected {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), kept).await.expect("the file is written");
+        tokio::time::timeout(Duration::from_secs(30), stored).await.expect("the file is written");
     }
 }

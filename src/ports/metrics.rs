@@ -10,26 +10,26 @@ use crate::ledger::model::ids::ShardId;
 
 /// The metrics of one node. Counters start at zero when the process starts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct NodeFigures {
+pub struct NodeMetrics {
     /// The node's wall clock, in ms since the epoch.
     pub at: u64,
     /// Monotonic uptime, used to compute rates. Resets when the process restarts.
     pub up_ms: u64,
     pub version: String,
     pub counts: Counts,
-    pub times: Times,
+    pub times: Latencies,
     /// Open client connections, by kind.
     pub connections: BTreeMap<String, u64>,
-    pub links: Vec<LinkFigures>,
+    pub links: Vec<LinkMetrics>,
     /// The shards that this node owns.
-    pub shards: Vec<OwnedFigures>,
+    pub shards: Vec<OwnedShardMetrics>,
     /// Raft groups that have failed permanently on this node.
     pub failed: Vec<ShardId>,
     pub memory_bytes: Option<u64>,
     pub open_files: Option<u64>,
     /// Space on the data directory's disk. `None` with in-memory storage.
-    pub disk: Option<DiskFigures>,
-    pub bounds: Bounds,
+    pub disk: Option<DiskMetrics>,
+    pub bounds: ConfiguredLimits,
 }
 
 /// Event counters.
@@ -60,7 +60,7 @@ pub type Histogram = Vec<u64>;
 
 /// Latency histograms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Times {
+pub struct Latencies {
     /// From receiving a publish to its commit.
     pub publish: Histogram,
     /// From receiving an ack to its confirm.
@@ -73,7 +73,7 @@ pub struct Times {
 
 /// The link to one other node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LinkFigures {
+pub struct LinkMetrics {
     /// The name of the other node.
     pub node: String,
     pub is_up: bool,
@@ -90,7 +90,7 @@ pub struct LinkFigures {
 
 /// A shard's metrics, as measured by its owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OwnedFigures {
+pub struct OwnedShardMetrics {
     pub shard: ShardId,
     pub quorum_age_ms: u64,
     /// Commands waiting to be proposed.
@@ -106,14 +106,14 @@ pub struct OwnedFigures {
 
 /// Space on the data directory's disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DiskFigures {
+pub struct DiskMetrics {
     pub free_bytes: u64,
     pub all_bytes: u64,
 }
 
 /// The configured limits that some metrics are compared with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Bounds {
+pub struct ConfiguredLimits {
     pub replication: u16,
     pub connections: u64,
     pub open_files: Option<u64>,
@@ -123,27 +123,31 @@ pub struct Bounds {
 
 /// A member and its metrics.
 #[derive(Clone, Debug, PartialEq)]
-pub struct MemberFigures {
+pub struct MemberMetrics {
     pub name: String,
     pub id: NodeId,
     /// `None` if the node did not respond in time.
-    pub figures: Option<NodeFigures>,
+    pub figures: Option<NodeMetrics>,
     /// How far its wall clock is ahead of this node's. Accurate to half the round-trip time.
     pub clock_ahead_ms: Option<i64>,
 }
 
 /// Collects this node's metrics.
 #[async_trait]
-pub trait Measure: Send + Sync {
+pub trait LocalMetrics: Send + Sync {
     /// Returns the current metrics. Takes about a millisecond, on a thread other than the caller's.
-    async fn measure(&self) -> NodeFigures;
+    async fn measure(&self) -> NodeMetrics;
 }
 
 /// Collects the metrics of all nodes.
 #[async_trait]
-pub trait Figures: Send + Sync {
+pub trait ClusterMetricsSource: Send + Sync {
     /// Returns this node's name.
     fn me(&self) -> String;
     /// Returns all members, including this node, in ID order. Each gets the same short timeout.
-    async fn of_all(&self) -> Vec<MemberFigures>;
+    async fn of_all(&self) -> Vec<MemberMetrics>;
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::{ClusterMetricsSource as Figures, ConfiguredLimits as Bounds, DiskMetrics as DiskFigures, Latencies as Times, LinkMetrics as LinkFigures, LocalMetrics as Measure, MemberMetrics as MemberFigures, NodeMetrics as NodeFigures, OwnedShardMetrics as OwnedFigures};

@@ -71,7 +71,7 @@ impl ShardOps for LocalReplicas {
         // The lag of a follower that has never responded is unknown. Omit it, so that the balancer waits for a new
         // learner.
         members.followers.retain(|follower| follower.answered_ms_ago.is_some());
-        Ok(told(&members))
+        Ok(group_members(&members))
     }
 
     async fn perform(&self, group: Group, step: Step) -> Result<(), OpError> {
@@ -120,7 +120,7 @@ impl Replicas for LocalReplicas {
     }
 }
 
-fn told(members: &Members) -> GroupMembers {
+fn group_members(members: &Members) -> GroupMembers {
     GroupMembers {
         term: members.term,
         voters: members.voters.clone(),
@@ -131,7 +131,7 @@ fn told(members: &Members) -> GroupMembers {
     }
 }
 
-fn failed(error: ChangeError) -> OpError {
+fn op_error(error: ChangeError) -> OpError {
     match error {
         ChangeError::NotLeader { .. } => OpError::NotLeader,
         ChangeError::Busy => OpError::Busy,
@@ -151,14 +151,14 @@ impl LocalReport for LocalReporter {
         owned
             .filter_map(|owned| {
                 let members = self.shards.members(owned.shard)?;
-                let about = Owned {
+                let report = Owned {
                     term: owned.term,
                     quorum_age_ms: owned.quorum_age_ms,
                     applied_index: members.applied_index,
                     user_count: members.users,
-                    members: told(&members),
+                    members: group_members(&members),
                 };
-                Some((owned.shard, about))
+                Some((owned.shard, report))
             })
             .collect()
     }

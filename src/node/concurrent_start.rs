@@ -27,19 +27,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// stopped once the links listen.
 ///
 /// # Errors
-/// Fails like [`Seeds::meet`] if this node must yield to another cluster.
+/// Fails like [`Seeds::check_hosts`] if this node must yield to another cluster.
 pub(super) async fn wait_for_turn(
     seeds: &mut Seeds,
     (home, identity): (&Home, &Identity),
     (listener, runtime): (&TcpListener, &Handle),
     data_dir: &Path,
 ) -> Result<Answering, NodeError> {
-    let answering = seeds.answer_as(identity, listener, runtime)?;
+    let responder = seeds.respond_as(identity, listener, runtime)?;
     match until_alone(seeds, (home, &identity.cluster_id), data_dir).await {
-        Ok(()) => Ok(answering),
+        Ok(()) => Ok(responder),
         Err(error) => {
             // Release the port, because this process may start another node on it.
-            answering.end().await;
+            responder.end().await;
             Err(error)
         }
     }
@@ -47,27 +47,27 @@ pub(super) async fn wait_for_turn(
 
 async fn until_alone(seeds: &mut Seeds, (home, ours): (&Home, &str), data_dir: &Path) -> Result<(), NodeError> {
     let started = clock::monotonic();
-    let mut is_told = false;
+    let mut is_logged = false;
     loop {
-        let (members, mut starting) = seeds.look().await;
-        let is_at_home = members.iter().any(|host| host.cluster_id == ours);
-        seeds.meet(members, home, data_dir)?;
+        let (members, mut starting) = seeds.probe().await;
+        let is_own_cluster_up = members.iter().any(|host| host.cluster_id == ours);
+        seeds.check_hosts(members, home, data_dir)?;
         starting.retain(|host| host.cluster_id != ours);
         // Sort so that an error names the cluster that continues.
         starting.sort_by(|one, other| one.cluster_id.cmp(&other.cluster_id));
-        let Some(first) = starting.first().filter(|_| !is_at_home) else { return Ok(()) };
-        let is_late = clock::monotonic().saturating_duration_since(started) >= YIELD_TIMEOUT;
-        if is_late || first.cluster_id.as_str() < ours {
-            return seeds.meet(starting, home, data_dir);
+        let Some(first) = starting.first().filter(|_| !is_own_cluster_up) else { return Ok(()) };
+        let is_timed_out = clock::monotonic().saturating_duration_since(started) >= YIELD_TIMEOUT;
+        if is_timed_out || first.cluster_id.as_str() < ours {
+            return seeds.check_hosts(starting, home, data_dir);
         }
-        if !is_told {
+        if !is_logged {
             info!(
                 peer = first.name,
                 its_cluster = first.cluster_id,
                 own_cluster = ours,
                 "a peer is starting another cluster; waiting for it to yield"
             );
-            is_told = true;
+            is_logged = true;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -77,7 +77,7 @@ async fn until_alone(seeds: &mut Seeds, (home, ours): (&Home, &str), data_dir: &
 mod tests {
     use futures_util::future::join_all;
 
-    use super::super::parts::LinkKeys;
+    use super::super::wiring::LinkKeys;
     use super::*;
     use crate::config::{Config, Secret};
     use crate::ports::peers::NodeId;
@@ -98,14 +98,14 @@ mod tests {
                 let identity = home.joined(cluster_id, NodeId(1), 2).unwrap();
                 let started = wait_for_turn(&mut seeds, (&home, &identity), (&listener, &Handle::current()), Path::new("data")).await;
                 // A node that yields also releases its port.
-                started.map(|answering| (answering, listener))
+                started.map(|responder| (responder, listener))
             }
         });
         let started = join_all(starts).await;
         assert!(started[1].is_ok(), "the cluster with the smallest ID continues");
-        for place in [0, 2] {
-            let refused = started[place].as_ref().err().expect("only one cluster continues");
-            assert!(matches!(refused, NodeError::OtherCluster { theirs, .. } if theirs == "a"), "{refused}");
+        for index in [0, 2] {
+            let error = started[index].as_ref().err().expect("only one cluster continues");
+            assert!(matches!(error, NodeError::OtherCluster { theirs, .. } if theirs == "a"), "{error}");
         }
     }
 }

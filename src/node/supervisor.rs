@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::MissedTickBehavior;
 
 use super::clustered::Clustered;
-use super::threads::Threads;
+use super::shard_runtime::ShardRuntime;
 use crate::cluster::links::Links;
 use crate::cluster::meta::group::Meta;
 use crate::shard::Shards;
@@ -19,26 +19,26 @@ use crate::telemetry;
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const UPKEEP_EVERY_POLLS: u32 = 10;
 
-/// Starts the periodic task. The receiver becomes true at the first check after a group fails or `is_misfit` is set.
+/// Starts the periodic task. The receiver becomes true at the first check after a group fails or `has_rejected_settings` is set.
 /// The log has the cause.
-pub(super) fn over(threads: &Threads, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
+pub(super) fn spawn(threads: &ShardRuntime, shards: &Arc<Shards>, links: &Arc<Links>, clustered: &Clustered) -> watch::Receiver<bool> {
     let (failed, receiver) = watch::channel(false);
-    let (meta, is_misfit) = (Arc::clone(clustered.directory.meta()), Arc::clone(&clustered.is_misfit));
-    threads.spawn(look(Arc::downgrade(shards), (Arc::clone(links), meta), is_misfit, failed));
+    let (meta, has_rejected_settings) = (Arc::clone(clustered.directory.meta()), Arc::clone(&clustered.has_rejected_settings));
+    threads.spawn(supervise(Arc::downgrade(shards), (Arc::clone(links), meta), has_rejected_settings, failed));
     receiver
 }
 
-async fn look(shards: Weak<Shards>, (links, meta): (Arc<Links>, Arc<Meta>), is_misfit: Arc<AtomicBool>, failed: watch::Sender<bool>) {
+async fn supervise(shards: Weak<Shards>, (links, meta): (Arc<Links>, Arc<Meta>), has_rejected_settings: Arc<AtomicBool>, failed: watch::Sender<bool>) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    for look in 0_u32.. {
+    for tick in 0_u32.. {
         ticks.tick().await;
-        if look % UPKEEP_EVERY_POLLS == 0 {
+        if tick % UPKEEP_EVERY_POLLS == 0 {
             telemetry::upkeep();
         }
         let Some(shards) = shards.upgrade() else { return };
         // Report a failure first, so that a failed component cannot block the report.
-        if !shards.is_sound() || is_misfit.load(Ordering::Relaxed) {
+        if !shards.is_sound() || has_rejected_settings.load(Ordering::Relaxed) {
             failed.send_if_modified(|failed| !std::mem::replace(failed, true));
         }
         links.require(shards.version().max(meta.state().version()));
