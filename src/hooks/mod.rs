@@ -504,7 +504,7 @@ impl ReaderMonitor {
 
     /// Resets the metrics when another node takes over the checks.
     fn reset(&mut self) {
-        std::mem::apply_spec(&mut self.exported).keys().for_each(reset_gauge);
+        std::mem::take(&mut self.exported).keys().for_each(reset_gauge);
         self.checked_at = None;
     }
 }

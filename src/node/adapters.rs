@@ -79,7 +79,7 @@ impl ShardOps for LocalReplicas {
             Group::Meta => self.change_meta(step).await,
             Group::Shard(shard) => self.change_shard(shard, step).await,
         }
-        .map_err(failed)
+        .map_err(op_error)
     }
 }
 
@@ -116,7 +116,7 @@ impl Replicas for LocalReplicas {
     }
 
     async fn wipe(&self, shard: ShardId, leave: Leave) -> Result<(), OpError> {
-        self.shards.wipe(shard, leave).await.map_err(failed)
+        self.shards.wipe(shard, leave).await.map_err(op_error)
     }
 }
 

@@ -11,7 +11,7 @@ use tracing::{error, info};
 
 use super::adapters::{GroupLog, LinkNotifier, LocalReplicas, LocalReporter};
 use super::disk_states::DiskStateFile;
-use super::node_metrics::MetricsCollector;
+use super::node_metrics::LocalMetricsReader;
 use super::raft_gate::GatedService;
 use super::member_addresses::LinkRoster;
 use super::{NodeError, wiring};
@@ -114,7 +114,7 @@ impl Clustered {
         links.serve(Service::Disk, components.disks.clone());
         links.serve(Service::Meta, Arc::new(ServeMembership::meta(Arc::clone(&membership))));
         links.serve(Service::Join, Arc::new(ServeMembership::join(Arc::clone(&membership))));
-        let gauges = Arc::new(MetricsCollector::new(config, Arc::clone(shards)));
+        let gauges = Arc::new(LocalMetricsReader::new(config, Arc::clone(shards)));
         links.serve(Service::Figures, Arc::new(ServeFigures::new(gauges.clone(), runtime.clone())));
         let clocks = WallClocks::new(Arc::clone(directory), links.clone(), runtime.clone());
         links.serve(Service::Clock, clocks.clone());

@@ -16,7 +16,7 @@ use crate::shard::Shards;
 use crate::telemetry::{self, Readings, names};
 
 /// Implements [`LocalMetrics`].
-pub(super) struct MetricsCollector(Arc<MetricSources>);
+pub(super) struct LocalMetricsReader(Arc<MetricSources>);
 
 /// The sources of the metrics.
 struct MetricSources {
@@ -26,8 +26,8 @@ struct MetricSources {
     bounds: ConfiguredLimits,
 }
 
-impl MetricsCollector {
-    pub(super) fn new(config: &Config, shards: Arc<Shards>) -> MetricsCollector {
+impl LocalMetricsReader {
+    pub(super) fn new(config: &Config, shards: Arc<Shards>) -> LocalMetricsReader {
         series::register();
         let data_dir = config.node.written_dir().map(Path::to_owned);
         let bounds = ConfiguredLimits {
@@ -37,12 +37,12 @@ impl MetricsCollector {
             ledger_bytes_per_shard: super::memory::ledger_limit(config),
             shard_queue_commands: u64::from(config.limits.shard_queue_commands),
         };
-        MetricsCollector(Arc::new(MetricSources { shards, data_dir, bounds }))
+        LocalMetricsReader(Arc::new(MetricSources { shards, data_dir, bounds }))
     }
 }
 
 #[async_trait]
-impl LocalMetrics for MetricsCollector {
+impl LocalMetrics for LocalMetricsReader {
     async fn measure(&self) -> NodeMetrics {
         let sources = Arc::clone(&self.0);
         // Measuring reads files and parses the metrics text, so it runs on a blocking thread. That fails only during

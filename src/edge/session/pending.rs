@@ -80,7 +80,7 @@ impl Pending {
         self.data_bytes -= request.message.data_bytes();
         if self.requests.is_empty() {
             // Free the buffer so that an idle connection holds no memory for it.
-            self.asked = VecDeque::new();
+            self.requests = VecDeque::new();
         }
         Some(request)
     }

@@ -10,7 +10,7 @@ use crate::ledger::model::reply::{EndState, Reply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::outcomes::outcome::{NoticeOutcome, Reason};
 use crate::ledger::{Applied, Command};
-use crate::owner::attached::{AttachedConnection, not_now};
+use crate::owner::attached::{AttachedConnection, reattach_request};
 use crate::owner::work::StepOutput;
 use crate::owner::work::{AttachResponse, AttachRequest, Call, Notice, PostingDevice, ReplyTo, QueuedCommand};
 use crate::ports::calls::CallError;
@@ -202,7 +202,7 @@ impl User {
     }
 
     fn handle_seen(&mut self, device: &DeviceId, id: EngagementId) {
-        if self.notices.handle_seen(&id, device) {
+        if self.notices.seen(&id, device) {
             counter!(names::NOTICES_SEEN_TOTAL).increment(1);
             self.record_notice_outcome(id, device.clone(), NoticeOutcome::Seen);
         }
