@@ -67,7 +67,7 @@ impl FeedAnswers {
             let outcomes = self.chunk(after).await?;
             let Some((last, _)) = outcomes.last() else { return Ok(latest) };
             after = *last;
-            for (sequence, outcome) in outcomes.iter().filter(|(_, outcome)| self.is_wanted(outcome)) {
+            for (sequence, outcome) in outcomes.iter().filter(|(_, outcome)| self.is_relevant(outcome)) {
                 let has_answered =
                     matches!(outcome.what, OutcomeKind::Step | OutcomeKind::Completed | OutcomeKind::Dismissed) || outcome.data.is_some();
                 let is_end = matches!(outcome.what, OutcomeKind::Expired | OutcomeKind::Withdrawn | OutcomeKind::Dropped);
@@ -83,7 +83,7 @@ impl FeedAnswers {
         }
     }
 
-    fn is_wanted(&self, outcome: &Outcome) -> bool {
+    fn is_relevant(&self, outcome: &Outcome) -> bool {
         // An earlier campaign or a direct publish may have used the same ID.
         let is_of_campaign = outcome.id == *self.campaign.id() && !outcome.is_anonymous && outcome.at >= self.campaign.created_at;
         // When a merge discards one of two copies, only the answer to the surviving copy counts.

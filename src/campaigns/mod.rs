@@ -45,9 +45,9 @@ use crate::telemetry::names;
 /// The authoritative shard for campaigns.
 const HOME: ShardId = ShardId(0);
 /// Interval between background checks.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval for comparing shards when nothing has changed.
-const COMPARE_EVERY: Duration = Duration::from_secs(30);
+const COMPARE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An error from a campaign operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -150,7 +150,7 @@ impl Campaigns {
             applied = self.parts.users.call_shard(HOME, Command::ChangeCampaign { id: id.clone(), change: Change::Replace(spec) }).await?;
         }
         let Applied { reply: Reply::Campaign(reply), .. } = applied else { return Err(CallError::Unknown.into()) };
-        let (was, campaign) = match reply {
+        let (outcome, campaign) = match reply {
             CampaignReply::Made(campaign) => (PutOutcome::Made, campaign),
             CampaignReply::Changed(campaign) | CampaignReply::Same(campaign) => (PutOutcome::There, campaign),
             CampaignReply::Unknown => return Err(CampaignError::NotFound),
@@ -162,12 +162,12 @@ impl Campaigns {
             // A concurrent request took the free slot.
             CampaignReply::TooManyStored => return Err(CallError::Overloaded.into()),
         };
-        self.bring(&campaign).await.map_err(half_done)?;
-        Ok((was, CampaignView { totals: self.totals(&campaign).await?, campaign }))
+        self.replicate(&campaign).await.map_err(map_partial_failure)?;
+        Ok((outcome, CampaignView { totals: self.totals(&campaign).await?, campaign }))
     }
 
-    async fn bring(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
-        let others = self.others().map(|shard| self.parts.users.call_shard(shard, Command::BringCampaign(Arc::clone(campaign))));
+    async fn replicate(&self, campaign: &Arc<Campaign>) -> Result<(), CallError> {
+        let others = self.other_shards().map(|shard| self.parts.users.call_shard(shard, Command::BringCampaign(Arc::clone(campaign))));
         try_join_all(others).await.map(drop)
     }
 
@@ -175,7 +175,7 @@ impl Campaigns {
         (0..self.parts.read.shard_count()).map(ShardId)
     }
 
-    fn others(&self) -> impl Iterator<Item = ShardId> + use<> {
+    fn other_shards(&self) -> impl Iterator<Item = ShardId> + use<> {
         self.shards().filter(|shard| *shard != HOME)
     }
 
@@ -203,7 +203,7 @@ impl Campaigns {
     /// [`ReadError`].
     pub async fn all(&self) -> Result<Vec<CampaignView>, ReadError> {
         let shards = self.shards().map(|shard| self.parts.read.campaigns(shard, &CampaignFilter::All));
-        Ok(together(try_join_all(shards).await?))
+        Ok(sum_shards(try_join_all(shards).await?))
     }
 
     /// Adds a user to a campaign's list.
@@ -227,7 +227,7 @@ impl Campaigns {
     pub async fn tend(self: Arc<Self>) {
         let (mut agreed, mut level, mut was_used) = (None, Level::default(), true);
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             let owners = &self.parts.owners;
             if owners.owner_of(HOME).is_some_and(|owner| owner.node == owners.me()) {
                 // Failures are retried at the next check.
@@ -239,8 +239,8 @@ impl Campaigns {
                 if level == Level::Full {
                     self.drop_deleted(&home, Millis(0)).await;
                 }
-                was_used = !home.is_empty() || agreed.as_ref().is_none_or(|(ranks, _): &(Ranks, _)| !ranks.is_empty());
-                self.look(&home, &mut agreed).await;
+                was_used = !home.is_empty() || agreed.as_ref().is_none_or(|(editions, _): &(Editions, _)| !editions.is_empty());
+                self.reconcile(&home, &mut agreed).await;
             } else {
                 (agreed, level, was_used) = (None, Level::default(), true);
                 gauge!(names::RESPONSES_BYTES).set(0.0);
@@ -250,56 +250,56 @@ impl Campaigns {
     }
 
     /// Reconciles the shards if needed. `agreed` holds the last state that all shards shared, and when it was seen.
-    async fn look(&self, home: &[CampaignView], agreed: &mut Option<(Ranks, Instant)>) {
-        let (ranks, now) = (ranks(home), clock::monotonic());
-        let is_agreed = agreed.as_ref().is_some_and(|(known, at)| *known == ranks && now.saturating_duration_since(*at) < COMPARE_EVERY);
+    async fn reconcile(&self, home: &[CampaignView], agreed: &mut Option<(Editions, Instant)>) {
+        let (editions, now) = (editions(home), clock::monotonic());
+        let is_agreed = agreed.as_ref().is_some_and(|(known, at)| *known == editions && now.saturating_duration_since(*at) < COMPARE_INTERVAL);
         let has_goal = home.iter().any(|view| view.campaign.ended.is_none() && !view.campaign.wanted.stop_after.is_empty());
         if is_agreed && !has_goal {
             return;
         }
-        let shards: Vec<ShardId> = self.others().collect();
+        let shards: Vec<ShardId> = self.other_shards().collect();
         let others = join_all(shards.iter().map(|shard| self.parts.read.campaigns(*shard, &CampaignFilter::All))).await;
         // Read shard 0 again after the others. Campaigns missing from it are dropped, so using the earlier read would
         // drop a campaign that was created in between.
         let Ok(home) = self.parts.read.campaigns(HOME, &CampaignFilter::All).await else { return };
-        let (mut is_whole, mut all) = (true, vec![home.clone()]);
+        let (mut all_match, mut all) = (true, vec![home.clone()]);
         for (shard, views) in shards.into_iter().zip(others) {
             match views {
                 Ok(views) => {
-                    is_whole &= self.align(shard, &home, &views).await;
+                    all_match &= self.reconcile_shard(shard, &home, &views).await;
                     all.push(views);
                 }
-                Err(ReadError) => is_whole = false,
+                Err(ReadError) => all_match = false,
             }
         }
-        if is_whole {
-            *agreed = Some((ranks, now));
-            self.end_what_is_reached(&together(all)).await;
+        if all_match {
+            *agreed = Some((editions, now));
+            self.end_reached_campaigns(&sum_shards(all)).await;
             self.drop_deleted(&home, self.parts.keep).await;
         }
     }
 
     /// Makes a shard's campaigns match those of shard 0. Returns whether they already matched.
-    async fn align(&self, shard: ShardId, home: &[CampaignView], views: &[CampaignView]) -> bool {
-        let (wanted, known) = (ranks(home), ranks(views));
+    async fn reconcile_shard(&self, shard: ShardId, home: &[CampaignView], views: &[CampaignView]) -> bool {
+        let (desired, known) = (editions(home), editions(views));
         let mut is_same = true;
-        for id in wanted.iter().filter(|(id, rank)| known.get(*id) != Some(rank)).map(|(id, _)| id) {
+        for id in desired.iter().filter(|(id, edition)| known.get(*id) != Some(edition)).map(|(id, _)| id) {
             is_same = false;
-            let Ok(whole) = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await else { continue };
-            for CampaignView { campaign, .. } in whole {
+            let Ok(full_views) = self.parts.read.campaigns(HOME, &CampaignFilter::Whole(id.clone())).await else { continue };
+            for CampaignView { campaign, .. } in full_views {
                 info!(campaign = id.as_str(), shard = shard.0, "completing interrupted campaign change");
                 // Failures are retried at the next check.
                 self.parts.users.call_shard(shard, Command::BringCampaign(campaign)).await.ok();
             }
         }
-        for (id, (number, _)) in known.iter().filter(|(id, _)| !wanted.contains_key(*id)) {
+        for (id, (number, _)) in known.iter().filter(|(id, _)| !desired.contains_key(*id)) {
             is_same = false;
             self.parts.users.call_shard(shard, Command::DropCampaign { id: id.clone(), number: *number }).await.ok();
         }
         is_same
     }
 
-    async fn end_what_is_reached(&self, all: &[CampaignView]) {
+    async fn end_reached_campaigns(&self, all: &[CampaignView]) {
         for CampaignView { campaign, totals } in all.iter().filter(|view| view.campaign.ended.is_none()) {
             let is_reached =
                 campaign.wanted.stop_after.iter().any(|(what, count)| totals.reached(*what) >= i64::try_from(*count).unwrap_or(i64::MAX));
@@ -333,7 +333,7 @@ fn now() -> LedgerTime {
 
 /// Maps an error after shard 0 has committed to `Unknown`. The other shards get the change later, so the error must not
 /// imply that nothing changed.
-fn half_done(error: CallError) -> CallError {
+fn map_partial_failure(error: CallError) -> CallError {
     match error {
         CallError::Unavailable | CallError::Unknown | CallError::Overloaded => CallError::Unknown,
         // This error names the remedy and does not imply that nothing changed.
@@ -342,14 +342,14 @@ fn half_done(error: CallError) -> CallError {
 }
 
 /// Each campaign's number and edition. Two copies of a campaign are equal if both match.
-type Ranks = BTreeMap<EngagementId, (u64, u64)>;
+type Editions = BTreeMap<EngagementId, (u64, u64)>;
 
-fn ranks(views: &[CampaignView]) -> Ranks {
+fn editions(views: &[CampaignView]) -> Editions {
     views.iter().map(|view| (view.campaign.id().clone(), (view.campaign.number, view.campaign.edition))).collect()
 }
 
 /// Returns shard 0's campaigns with totals summed across all shards, newest first.
-fn together(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
+fn sum_shards(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
     let mut shards = shards.into_iter();
     let mut all: BTreeMap<u64, CampaignView> = shards.next().into_iter().flatten().map(|view| (view.campaign.number, view)).collect();
     for view in shards.flatten() {
@@ -360,6 +360,6 @@ fn together(shards: Vec<Vec<CampaignView>>) -> Vec<CampaignView> {
     all.into_values().rev().collect()
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::PutOutcome as Was;

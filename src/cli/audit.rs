@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::target::{Need, Target};
+use super::target::{Permission, Target};
 use super::{input, output};
 
 /// The number of entries that the cluster retains.
@@ -22,7 +22,7 @@ pub(super) struct Audit {
 
 impl Audit {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let entries = self.target.api(Need::Admin)?.audit(self.limit).await?;
+        let entries = self.target.api(Permission::Admin)?.audit(self.limit).await?;
         if self.json {
             return output::json(&entries);
         }

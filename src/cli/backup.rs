@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::backup_argument::BackupArgument;
 use super::progress::ProgressDisplay;
-use super::target::{Need, Target};
-use super::waiting::{WaitLimit, is_transient};
+use super::target::{Permission, Target};
+use super::polling::{WaitLimit, is_transient};
 use super::{backup_data_dirs, output};
 use crate::backup::{BackupName, Draft, Location, Origin, Published};
 use crate::client::{Api, ApiError, Copied, Pieces};
@@ -70,7 +70,7 @@ impl Backup {
             bail!("{file} already exists; hint: a backup never overwrites a file, choose another name");
         }
         let (cluster_id, shard_count, source) = if self.from_data_dir.is_empty() {
-            let api = self.target.api(Need::Admin)?;
+            let api = self.target.api(Permission::Admin)?;
             let cluster = api.cluster().await?;
             (cluster.cluster_id, u16::try_from(cluster.shards.len()).context("the cluster reports too many shards")?, Source::Cluster(api))
         } else {
@@ -133,15 +133,15 @@ async fn fill(source: &Source, shard_count: u16, draft: &mut Draft) -> anyhow::R
         Source::Cluster(api) => copy_all(api, shard_count, draft).await?,
         Source::DataDirs(directories) => backup_data_dirs::copy_all(directories, draft).await?,
     }
-    let mut shown = ProgressDisplay::new();
-    shown.say("verifying the backup");
+    let mut display = ProgressDisplay::new();
+    display.set_message("verifying the backup");
     Ok(draft.publish().await?)
 }
 
 async fn copy_all(api: &Api, shard_count: u16, draft: &mut Draft) -> anyhow::Result<()> {
-    let (mut shown, mut cut) = (ProgressDisplay::new(), Some(rand::random()));
+    let (mut display, mut cut) = (ProgressDisplay::new(), Some(rand::random()));
     for shard in 0..shard_count {
-        shown.count(shard.into(), shard_count.into(), "shards copied");
+        display.count(shard.into(), shard_count.into(), "shards copied");
         let mut copied = copy_shard(api, shard.into(), cut, draft).await;
         if shard == 0 && copied.as_ref().is_err_and(|error| status_of(error) == Some(400)) {
             output::note(format_args!("warning: {}", CutError::OlderRelease));
@@ -192,8 +192,8 @@ fn of_owner(error: ApiError) -> anyhow::Error {
     if !error.is_other_name() {
         return error.into();
     }
-    let told = error.to_string();
-    let why = told.split_once("; hint:").map_or(told.as_str(), |(why, _)| why);
+    let message = error.to_string();
+    let why = message.split_once("; hint:").map_or(message.as_str(), |(why, _)| why);
     anyhow!(
         "{why}; hint: a node whose http.listen is 0.0.0.0 or [::] is reached by the host in its cluster.advertise; set that to a name in its certificate"
     )
@@ -208,7 +208,7 @@ mod tests {
         let cause = "invalid peer certificate: certificate not valid for name \"10.0.0.2\"; certificate is only valid for DnsName(\"n2\")";
         let error = ApiError::NoAnswer { url: "https://10.0.0.2:7400".to_owned(), cause: cause.to_owned() };
         assert!(!is_transient(&error), "a retry would fail the same way");
-        let told = of_owner(error).to_string();
-        assert!(told.contains("https://10.0.0.2:7400") && told.contains("cluster.advertise") && !told.contains("--url"), "{told}");
+        let message = of_owner(error).to_string();
+        assert!(message.contains("https://10.0.0.2:7400") && message.contains("cluster.advertise") && !message.contains("--url"), "{message}");
     }
 }

@@ -50,8 +50,8 @@ impl Backup {
         output::note(format_args!("verifying {file}"));
         let summary = file
             .read(|input| {
-                let mut shown = ProgressDisplay::new();
-                backup::check_input(input, None, |done| shown.say(format!("{} read", output::count(done.into(), "shard"))))
+                let mut display = ProgressDisplay::new();
+                backup::check_input(input, None, |done| display.set_message(format!("{} read", output::count(done.into(), "shard"))))
             })
             .await?;
         let header = &summary.header;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use clap::{Args, ValueEnum};
 
-use super::greeting::not_optimised;
+use super::startup_message::not_optimised;
 use super::progress::ProgressDisplay;
-use super::target::{Need, Target};
+use super::target::{Permission, Target};
 use super::{input, output};
 use crate::bench::options::{Job, LoadTarget, Options, Own, PAGE_VIEW_RATE};
 use crate::bench::{self, BenchError, Report, Stage};
@@ -145,17 +145,17 @@ const SLOWER_SYNCS_MAX: Duration = Duration::from_secs(1);
 impl Bench {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let options = self.options()?;
-        if let Some(words) = not_optimised() {
-            output::note(format_args!("{words}"));
+        if let Some(warning) = not_optimised() {
+            output::note(format_args!("{warning}"));
         }
-        let shown = RefCell::new(ProgressDisplay::new());
-        let progress = |stage: Stage| show(&mut shown.borrow_mut(), stage);
+        let display = RefCell::new(ProgressDisplay::new());
+        let progress = |stage: Stage| show(&mut display.borrow_mut(), stage);
         let report = match (options.job, self.conditions) {
             (Job::PageViews, Some(count)) => bench::run_conditions(&options, count, &progress).await?,
             (Job::Answers, _) => bench::run_answers(&options, self.responses.unwrap_or(RESPONSES), &progress).await?,
             _ => bench::run(&options, &progress).await?,
         };
-        shown.borrow().end();
+        display.borrow().end();
         let figures = || output::data(&report.title).and_then(|()| output::data(output::table(&report.rows())));
         output::ignore_broken_pipe(if self.json { output::json(&report.json()) } else { figures() })?;
         if let Some(path) = &self.plot {
@@ -246,12 +246,12 @@ impl Bench {
             let (thread_count, is_durable, commit_delay) = (self.node_threads, !self.memory, self.commit_delay.duration());
             return Ok(LoadTarget::Own(Own { node_count, shard_count, thread_count, is_durable, commit_delay }));
         }
-        let api = self.target.api(Need::Admin)?;
+        let api = self.target.api(Permission::Admin)?;
         let urls = std::iter::once(api.url().to_owned()).chain(self.also.iter().cloned());
         let addresses = urls.map(|url| address(&url)).collect::<anyhow::Result<Vec<_>>>()?;
         Ok(LoadTarget::Given {
             addresses,
-            key: Secret::new(self.target.key(Need::Admin)?),
+            key: Secret::new(self.target.key(Permission::Admin)?),
             jwt_secret: Secret::new(self.target.local.jwt_secret("set auth.jwt_secret")?),
         })
     }
@@ -308,14 +308,14 @@ fn verdict(report: &Report) -> anyhow::Result<()> {
     bail!("{}", report.broken.join("; "))
 }
 
-fn show(shown: &mut ProgressDisplay, stage: Stage) {
+fn show(display: &mut ProgressDisplay, stage: Stage) {
     match stage {
-        Stage::Nodes(Progress::First) => shown.say("starting n1"),
-        Stage::Nodes(Progress::Joining) => shown.say("joining any other nodes"),
+        Stage::Nodes(Progress::First) => display.set_message("starting n1"),
+        Stage::Nodes(Progress::Joining) => display.set_message("joining any other nodes"),
         Stage::Nodes(Progress::Spreading { done, all }) => {
-            shown.count(u64::try_from(done).unwrap_or(0), u64::try_from(all).unwrap_or(0), "shards placed");
+            display.count(u64::try_from(done).unwrap_or(0), u64::try_from(all).unwrap_or(0), "shards placed");
         }
-        Stage::Count { done, all, what } => shown.count(done, all, what),
-        Stage::Say(line) => shown.say(line),
+        Stage::Count { done, all, what } => display.count(done, all, what),
+        Stage::Say(line) => display.set_message(line),
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::device::{Device, OfferPolicy};
 use super::target::Target;
-use super::{input, output, pasted};
+use super::{input, output, value_parsers};
 use crate::backoff::Backoff;
 use crate::client::{Claims, ConnectError, Connection, Left, NOBODY_THERE, ServerMessage};
 use crate::clock;
@@ -26,10 +26,10 @@ const TOKEN_TTL: Span = Span::from_secs(3_600);
 #[derive(Debug, Args)]
 pub(super) struct Connect {
     /// User ID
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
     /// Device ID
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     device: String,
     /// Ack every step of every offer, and mark every notice as seen
     #[arg(long)]
@@ -41,7 +41,7 @@ pub(super) struct Connect {
     #[arg(long, value_name = "N", value_parser = input::whole::<u16>(1..=256))]
     max_in_flight: Option<u16>,
     /// Client token [default: sign one with the node's secret]
-    #[arg(long, env = "ENGAGE_TOKEN", hide_env_values = true, allow_hyphen_values = true, value_parser = pasted::secret)]
+    #[arg(long, env = "ENGAGE_TOKEN", hide_env_values = true, allow_hyphen_values = true, value_parser = value_parsers::secret)]
     token: Option<Secret>,
     /// No effect: messages are always printed as JSON
     #[arg(long = "json")]

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::greeting::program;
+use super::startup_message::program;
 use super::progress::ProgressDisplay;
 use super::{input, output};
 use crate::demo::{Demo as Running, DemoOptions};
@@ -36,13 +36,13 @@ impl Demo {
         };
         tokio::pin!(end);
         output::note(format_args!("starting three local nodes; press Ctrl-C to stop"));
-        let shown = RefCell::new(ProgressDisplay::new());
-        let started = Running::start(DemoOptions { port: self.port }, |progress| show(&mut shown.borrow_mut(), &progress));
+        let display = RefCell::new(ProgressDisplay::new());
+        let started = Running::start(DemoOptions { port: self.port }, |progress| show(&mut display.borrow_mut(), &progress));
         let demo = tokio::select! {
             started = started => started?,
             () = &mut end => return Ok(()),
         };
-        shown.borrow().end();
+        display.borrow().end();
         output::note(format_args!("{}", self.greeting(&demo)));
         // Only the URL goes to stdout, so that scripts can read it.
         output::data(demo.url())?;
@@ -72,12 +72,12 @@ impl Demo {
     }
 }
 
-fn show(shown: &mut ProgressDisplay, progress: &Progress) {
+fn show(display: &mut ProgressDisplay, progress: &Progress) {
     match progress {
-        Progress::First => shown.say("starting n1 as a single-node cluster"),
-        Progress::Joining => shown.say("joining n2 and n3"),
+        Progress::First => display.set_message("starting n1 as a single-node cluster"),
+        Progress::Joining => display.set_message("joining n2 and n3"),
         Progress::Spreading { done, all } => {
-            shown.count(u64::try_from(*done).unwrap_or(0), u64::try_from(*all).unwrap_or(0), "shards replicated to all three nodes");
+            display.count(u64::try_from(*done).unwrap_or(0), u64::try_from(*all).unwrap_or(0), "shards replicated to all three nodes");
         }
     }
 }

@@ -35,26 +35,26 @@ impl Device {
 
     /// Handles a server message and sends any replies.
     pub(super) async fn react(&mut self, message: &ServerMessage) -> Result<(), Left> {
-        let answers = self.note(message);
+        let replies = self.handle(message);
         match &mut self.connection {
-            Some(connection) if !answers.is_empty() => connection.send_all(&answers).await,
+            Some(connection) if !replies.is_empty() => connection.send_all(&replies).await,
             _ => Ok(()),
         }
     }
 
     /// Updates the state for a server message and returns the replies.
-    fn note(&mut self, message: &ServerMessage) -> Vec<ClientMessage> {
+    fn handle(&mut self, message: &ServerMessage) -> Vec<ClientMessage> {
         self.outbox.answered(message);
         match message {
             ServerMessage::Welcome(welcome) => {
-                for answer in &welcome.acks {
-                    self.note(answer);
+                for response in &welcome.acks {
+                    self.handle(response);
                 }
                 Vec::new()
             }
             ServerMessage::Offer(offer) => self.offered(offer),
-            ServerMessage::Confirm(confirm) if confirm.is_settled() => self.gone(&confirm.id, &confirm.window),
-            ServerMessage::Withdraw(withdraw) => self.gone(&withdraw.id, &withdraw.window),
+            ServerMessage::Confirm(confirm) if confirm.is_settled() => self.remove_open(&confirm.id, &confirm.window),
+            ServerMessage::Withdraw(withdraw) => self.remove_open(&withdraw.id, &withdraw.window),
             ServerMessage::Notice(notice) if self.policy == OfferPolicy::Ack => vec![ClientMessage::Seen { id: notice.id.clone() }],
             _ => Vec::new(),
         }
@@ -73,7 +73,7 @@ impl Device {
         acks.into_iter().filter(|ack| self.outbox.keep(ack.clone()).is_ok()).map(ClientMessage::Ack).collect()
     }
 
-    fn gone(&mut self, id: &str, window: &str) -> Vec<ClientMessage> {
+    fn remove_open(&mut self, id: &str, window: &str) -> Vec<ClientMessage> {
         self.hello.open.retain(|key| key.id != id || key.window != window);
         Vec::new()
     }
@@ -104,9 +104,9 @@ mod tests {
     fn offer_is_acked_from_its_current_step() {
         let mut device = Device::new("phone", OfferPolicy::Ack);
         let steps: Vec<u32> = device
-            .note(&offer(2))
+            .handle(&offer(2))
             .iter()
-            .map(|answer| match answer {
+            .map(|response| match response {
                 ClientMessage::Ack(ack) => ack.step,
                 other => panic!("expected an ack, got {other:?}"),
             })
@@ -117,12 +117,12 @@ mod tests {
     #[test]
     fn unconfirmed_acks_go_into_the_next_hello() {
         let mut device = Device::new("phone", OfferPolicy::Ack);
-        device.note(&offer(1));
-        device.note(&confirm(2, "in_progress"));
+        device.handle(&offer(1));
+        device.handle(&confirm(2, "in_progress"));
         let hello = device.next_hello("t".to_owned());
         assert_eq!(hello.acks, [Ack::new("tour", "w", 3)]);
         assert_eq!(hello.open.len(), 1);
-        device.note(&confirm(3, "completed"));
+        device.handle(&confirm(3, "completed"));
         let hello = device.next_hello("t".to_owned());
         assert!(hello.acks.is_empty() && hello.open.is_empty());
     }
@@ -130,9 +130,9 @@ mod tests {
     #[test]
     fn unacked_offer_stays_open_until_withdrawn() {
         let mut device = Device::new("phone", OfferPolicy::Hold);
-        assert!(device.note(&offer(1)).is_empty());
+        assert!(device.handle(&offer(1)).is_empty());
         assert_eq!(device.hello.open.len(), 1);
-        device.note(&message(r#"{"type":"withdraw","id":"tour","window":"w","reason":"moved","at":2}"#));
+        device.handle(&message(r#"{"type":"withdraw","id":"tour","window":"w","reason":"moved","at":2}"#));
         assert!(device.hello.open.is_empty());
     }
 }

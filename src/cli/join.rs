@@ -75,12 +75,12 @@ impl Join {
         telemetry::install_logs(&config.log.level, config.log.format)?;
         let joined = match self.join(config.clone(), &mut signals).await {
             Err(error) if self.set_aside && error.downcast_ref().is_some_and(NodeError::is_about_its_data) => {
-                let place = node::set_aside(&config.node.data_dir)?;
+                let moved_to = node::set_aside(&config.node.data_dir)?;
                 let error = format!("{error:#}");
                 let why = error.split_once("; hint:").map_or(error.as_str(), |(why, _)| why);
                 output::note(format_args!("{why}"));
-                if let Some(place) = place {
-                    output::note(format_args!("moved the old data to {}; joining as a new node", place.display()));
+                if let Some(moved_to) = moved_to {
+                    output::note(format_args!("moved the old data to {}; joining as a new node", moved_to.display()));
                 }
                 self.join(config, &mut signals).await?
             }
@@ -99,8 +99,8 @@ impl Join {
 
     /// Joins and waits until the node has caught up. Fails if a signal arrives before the node serves.
     async fn join(&self, config: Config, signals: &mut Signals) -> anyhow::Result<Joined> {
-        let shown = std::sync::Arc::new(Mutex::new(ProgressDisplay::new()));
-        let showing = shown.clone();
+        let display = std::sync::Arc::new(Mutex::new(ProgressDisplay::new()));
+        let showing = display.clone();
         let progress = move |progress: Progress| show(&mut showing.lock().expect("the lock is not poisoned"), &progress);
         let joining = async {
             match self.expect {
@@ -118,7 +118,7 @@ impl Join {
             _ = signals.next() => Ok(false),
             caught_up = node.until_caught_up() => caught_up.map(|()| true),
         };
-        shown.lock().expect("the lock is not poisoned").end();
+        display.lock().expect("the lock is not poisoned").end();
         match is_caught_up {
             Ok(true) => Ok(Joined::Serves(Box::new(node))),
             // The node may already have clients and own shards, so shut it down gracefully.
@@ -144,9 +144,9 @@ impl Join {
             }
             return Ok(());
         }
-        let kept = secrets::read(&config.node.data_dir)?;
-        has_cluster_secret(config.cluster.secret.as_ref().or(kept.as_ref().map(|kept| &kept.cluster.secret)))?;
-        if kept.is_none() && (!config.auth.has_token_key() || config.auth.api_keys.is_empty()) {
+        let stored = secrets::read(&config.node.data_dir)?;
+        has_cluster_secret(config.cluster.secret.as_ref().or(stored.as_ref().map(|stored| &stored.cluster.secret)))?;
+        if stored.is_none() && (!config.auth.has_token_key() || config.auth.api_keys.is_empty()) {
             output::note(format_args!(
                 "this node will generate its own token secret or API key, which the other nodes will reject; hint: set the same auth.jwt_secret and auth.api_keys on all nodes or, if another node is on this machine, add --secrets <its data_dir>/{}",
                 secrets::FILE_NAME
@@ -180,15 +180,15 @@ fn peer(text: &str) -> Result<String, String> {
     }
 }
 
-fn show(shown: &mut ProgressDisplay, progress: &Progress) {
+fn show(display: &mut ProgressDisplay, progress: &Progress) {
     match progress {
-        Progress::Connecting { peer, attempt: 1 } => shown.say(format!("connecting to {peer}")),
-        Progress::Connecting { peer, attempt } => shown.say(format!("connecting to {peer}, attempt {attempt}")),
-        Progress::Retrying { peer, why } => shown.say(format!("{peer}: {why}; retrying")),
-        Progress::Waiting { why } => shown.say(why.as_str()),
-        Progress::Accepted { node_id, cluster_id } => shown.say(format!("accepted as node {node_id} of cluster {cluster_id}")),
-        Progress::CaughtUp { done, all } => shown.count((*done).into(), (*all).into(), "shards caught up"),
-        Progress::Ready => shown.say("ready"),
+        Progress::Connecting { peer, attempt: 1 } => display.set_message(format!("connecting to {peer}")),
+        Progress::Connecting { peer, attempt } => display.set_message(format!("connecting to {peer}, attempt {attempt}")),
+        Progress::Retrying { peer, why } => display.set_message(format!("{peer}: {why}; retrying")),
+        Progress::Waiting { why } => display.set_message(why.as_str()),
+        Progress::Accepted { node_id, cluster_id } => display.set_message(format!("accepted as node {node_id} of cluster {cluster_id}")),
+        Progress::CaughtUp { done, all } => display.count((*done).into(), (*all).into(), "shards caught up"),
+        Progress::Ready => display.set_message("ready"),
     }
 }
 

@@ -8,7 +8,7 @@ use super::output;
 pub(super) struct ProgressDisplay {
     bar: ProgressBar,
     /// The last line printed, used to suppress repeats when stderr is not a terminal.
-    said: String,
+    last_message: String,
 }
 
 impl ProgressDisplay {
@@ -18,24 +18,24 @@ impl ProgressDisplay {
         if let Ok(style) = ProgressStyle::with_template("{spinner} {msg}") {
             bar.set_style(style);
         }
-        ProgressDisplay { bar, said: String::new() }
+        ProgressDisplay { bar, last_message: String::new() }
     }
 
     /// Shows a status line for work of unknown length.
-    pub(super) fn say(&mut self, line: impl Into<String>) {
+    pub(super) fn set_message(&mut self, line: impl Into<String>) {
         let line = line.into();
-        if self.bar.is_hidden() && self.said != line {
+        if self.bar.is_hidden() && self.last_message != line {
             output::note(format_args!("{line}"));
         }
         self.bar.set_message(line.clone());
         self.bar.tick();
-        self.said = line;
+        self.last_message = line;
     }
 
     /// Shows `done` of `all`, labelled with `what`.
     pub(super) fn count(&mut self, done: u64, all: u64, what: &str) {
         if self.bar.is_hidden() {
-            return self.say(format!("{done} of {all} {what}"));
+            return self.set_message(format!("{done} of {all} {what}"));
         }
         if self.bar.length() != Some(all)
             && let Ok(style) = ProgressStyle::with_template("{bar:30} {pos} of {len} {msg}")

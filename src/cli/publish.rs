@@ -5,20 +5,20 @@ use clap::{Args, ValueEnum};
 use serde_json::value::RawValue;
 
 use super::input::{self, DateAs};
-use super::target::{Need, Target};
-use super::{output, pasted};
+use super::target::{Permission, Target};
+use super::{output, value_parsers};
 use crate::client::{self, Published};
 
 #[derive(Debug, Args)]
 pub(super) struct Publish {
     /// User ID
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
     /// Engagement ID of your choice; publishing it again within its window is a duplicate
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     /// Content to show, as any JSON value
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::payload)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::payload)]
     payload: Box<RawValue>,
     /// Number of steps [default: 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
@@ -99,7 +99,7 @@ enum Mode {
 
 impl Publish {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let api = self.target.api(Need::Publish)?;
+        let api = self.target.api(Permission::Publish)?;
         let published =
             api.publish(&self.user, &self.body()).await.with_context(|| format!("cannot publish {} to {}", self.id, self.user))?;
         published.warnings().iter().for_each(|warning| output::note(format_args!("warning: {warning}")));

@@ -16,8 +16,8 @@ use tokio::time::sleep;
 
 use self::plan::{Distribution, StallDetector};
 use super::progress::ProgressDisplay;
-use super::target::{Need, Target};
-use super::waiting::{WaitLimit, is_transient};
+use super::target::{Permission, Target};
+use super::polling::{WaitLimit, is_transient};
 use super::{input, output};
 use crate::client::{Api, ApiError, Cluster};
 use crate::clock;
@@ -113,7 +113,7 @@ struct Progress {
 
 impl Rebalance {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let api = self.target.api(Need::Admin)?;
+        let api = self.target.api(Permission::Admin)?;
         let mut progress = Progress { latest: Measurement::take(&api).await?, closed: 0 };
         let outcome = if self.distribution(&progress.latest).to_move() == 0 {
             Outcome::Balanced

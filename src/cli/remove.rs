@@ -3,8 +3,8 @@
 use clap::Args;
 use serde_json::json;
 
-use super::target::{Need, Target};
-use super::waiting::{PollResult, WaitLimit, is_transient};
+use super::target::{Permission, Target};
+use super::polling::{PollResult, WaitLimit, is_transient};
 use super::zone_warning::ZoneWarning;
 use super::{input, output};
 use crate::client::Cluster;
@@ -28,7 +28,7 @@ pub(super) struct Remove {
 
 impl Remove {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
-        let api = self.target.api(Need::Admin)?;
+        let api = self.target.api(Permission::Admin)?;
         let warnings = self.zone_warning.confirm(&api, &self.node, &WaitLimit::new(self.timeout)).await?;
         let wait_limit = WaitLimit::new(self.timeout);
         output::note(format_args!(

@@ -40,9 +40,9 @@ impl Restore {
         let data_dir = config.node.data_dir.display();
         let file = self.choose(config.cluster.shards).await?;
         if self.set_aside
-            && let Some(place) = backup::make_room(&config.node.data_dir)?
+            && let Some(moved_to) = backup::make_room(&config.node.data_dir)?
         {
-            output::note(format_args!("moved the old data from {data_dir} to {}", place.display()));
+            output::note(format_args!("moved the old data from {data_dir} to {}", moved_to.display()));
         }
         output::note(format_args!("restoring {file} into {data_dir}"));
         let summary = restore(&file, config.clone()).await?;
@@ -106,16 +106,16 @@ async fn newest_good(directory: &Location, names: &[BackupName], shard_count: u1
 
 async fn check(file: &Location, shard_count: u16) -> Result<Summary, BackupError> {
     file.read(move |input| {
-        let mut shown = ProgressDisplay::new();
-        backup::check_input(input, Some(shard_count), |done| shown.count(done.into(), shard_count.into(), "shards read"))
+        let mut display = ProgressDisplay::new();
+        backup::check_input(input, Some(shard_count), |done| display.count(done.into(), shard_count.into(), "shards read"))
     })
     .await
 }
 
 async fn restore(file: &Location, config: Config) -> Result<Summary, BackupError> {
     file.read(move |input| {
-        let mut shown = ProgressDisplay::new();
-        backup::restore_input(input, &config, |done| shown.count(done.into(), config.cluster.shards.into(), "shards restored"))
+        let mut display = ProgressDisplay::new();
+        backup::restore_input(input, &config, |done| display.count(done.into(), config.cluster.shards.into(), "shards restored"))
     })
     .await
 }
@@ -133,9 +133,9 @@ mod tests {
 
     #[test]
     fn next_steps_repeat_the_config_option() {
-        let told = next(Some(Path::new("node1.toml")), "n1:7401");
-        assert!(told.contains("engage serve --config node1.toml\n"), "{told}");
-        assert!(told.ends_with("engage join n1:7401 --config <its configuration> --set-aside"), "{told}");
+        let message = next(Some(Path::new("node1.toml")), "n1:7401");
+        assert!(message.contains("engage serve --config node1.toml\n"), "{message}");
+        assert!(message.ends_with("engage join n1:7401 --config <its configuration> --set-aside"), "{message}");
         assert!(!next(None, "n1:7401").contains("--config"));
     }
 }

@@ -6,16 +6,16 @@ use anyhow::Context as _;
 use clap::Args;
 
 use super::escape::{self, StreamEscaper};
-use super::target::{Need, Target};
+use super::target::{Permission, Target};
 use super::time_range::RangeOptions;
-use super::{input, output, pasted};
+use super::{input, output, value_parsers};
 use crate::client::{Pieces, QuestionSummary, ResponsesQuery, Summary, SummaryQuery};
 
 /// The arguments of a command that streams results.
 #[derive(Debug, Args)]
 pub(super) struct Download {
     /// Campaign ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     /// Print CSV instead of JSON lines
     #[arg(long)]
@@ -41,7 +41,7 @@ pub(super) struct Responses {
 #[derive(Debug, Args)]
 pub(super) struct Summarize {
     /// Campaign ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     #[command(flatten)]
     range: RangeOptions,
@@ -49,7 +49,7 @@ pub(super) struct Summarize {
     #[arg(long, value_parser = ["day", "week", "month"])]
     interval: Option<String>,
     /// Group by this attribute, such as plan
-    #[arg(long, value_name = "ATTRIBUTE", value_parser = pasted::text)]
+    #[arg(long, value_name = "ATTRIBUTE", value_parser = value_parsers::text)]
     by: Option<String>,
     /// Print the response as JSON
     #[arg(long)]
@@ -60,7 +60,7 @@ pub(super) struct Summarize {
 
 impl Download {
     pub(super) async fn answers(&self) -> anyhow::Result<()> {
-        self.print(self.target.api(Need::Read)?.campaign_answers(&self.id, self.media_type()).await?).await
+        self.print(self.target.api(Permission::Read)?.campaign_answers(&self.id, self.media_type()).await?).await
     }
 
     fn media_type(&self) -> &'static str {
@@ -86,14 +86,14 @@ impl Download {
 impl Responses {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let (query, download) = (ResponsesQuery { range: self.range.range()?, limit: self.limit }, &self.download);
-        download.print(download.target.api(Need::Read)?.campaign_responses(&download.id, &query, download.media_type()).await?).await
+        download.print(download.target.api(Permission::Read)?.campaign_responses(&download.id, &query, download.media_type()).await?).await
     }
 }
 
 impl Summarize {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let query = SummaryQuery { range: self.range.range()?, interval: self.interval.clone(), by: self.by.clone() };
-        let summary = self.target.api(Need::Read)?.campaign_summary(&self.id, &query).await?;
+        let summary = self.target.api(Permission::Read)?.campaign_summary(&self.id, &query).await?;
         output::warnings(&summary.warnings);
         if self.json {
             return output::data(escape::line(&serde_json::to_string(&summary)?));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::bail;
 use clap::Args;
 
-use super::greeting::{Greeting, NEW_CLUSTER, not_optimised, program};
+use super::startup_message::{Greeting, NEW_CLUSTER, not_optimised, program};
 use super::output;
 use super::parent_watch::ParentWatch;
 use super::slow_disk::SlowDisk;
@@ -55,8 +55,8 @@ pub(super) fn load(file: Option<&Path>) -> anyhow::Result<Config> {
         output::note(format_args!("WARNING: {warning}"));
     }
     let config = Config::load(file)?;
-    if let Some(words) = not_optimised() {
-        output::note(format_args!("{words}"));
+    if let Some(notice) = not_optimised() {
+        output::note(format_args!("{notice}"));
     }
     for advice in config.advice() {
         output::note(format_args!("advice: {advice}"));
@@ -98,7 +98,7 @@ impl Started {
         if matches!(node.secrets(), Origin::Made(_)) {
             output::note(format_args!("{}", greeting.first_start()));
         }
-        let kept = match node.config().node.storage {
+        let storage = match node.config().node.storage {
             Storage::Disk => format!("its data is stored in {}", node.config().node.data_dir.display()),
             Storage::Memory => "with storage = \"memory\", it will restart empty".to_owned(),
         };
@@ -106,7 +106,7 @@ impl Started {
         let _pid_file = PidFile::write(&node.config().node.data_dir);
         match node.run_until_signal(&mut signals).await {
             RunEnd::Stopped => {
-                output::note(format_args!("engage has stopped; {kept}"));
+                output::note(format_args!("engage has stopped; {storage}"));
                 Ok(())
             }
             RunEnd::Removed => {
@@ -116,7 +116,7 @@ impl Started {
                 ));
                 Ok(())
             }
-            RunEnd::CutShort => bail!("shutdown was interrupted by a second signal; {kept}"),
+            RunEnd::CutShort => bail!("shutdown was interrupted by a second signal; {storage}"),
             RunEnd::Failed => bail!("a component of the node failed permanently; hint: see the log for the cause, a restart may fix it"),
         }
     }

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use clap::Args;
 use serde::Deserialize;
 
-use super::target::{Need, Target};
+use super::target::{Permission, Target};
 use super::{escape, output};
 use crate::client::{Api, Cluster, ClusterNode, ClusterStatus, HealthState, Reader, Shard, Webhook, Zone};
 use crate::config::Span;
@@ -65,7 +65,7 @@ impl Status {
 
     /// Prints the status. Returns the health state, unless the node is too old to report it.
     async fn show(&self) -> anyhow::Result<Option<HealthState>> {
-        let api = self.target.api(Need::Admin)?;
+        let api = self.target.api(Permission::Admin)?;
         if self.json {
             let json = api.cluster_json().await?;
             output::ignore_broken_pipe(output::json(&json))?;
@@ -83,8 +83,8 @@ impl Status {
         output::ignore_broken_pipe(output::data(format_args!("{}\n\n{}", nodes(&cluster, &roles), shards(&cluster))))?;
         // Listing outcome readers needs a leader on every shard.
         let has_leaders = state != Some(HealthState::Unavailable) && cluster.shards.iter().all(|shard| shard.leader.is_some());
-        let troubles = if has_leaders { troubles(&api).await } else { Vec::new() };
-        output::note(format_args!("{}", verdict(&cluster, state, troubles)));
+        let problems = if has_leaders { problems(&api).await } else { Vec::new() };
+        output::note(format_args!("{}", verdict(&cluster, state, problems)));
         for problem in status.health.iter().flat_map(|health| &health.problems) {
             output::note(format_args!("problem {}: {}", problem.code, escape::line(&problem.detail)));
         }
@@ -146,17 +146,17 @@ fn may_settle(cluster: &Cluster) -> bool {
 
 /// Lists problems with outcome readers and webhooks. A failed request becomes one more problem, because the rest of the
 /// status has already been printed.
-async fn troubles(api: &Api) -> Vec<String> {
+async fn problems(api: &Api) -> Vec<String> {
     match (api.readers().await, api.webhooks().await) {
-        (Ok(readers), Ok(webhooks)) => troubles_of(&readers, &webhooks),
+        (Ok(readers), Ok(webhooks)) => problems_of(&readers, &webhooks),
         (Err(error), _) | (_, Err(error)) => vec![format!("cannot check outcome readers and webhooks: {error}")],
     }
 }
 
 /// Describes readers that are about to lose outcomes and webhooks that are not active.
-fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
-    let losing = readers.iter().filter(|reader| reader.at_risk);
-    let losing = losing.map(|reader| {
+fn problems_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
+    let at_risk = readers.iter().filter(|reader| reader.at_risk);
+    let at_risk = at_risk.map(|reader| {
         format!("{} is about to lose outcomes, {} behind; hint: resume reading, or delete the reader", reader.name, reader.behind)
     });
     let failing = webhooks.iter().filter(|hook| hook.state != "active");
@@ -164,11 +164,11 @@ fn troubles_of(readers: &[Reader], webhooks: &[Webhook]) -> Vec<String> {
         let why = hook.error.as_deref().map(|error| format!(": {error}")).unwrap_or_default();
         format!("webhook {} is {}, {} behind{why}", hook.name, hook.state, hook.behind)
     });
-    losing.chain(failing).collect()
+    at_risk.chain(failing).collect()
 }
 
 /// Summarises the cluster's health in one line.
-fn verdict(cluster: &Cluster, health: Option<HealthState>, troubles: Vec<String>) -> String {
+fn verdict(cluster: &Cluster, health: Option<HealthState>, problems: Vec<String>) -> String {
     let mut wrong = match health {
         Some(HealthState::Degraded) => vec!["degraded".to_owned()],
         Some(HealthState::Unavailable) => vec!["unavailable".to_owned()],
@@ -189,8 +189,8 @@ fn verdict(cluster: &Cluster, health: Option<HealthState>, troubles: Vec<String>
     if !behind.is_empty() {
         wrong.push(format!("replicas are behind in shard {}", behind.join(", ")));
     }
-    wrong.extend(cluster.nodes.iter().filter_map(off));
-    wrong.extend(troubles);
+    wrong.extend(cluster.nodes.iter().filter_map(clock_problem));
+    wrong.extend(problems);
     let size = format!("cluster {}: {}, {shards}", cluster.cluster_id, output::count(cluster.nodes.len() as u64, "node"));
     if wrong.is_empty() {
         format!("{size}; all nodes are ready, and every shard has a leader")
@@ -200,9 +200,9 @@ fn verdict(cluster: &Cluster, health: Option<HealthState>, troubles: Vec<String>
 }
 
 /// Describes a node's clock offset if it is one second or more.
-fn off(node: &ClusterNode) -> Option<String> {
-    const OFF_MS: u64 = 1_000;
-    let offset_ms = node.clock_offset_ms.filter(|offset_ms| offset_ms.unsigned_abs() >= OFF_MS)?;
+fn clock_problem(node: &ClusterNode) -> Option<String> {
+    const CLOCK_OFFSET_MAX_MS: u64 = 1_000;
+    let offset_ms = node.clock_offset_ms.filter(|offset_ms| offset_ms.unsigned_abs() >= CLOCK_OFFSET_MAX_MS)?;
     let side = if offset_ms > 0 { "ahead of" } else { "behind" };
     Some(format!("the clock of {} is {} {side} the others'", node.name, Span::from_ms(offset_ms.unsigned_abs())))
 }
@@ -296,7 +296,7 @@ mod tests {
             error: error.map(str::to_owned),
         };
         let hooks = [hook("crm", "failing", Some("status 500")), hook("well", "active", None), hook("old", "ended", None)];
-        let all = verdict(&cluster("not_ready", None, 5_000), None, troubles_of(&[reader("etl", true), reader("bi", false)], &hooks));
+        let all = verdict(&cluster("not_ready", None, 5_000), None, problems_of(&[reader("etl", true), reader("bi", false)], &hooks));
         assert!(!all.contains("well") && !all.contains("bi "), "{all}");
         for part in [
             "not ready: n1",

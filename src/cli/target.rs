@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use anyhow::{anyhow, bail};
 use clap::Args;
 
-use super::pasted;
+use super::value_parsers;
 use crate::client::{Api, Claims};
 use crate::config::secrets::{self, Secrets};
 use crate::config::{ApiKey, Config, Role, Secret};
@@ -53,7 +53,7 @@ impl Local {
         if config.auth.has_token_key() {
             bail!("the node verifies tokens with a public key; hint: sign tokens where the private key is stored");
         }
-        let secrets = made_by_node(&config)?;
+        let secrets = generated_secrets(&config)?;
         let secrets = secrets.ok_or_else(|| no_secrets(&config, "cannot sign a token: auth.jwt_secret is not configured", instead))?;
         Ok(secrets.auth.jwt_secret.expose().to_owned())
     }
@@ -66,7 +66,7 @@ pub(super) struct Target {
     #[arg(long)]
     url: Option<String>,
     /// API key [default: a key from the configuration, or the key that the local node generated]
-    #[arg(long, env = "ENGAGE_API_KEY", hide_env_values = true, allow_hyphen_values = true, value_parser = pasted::secret)]
+    #[arg(long, env = "ENGAGE_API_KEY", hide_env_values = true, allow_hyphen_values = true, value_parser = value_parsers::secret)]
     key: Option<Secret>,
     #[command(flatten)]
     pub(super) local: Local,
@@ -74,7 +74,7 @@ pub(super) struct Target {
 
 /// The API access that a command needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Need {
+pub(super) enum Permission {
     Publish,
     Read,
     ManageCampaigns,
@@ -83,15 +83,15 @@ pub(super) enum Need {
     Admin,
 }
 
-impl Need {
+impl Permission {
     /// The roles that grant this access, least privileged first.
     fn roles(self) -> &'static [Role] {
         match self {
-            Need::Publish => &[Role::Publish, Role::Admin],
-            Need::Read => &[Role::Read, Role::Editor, Role::Admin],
-            Need::ManageCampaigns => &[Role::Editor, Role::Publish, Role::Admin],
-            Need::AnyRole => &[Role::Read, Role::Editor, Role::Publish, Role::Admin],
-            Need::Admin => &[Role::Admin],
+            Permission::Publish => &[Role::Publish, Role::Admin],
+            Permission::Read => &[Role::Read, Role::Editor, Role::Admin],
+            Permission::ManageCampaigns => &[Role::Editor, Role::Publish, Role::Admin],
+            Permission::AnyRole => &[Role::Read, Role::Editor, Role::Publish, Role::Admin],
+            Permission::Admin => &[Role::Admin],
         }
     }
 }
@@ -111,12 +111,12 @@ impl Target {
     }
 
     /// Returns an API client with a key that grants `need`.
-    pub(super) fn api(&self, need: Need) -> anyhow::Result<Api> {
+    pub(super) fn api(&self, need: Permission) -> anyhow::Result<Api> {
         Ok(Api::new(&self.url()?, Some(&self.key(need)?))?)
     }
 
     /// Returns an API key that grants `need`.
-    pub(super) fn key(&self, need: Need) -> anyhow::Result<String> {
+    pub(super) fn key(&self, need: Permission) -> anyhow::Result<String> {
         // An empty variable counts as unset.
         match self.key.as_ref().map(Secret::expose).filter(|key| !key.is_empty()) {
             Some(key) => Ok(key.to_owned()),
@@ -124,9 +124,9 @@ impl Target {
         }
     }
 
-    fn local_key(&self, need: Need) -> anyhow::Result<String> {
+    fn local_key(&self, need: Permission) -> anyhow::Result<String> {
         let config = self.local.load()?;
-        if let Some(key) = fitting(&config.auth.api_keys, need) {
+        if let Some(key) = least_privileged_key(&config.auth.api_keys, need) {
             return Ok(key);
         }
         if !config.auth.api_keys.is_empty() {
@@ -136,9 +136,9 @@ impl Target {
                 roles.join(", ")
             );
         }
-        let secrets = made_by_node(&config)?;
+        let secrets = generated_secrets(&config)?;
         secrets
-            .and_then(|secrets| fitting(&secrets.auth.api_keys, need))
+            .and_then(|secrets| least_privileged_key(&secrets.auth.api_keys, need))
             .ok_or_else(|| no_secrets(&config, "no API key: auth.api_keys is not configured", "pass a key with --key or ENGAGE_API_KEY"))
     }
 }
@@ -155,12 +155,12 @@ pub(super) fn url_of(config: &Config) -> String {
 }
 
 /// Returns the least privileged key that grants `need`, ignoring hashed keys.
-fn fitting(keys: &[ApiKey], need: Need) -> Option<String> {
+fn least_privileged_key(keys: &[ApiKey], need: Permission) -> Option<String> {
     let of = |role: &Role| keys.iter().find(|key| key.role == *role && !key.is_hashed());
     need.roles().iter().find_map(of).map(|key| key.key.expose().to_owned())
 }
 
-fn made_by_node(config: &Config) -> anyhow::Result<Option<Secrets>> {
+fn generated_secrets(config: &Config) -> anyhow::Result<Option<Secrets>> {
     Ok(secrets::read(&config.node.data_dir)?)
 }
 
@@ -183,20 +183,20 @@ mod tests {
     #[test]
     fn least_privileged_key_is_chosen() {
         let keys = [key(Role::Read), key(Role::Admin), key(Role::Publish)];
-        assert_eq!(fitting(&keys, Need::Publish).as_deref(), Some("publish"));
-        assert_eq!(fitting(&keys[..2], Need::Publish).as_deref(), Some("admin"));
-        assert_eq!(fitting(&keys[..1], Need::Publish), None);
-        assert_eq!(fitting(&keys, Need::Read).as_deref(), Some("read"));
-        assert_eq!(fitting(&keys[1..], Need::Read).as_deref(), Some("admin"));
-        assert_eq!(fitting(&keys[..1], Need::Admin), None);
-        assert_eq!(fitting(&keys, Need::AnyRole).as_deref(), Some("read"));
-        assert_eq!(fitting(&keys[1..], Need::AnyRole).as_deref(), Some("publish"));
+        assert_eq!(least_privileged_key(&keys, Permission::Publish).as_deref(), Some("publish"));
+        assert_eq!(least_privileged_key(&keys[..2], Permission::Publish).as_deref(), Some("admin"));
+        assert_eq!(least_privileged_key(&keys[..1], Permission::Publish), None);
+        assert_eq!(least_privileged_key(&keys, Permission::Read).as_deref(), Some("read"));
+        assert_eq!(least_privileged_key(&keys[1..], Permission::Read).as_deref(), Some("admin"));
+        assert_eq!(least_privileged_key(&keys[..1], Permission::Admin), None);
+        assert_eq!(least_privileged_key(&keys, Permission::AnyRole).as_deref(), Some("read"));
+        assert_eq!(least_privileged_key(&keys[1..], Permission::AnyRole).as_deref(), Some("publish"));
     }
 
     #[test]
     fn editor_key_reads_and_manages_campaigns() {
-        let needs = [Need::Read, Need::AnyRole, Need::ManageCampaigns, Need::Publish, Need::Admin];
-        assert_eq!(needs.map(|need| fitting(&[key(Role::Editor)], need).is_some()), [true, true, true, false, false]);
+        let needs = [Permission::Read, Permission::AnyRole, Permission::ManageCampaigns, Permission::Publish, Permission::Admin];
+        assert_eq!(needs.map(|need| least_privileged_key(&[key(Role::Editor)], need).is_some()), [true, true, true, false, false]);
     }
 
     #[test]
@@ -206,7 +206,7 @@ mod tests {
         let text = "[auth]\napi_keys = [{ name = \"shop\", key = \"0123456789abcdef\", role = \"publish\" }]";
         std::fs::write(&file, text).expect("the file is written");
         let target = Target { url: None, key: None, local: Local { config: Some(file), data_dir: None } };
-        let error = target.key(Need::Read).expect_err("a publish key cannot read").to_string();
+        let error = target.key(Permission::Read).expect_err("a publish key cannot read").to_string();
         assert!(error.contains("needs one of these roles: read, editor, admin;"), "{error}");
     }
 

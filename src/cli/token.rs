@@ -5,7 +5,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::target::Local;
-use super::{input, output, pasted};
+use super::{input, output, value_parsers};
 use crate::client::Claims;
 use crate::clock;
 use crate::config::Span;
@@ -16,10 +16,10 @@ const YEAR_9999_S: u64 = 253_402_300_799;
 #[derive(Debug, Args)]
 pub(super) struct Token {
     /// User ID
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
     /// Bind the token to this device
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     device: Option<String>,
     /// Lifetime of the token
     #[arg(long, default_value = "1h", value_parser = input::span())]

@@ -3,8 +3,8 @@
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 
-use super::target::{Need, Target};
-use super::{escape, output, pasted};
+use super::target::{Permission, Target};
+use super::{escape, output, value_parsers};
 use crate::client::Track;
 
 #[derive(Debug, Args)]
@@ -26,7 +26,7 @@ enum UserVerb {
 #[derive(Debug, Args)]
 struct UserArgs {
     /// User ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
     /// Print the response as JSON
     #[arg(long)]
@@ -38,7 +38,7 @@ struct UserArgs {
 #[derive(Debug, Args)]
 struct Attributes {
     /// Merge this object into the attributes, such as '{"plan":"pro","seats":12}'; null removes an attribute
-    #[arg(long, value_name = "JSON", value_parser = pasted::object)]
+    #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
     set: Option<Map<String, Value>>,
     #[command(flatten)]
     args: UserArgs,
@@ -49,13 +49,13 @@ struct TrackEvent {
     #[command(flatten)]
     args: UserArgs,
     /// Event name, such as checkout
-    #[arg(value_parser = pasted::text)]
+    #[arg(value_parser = value_parsers::text)]
     event: String,
     /// Properties of the event, such as '{"total":80}'
-    #[arg(long, value_name = "JSON", value_parser = pasted::object)]
+    #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
     properties: Option<Map<String, Value>>,
     /// Event ID that makes retries safe; the same event and ID count once within 24 hours
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: Option<String>,
 }
 
@@ -73,8 +73,8 @@ impl Attributes {
     async fn run(&self) -> anyhow::Result<()> {
         let UserArgs { user, json, target } = &self.args;
         let stored = match &self.set {
-            Some(changes) => target.api(Need::Publish)?.set_attributes(user, changes).await?,
-            None => target.api(Need::AnyRole)?.attributes(user).await?,
+            Some(changes) => target.api(Permission::Publish)?.set_attributes(user, changes).await?,
+            None => target.api(Permission::AnyRole)?.attributes(user).await?,
         };
         if *json {
             return output::json(&stored);
@@ -93,7 +93,7 @@ impl TrackEvent {
         let mut track = Track::new(&self.event);
         track.properties.clone_from(&self.properties);
         track.id.clone_from(&self.id);
-        let tracked = self.args.target.api(Need::Publish)?.track(&self.args.user, &track).await?;
+        let tracked = self.args.target.api(Permission::Publish)?.track(&self.args.user, &track).await?;
         if self.args.json {
             return output::json(&tracked);
         }
@@ -102,7 +102,7 @@ impl TrackEvent {
 }
 
 async fn explain(args: &UserArgs) -> anyhow::Result<()> {
-    let campaigns = args.target.api(Need::AnyRole)?.explain_campaigns(&args.user).await?;
+    let campaigns = args.target.api(Permission::AnyRole)?.explain_campaigns(&args.user).await?;
     if args.json {
         return output::json(&campaigns);
     }

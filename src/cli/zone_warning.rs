@@ -6,7 +6,7 @@ use anyhow::bail;
 use clap::Args;
 
 use super::output;
-use super::waiting::{WaitLimit, is_transient};
+use super::polling::{WaitLimit, is_transient};
 use crate::client::Api;
 
 #[derive(Debug, Args)]

@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::answer::{Cluster, ClusterStatus, Deliveries, Outcome, Reader, Timeline, User, Webhook, WithdrawnEnd};
-use super::pieces::{Pieces, WHOLE_TIMEOUT};
+use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
 use super::publish::{ManyItem, Publish, Published};
 use super::{ApiError, ClientMessage, Credential, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Longer than both the node's own request timeout and the longest wait for outcomes.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client for one node's HTTP API. Clones are cheap and share a connection pool.
 ///
@@ -50,7 +50,7 @@ impl Api {
         if let Some(sign) = key.and_then(|key| key.chars().find(char::is_ascii_control)) {
             return Err(ApiError::Key(sign));
         }
-        let mut builder = reqwest::Client::builder().http1_only().connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).no_proxy();
+        let mut builder = reqwest::Client::builder().http1_only().connect_timeout(CONNECT_TIMEOUT).timeout(RESPONSE_TIMEOUT).no_proxy();
         // The API key must not be sent to an arbitrary redirect target, and `reqwest` would drop it on a redirect to
         // another node.
         builder = builder.redirect(reqwest::redirect::Policy::none());
@@ -82,11 +82,11 @@ impl Api {
     /// Returns [`ApiError`] if the whole request fails. Each [`ManyItem`] reports its own result.
     pub async fn publish_to_many(&self, users: &[String], engagement: &Publish) -> Result<Vec<ManyItem>, ApiError> {
         #[derive(Serialize)]
-        struct Same<'a> {
+        struct SharedEngagement<'a> {
             users: &'a [String],
             engagement: &'a Publish,
         }
-        self.many(&Same { users, engagement }).await
+        self.many(&SharedEngagement { users, engagement }).await
     }
 
     /// Publishes a batch of user and engagement pairs: `POST /v1/engagements`.
@@ -112,8 +112,8 @@ impl Api {
         struct Results {
             results: Vec<ManyItem>,
         }
-        let answer: Results = self.json(self.request(Method::POST, "/v1/engagements").json(body)).await?;
-        Ok(answer.results)
+        let response: Results = self.json(self.request(Method::POST, "/v1/engagements").json(body)).await?;
+        Ok(response.results)
     }
 
     /// Returns a page of a user's deliveries in open windows: `GET /v1/users/{user}/engagements`.
@@ -164,7 +164,7 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn export_user(&self, user: &str) -> Result<Pieces, ApiError> {
-        self.pieces(self.request(Method::GET, &format!("/v1/users/{}/export", address::segment(user))).timeout(WHOLE_TIMEOUT)).await
+        self.pieces(self.request(Method::GET, &format!("/v1/users/{}/export", address::segment(user))).timeout(DOWNLOAD_TIMEOUT)).await
     }
 
     /// Reads one batch from the outcome feed: `GET /v1/outcomes`.
@@ -177,7 +177,7 @@ impl Api {
         let request = self.request(Method::GET, &address::with_query("/v1/outcomes", &given));
         let response = self.send(request.header(ACCEPT, "application/x-ndjson")).await?;
         let status = response.status();
-        let text = response.text().await.map_err(|error| self.no_answer(&error))?;
+        let text = response.text().await.map_err(|error| self.no_response(&error))?;
         text.lines().filter(|line| !line.trim().is_empty()).map(|line| parse(status, line.as_bytes())).collect()
     }
 
@@ -249,7 +249,7 @@ impl Api {
     /// Returns [`ApiError`] if the request fails.
     pub async fn text(&self, path: &str) -> Result<String, ApiError> {
         let response = self.send(self.request(Method::GET, path)).await?;
-        response.text().await.map_err(|error| self.no_answer(&error))
+        response.text().await.map_err(|error| self.no_response(&error))
     }
 
     pub(super) fn request(&self, method: Method, path: &str) -> RequestBuilder {
@@ -282,13 +282,13 @@ impl Api {
 
     async fn parsed<T: DeserializeOwned>(&self, response: Response) -> Result<T, ApiError> {
         let status = response.status();
-        let body = response.bytes().await.map_err(|error| self.no_answer(&error))?;
+        let body = response.bytes().await.map_err(|error| self.no_response(&error))?;
         parse(status, &body)
     }
 
     /// Sends a request and treats any status other than 2xx as an error.
     pub(super) async fn send(&self, request: RequestBuilder) -> Result<Response, ApiError> {
-        let response = request.send().await.map_err(|error| self.no_answer(&error))?;
+        let response = request.send().await.map_err(|error| self.no_response(&error))?;
         self.checked(response).await
     }
 
@@ -303,12 +303,12 @@ impl Api {
             return Err(ApiError::Redirected { status: status.as_u16(), from: self.base.clone(), to: to.to_owned() });
         }
         let retry_after_s = header(RETRY_AFTER).and_then(|value| value.parse().ok());
-        let body = response.bytes().await.map_err(|error| self.no_answer(&error))?;
+        let body = response.bytes().await.map_err(|error| self.no_response(&error))?;
         let problem: Problem = parse(status, &body)?;
         Err(ApiError::Problem(Problem { retry_after_s, ..problem }))
     }
 
-    pub(super) fn no_answer(&self, error: &reqwest::Error) -> ApiError {
+    pub(super) fn no_response(&self, error: &reqwest::Error) -> ApiError {
         ApiError::NoAnswer { url: self.base.clone(), cause: causes(error) }
     }
 }

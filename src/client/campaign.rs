@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
 use serde_json::{Number, Value, json};
 
-use super::pieces::{Pieces, WHOLE_TIMEOUT};
+use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
 use super::{Api, ApiError, ManyItem, address};
 
 /// A campaign's settings, state and totals.
@@ -162,8 +162,8 @@ impl Api {
     ///
     /// # Errors
     /// Returns [`ApiError`]. Codes include `different_engagement`.
-    pub async fn put_campaign(&self, id: &str, wanted: &RawValue) -> Result<Campaign, ApiError> {
-        self.put_campaign_with_status(id, wanted).await.map(|status| status.campaign)
+    pub async fn put_campaign(&self, id: &str, spec: &RawValue) -> Result<Campaign, ApiError> {
+        self.put_campaign_with_status(id, spec).await.map(|status| status.campaign)
     }
 
     /// Shows a campaign to one user as a test, which affects no results: `POST /v1/campaigns/{id}/test`.
@@ -250,7 +250,7 @@ impl Api {
             results: Vec<ManyItem>,
         }
         let request = self.request(Method::POST, &format!("{}/users", path(id))).json(&json!({ "users": users }));
-        self.json::<Results>(request).await.map(|answer| answer.results)
+        self.json::<Results>(request).await.map(|response| response.results)
     }
 
     /// Streams a campaign's answers: `GET /v1/campaigns/{id}/answers`.
@@ -260,11 +260,11 @@ impl Api {
     /// # Errors
     /// Returns [`ApiError`]. Codes include `not_found`.
     pub async fn campaign_answers(&self, id: &str, form: &str) -> Result<Pieces, ApiError> {
-        self.pieces(self.ask_for_answers(id, form)).await
+        self.pieces(self.answers_request(id, form)).await
     }
 
-    pub(crate) async fn put_campaign_with_status(&self, id: &str, wanted: &RawValue) -> Result<CampaignStatus, ApiError> {
-        self.one_campaign(self.request(Method::PUT, &path(id)).json(wanted)).await
+    pub(crate) async fn put_campaign_with_status(&self, id: &str, spec: &RawValue) -> Result<CampaignStatus, ApiError> {
+        self.one_campaign(self.request(Method::PUT, &path(id)).json(spec)).await
     }
 
     /// Sends the settings from [`Api::campaign_status`] back without `draft`. The payload keeps its exact text.
@@ -304,8 +304,8 @@ impl Api {
         self.json_with_warnings(request, |status: &mut CampaignStatus| &mut status.campaign.warnings).await
     }
 
-    fn ask_for_answers(&self, id: &str, form: &str) -> RequestBuilder {
-        self.request(Method::GET, &format!("{}/answers?columns=questions", path(id))).header(ACCEPT, form).timeout(WHOLE_TIMEOUT)
+    fn answers_request(&self, id: &str, form: &str) -> RequestBuilder {
+        self.request(Method::GET, &format!("{}/answers?columns=questions", path(id))).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)
     }
 }
 
@@ -318,7 +318,7 @@ mod tests {
     #[test]
     fn answers_request_has_a_long_timeout() {
         let api = Api::new("http://127.0.0.1:7400", None).unwrap();
-        let request = api.ask_for_answers("nps", "text/csv").build().unwrap();
+        let request = api.answers_request("nps", "text/csv").build().unwrap();
         assert!(request.timeout().is_some_and(|timeout| *timeout > Duration::from_secs(3_600)), "{:?}", request.timeout());
     }
 }

@@ -156,9 +156,9 @@ impl Connection {
         let failed = |cause: String| ConnectError::Failed { url: dial.url.clone(), cause };
         match timeout(CONNECT_TIMEOUT, connect_async_with_config(request, Some(config), true)).await {
             Ok(Ok((socket, _))) => Ok(Connection { socket, ready: VecDeque::new(), heartbeat_ms: HEARTBEAT_MS }),
-            Ok(Err(tungstenite::Error::Http(answer))) => {
-                let problem = answer.body().as_deref().and_then(|body| serde_json::from_slice(body).ok());
-                Err(ConnectError::Refused { status: answer.status().as_u16(), problem })
+            Ok(Err(tungstenite::Error::Http(response))) => {
+                let problem = response.body().as_deref().and_then(|body| serde_json::from_slice(body).ok());
+                Err(ConnectError::Refused { status: response.status().as_u16(), problem })
             }
             Ok(Err(tungstenite::Error::Io(error))) => Err(failed(error.to_string())),
             Ok(Err(error)) => Err(failed(error.to_string())),

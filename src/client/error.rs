@@ -98,7 +98,7 @@ fn explained(cause: &str) -> String {
 /// Translates a certificate error, which the TLS library reports by type name, into a readable message with a hint.
 /// Returns `None` for other causes.
 fn distrust(cause: &str) -> Option<String> {
-    const REFUSED: &str = "invalid peer certificate: ";
+    const CERTIFICATE_ERROR_PREFIX: &str = "invalid peer certificate: ";
     const TRUST: &str = "set SSL_CERT_FILE to a file of trusted certificates";
     const PLAIN: [(&str, &str, &str); 4] = [
         ("unknownissuer", "the issuer is not trusted on this machine", TRUST),
@@ -107,7 +107,7 @@ fn distrust(cause: &str) -> Option<String> {
         ("expired", "it has expired", "replace the file at http.tls_cert, which the node reloads automatically"),
     ];
     let cause = cause.to_lowercase();
-    let (_, why) = cause.split_once(REFUSED)?;
+    let (_, why) = cause.split_once(CERTIFICATE_ERROR_PREFIX)?;
     let known = PLAIN.iter().find(|(word, ..)| why.contains(word));
     let (plain, hint) = known.map_or((why, TRUST), |(_, plain, hint)| (plain, hint));
     Some(format!("certificate rejected: {plain}; hint: {hint}"))
@@ -134,11 +134,11 @@ mod tests {
     #[test]
     fn certificate_error_is_explained() {
         let error = |cause: &str| ApiError::NoAnswer { url: "https://n1".to_owned(), cause: cause.to_owned() }.to_string();
-        let refused = error("invalid peer certificate: UnknownIssuer");
-        assert!(refused.contains("the issuer is not trusted on this machine") && refused.contains("SSL_CERT_FILE"), "{refused}");
-        assert!(!refused.contains("is a node running there"), "{refused}");
-        let nobody = error("connection refused");
-        assert!(nobody.contains("waiting for other cluster members"), "{nobody}");
+        let untrusted = error("invalid peer certificate: UnknownIssuer");
+        assert!(untrusted.contains("the issuer is not trusted on this machine") && untrusted.contains("SSL_CERT_FILE"), "{untrusted}");
+        assert!(!untrusted.contains("is a node running there"), "{untrusted}");
+        let unreachable = error("connection refused");
+        assert!(unreachable.contains("waiting for other cluster members"), "{unreachable}");
     }
 
     #[test]
@@ -154,11 +154,11 @@ mod tests {
         let other =
             rustls::CertificateError::NotValidForNameContext { expected, presented: vec!["DnsName(\"n1.example.com\")".to_owned()] };
         let cause = rustls::Error::from(other).to_string();
-        for told in [
+        for message in [
             ApiError::NoAnswer { url: "https://127.0.0.1".to_owned(), cause: cause.clone() }.to_string(),
             ConnectError::Failed { url: "https://127.0.0.1".to_owned(), cause }.to_string(),
         ] {
-            assert!(told.contains("host name mismatch; hint: use --url https://") && !told.contains("SSL_CERT_FILE"), "{told}");
+            assert!(message.contains("host name mismatch; hint: use --url https://") && !message.contains("SSL_CERT_FILE"), "{message}");
         }
     }
 }

@@ -5,7 +5,7 @@ use reqwest::{Method, StatusCode};
 use serde::Deserialize;
 
 pub use super::pieces::Pieces;
-use super::pieces::WHOLE_TIMEOUT;
+use super::pieces::DOWNLOAD_TIMEOUT;
 use super::{Api, ApiError, Credential, address};
 
 /// The result of [`Api::copy_shard`].
@@ -85,8 +85,8 @@ impl Api {
     /// See [`Api::copy_shard`].
     pub async fn copy_shard_of_cut(&self, shard: u32, cut: Option<u64>) -> Result<Copied, ApiError> {
         let cut = cut.map(|cut| format!("cut={cut}&")).unwrap_or_default();
-        let request = self.request(Method::GET, &format!("/v1/cluster/backup?{cut}shard={shard}")).timeout(WHOLE_TIMEOUT);
-        let response = request.send().await.map_err(|error| self.no_answer(&error))?;
+        let request = self.request(Method::GET, &format!("/v1/cluster/backup?{cut}shard={shard}")).timeout(DOWNLOAD_TIMEOUT);
+        let response = request.send().await.map_err(|error| self.no_response(&error))?;
         if response.status() != StatusCode::TEMPORARY_REDIRECT {
             return Ok(Copied::Here(Pieces::of(self.checked(response).await?, self.url())));
         }
@@ -119,13 +119,13 @@ mod tests {
 
     #[test]
     fn redirect_from_https_to_http_is_rejected() {
-        let led = |from: &str, to: &str| elsewhere(from, &format!("{to}/v1/cluster/backup?shard=3"));
+        let redirect = |from: &str, to: &str| elsewhere(from, &format!("{to}/v1/cluster/backup?shard=3"));
         for (from, to) in
             [("https://n1:7400", "https://n2:7400"), ("http://n1:7400", "http://n2:7400"), ("http://n1:7400", "https://n2:7400")]
         {
-            assert_eq!(led(from, to).unwrap(), to);
+            assert_eq!(redirect(from, to).unwrap(), to);
         }
-        let refused = led("https://n1:7400", "http://n2:7400").unwrap_err();
-        assert!(matches!(refused, ApiError::Unencrypted { .. }), "{refused}");
+        let error = redirect("https://n1:7400", "http://n2:7400").unwrap_err();
+        assert!(matches!(error, ApiError::Unencrypted { .. }), "{error}");
     }
 }

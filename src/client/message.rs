@@ -54,7 +54,7 @@ pub struct Welcome {
     pub heartbeat_ms: u64,
     pub max_in_flight: u16,
     /// One confirm or error for each ack in the hello, in the same order.
-    #[serde(deserialize_with = "answers")]
+    #[serde(deserialize_with = "ack_responses")]
     pub acks: Vec<ServerMessage>,
 }
 
@@ -223,7 +223,7 @@ fn read(kind: String, json: &str) -> Result<ServerMessage, serde_json::Error> {
 }
 
 /// Deserializes the `acks` of a welcome, each of which is a complete message.
-fn answers<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<ServerMessage>, D::Error> {
+fn ack_responses<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<ServerMessage>, D::Error> {
     let raw = Vec::<Box<RawValue>>::deserialize(deserializer)?;
     raw.iter().map(|one| parse(one.get()).map(|received| received.message).map_err(serde::de::Error::custom)).collect()
 }

@@ -30,10 +30,10 @@ impl Outbox {
     /// # Errors
     /// Returns [`OutboxFull`] if the outbox is full. The ack is not stored.
     pub fn keep(&mut self, ack: Ack) -> Result<(), OutboxFull> {
-        if let Some(kept) = self.acks.iter_mut().find(|kept| kept.id == ack.id && kept.window == ack.window) {
-            if ack.step >= kept.step {
-                let data = ack.data.clone().or_else(|| kept.data.take());
-                *kept = Ack { data, ..ack };
+        if let Some(stored) = self.acks.iter_mut().find(|stored| stored.id == ack.id && stored.window == ack.window) {
+            if ack.step >= stored.step {
+                let data = ack.data.clone().or_else(|| stored.data.take());
+                *stored = Ack { data, ..ack };
             }
             return Ok(());
         }
@@ -50,8 +50,8 @@ impl Outbox {
     pub fn answered(&mut self, message: &ServerMessage) {
         match message {
             ServerMessage::Confirm(confirm) => self.confirmed(confirm),
-            ServerMessage::Error(refusal) => self.refused(refusal),
-            ServerMessage::Welcome(welcome) => welcome.acks.iter().for_each(|answer| self.answered(answer)),
+            ServerMessage::Error(rejection) => self.handle_rejection(rejection),
+            ServerMessage::Welcome(welcome) => welcome.acks.iter().for_each(|response| self.answered(response)),
             _ => {}
         }
     }
@@ -70,9 +70,9 @@ impl Outbox {
     }
 
     /// Drops the rejected ack unless it can be retried.
-    fn refused(&mut self, refusal: &Refusal) {
-        if !refusal.retry {
-            self.acks.retain(|ack| refusal.id.as_ref() != Some(&ack.id) || refusal.window.as_ref() != Some(&ack.window));
+    fn handle_rejection(&mut self, rejection: &Refusal) {
+        if !rejection.retry {
+            self.acks.retain(|ack| rejection.id.as_ref() != Some(&ack.id) || rejection.window.as_ref() != Some(&ack.window));
         }
     }
 }
@@ -119,7 +119,7 @@ mod tests {
     fn rejected_ack_is_kept_only_if_retryable() {
         let mut outbox = Outbox::default();
         outbox.keep(Ack::new("nps", "w", 0)).expect("the outbox has capacity");
-        let refusal = |retry| Refusal {
+        let rejection = |retry| Refusal {
             code: "unavailable".to_owned(),
             message: String::new(),
             retry,
@@ -127,9 +127,9 @@ mod tests {
             id: Some("nps".to_owned()),
             window: Some("w".to_owned()),
         };
-        outbox.answered(&ServerMessage::Error(refusal(true)));
+        outbox.answered(&ServerMessage::Error(rejection(true)));
         assert_eq!(outbox.unconfirmed().len(), 1);
-        outbox.answered(&ServerMessage::Error(refusal(false)));
+        outbox.answered(&ServerMessage::Error(rejection(false)));
         assert!(outbox.unconfirmed().is_empty());
     }
 

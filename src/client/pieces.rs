@@ -8,10 +8,10 @@ use reqwest::{RequestBuilder, Response};
 use super::api::header_warnings;
 use super::{Api, ApiError};
 
-/// Timeout for a whole streamed response. [`PIECE_TIMEOUT`] detects a stalled node much sooner.
-pub(super) const WHOLE_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
+/// Timeout for a whole streamed response. [`CHUNK_TIMEOUT`] detects a stalled node much sooner.
+pub(super) const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
 /// Timeout for the next chunk.
-const PIECE_TIMEOUT: Duration = Duration::from_secs(60);
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A response body that is read one chunk at a time.
 #[derive(Debug)]
@@ -37,22 +37,22 @@ impl Pieces {
     /// # Errors
     /// Returns [`ApiError::NoAnswer`] if the response is interrupted or no data arrives for a minute.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ApiError> {
-        match tokio::time::timeout(PIECE_TIMEOUT, self.response.chunk()).await {
-            Ok(Ok(piece)) => Ok(piece),
+        match tokio::time::timeout(CHUNK_TIMEOUT, self.response.chunk()).await {
+            Ok(Ok(chunk)) => Ok(chunk),
             Ok(Err(error)) => Err(ApiError::NoAnswer { url: self.url.clone(), cause: format!("response interrupted: {error}") }),
-            Err(_) => Err(silent(&self.url)),
+            Err(_) => Err(timeout_error(&self.url)),
         }
     }
 }
 
 impl Api {
-    /// Sends a request with a streamed response. The headers must arrive within [`PIECE_TIMEOUT`].
+    /// Sends a request with a streamed response. The headers must arrive within [`CHUNK_TIMEOUT`].
     pub(super) async fn pieces(&self, request: RequestBuilder) -> Result<Pieces, ApiError> {
-        let response = tokio::time::timeout(PIECE_TIMEOUT, self.send(request)).await.map_err(|_| silent(self.url()))?;
+        let response = tokio::time::timeout(CHUNK_TIMEOUT, self.send(request)).await.map_err(|_| timeout_error(self.url()))?;
         Ok(Pieces::of(response?, self.url()))
     }
 }
 
-fn silent(url: &str) -> ApiError {
-    ApiError::NoAnswer { url: url.to_owned(), cause: format!("no data received for {PIECE_TIMEOUT:?}") }
+fn timeout_error(url: &str) -> ApiError {
+    ApiError::NoAnswer { url: url.to_owned(), cause: format!("no data received for {CHUNK_TIMEOUT:?}") }
 }

@@ -38,10 +38,10 @@ impl Api {
         if let Some(body) = body {
             request = request.header(CONTENT_TYPE, "application/json").body(body);
         }
-        let response = request.send().await.map_err(|error| self.no_answer(&error))?;
+        let response = request.send().await.map_err(|error| self.no_response(&error))?;
         let status = response.status().as_u16();
         let content_type = response.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned();
-        let body = response.bytes().await.map_err(|error| self.no_answer(&error))?;
+        let body = response.bytes().await.map_err(|error| self.no_response(&error))?;
         Ok(Answer { status, content_type, body })
     }
 }

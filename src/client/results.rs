@@ -7,7 +7,7 @@ use reqwest::header::ACCEPT;
 use serde::{Deserialize, Serialize};
 
 use super::campaign::path;
-use super::pieces::{Pieces, WHOLE_TIMEOUT};
+use super::pieces::{Pieces, DOWNLOAD_TIMEOUT};
 use super::{Api, ApiError, address};
 
 /// Selects responses by the time of their last answer.
@@ -109,7 +109,7 @@ impl Api {
     pub async fn campaign_responses(&self, id: &str, query: &ResponsesQuery, form: &str) -> Result<Pieces, ApiError> {
         let limit = query.limit.map(|limit| limit.to_string());
         let path = query.range.query(&format!("{}/responses", path(id)), &[("limit", limit.as_deref())]);
-        self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(WHOLE_TIMEOUT)).await
+        self.pieces(self.request(Method::GET, &path).header(ACCEPT, form).timeout(DOWNLOAD_TIMEOUT)).await
     }
 
     /// Returns a campaign's counts and scores: `GET /v1/campaigns/{id}/summary`.

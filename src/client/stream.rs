@@ -17,7 +17,7 @@ use super::{ApiError, Left, Problem, address};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Two heartbeat intervals at the server's default.
-const SILENCE: Duration = Duration::from_secs(50);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(50);
 const LINE_MAX_BYTES: usize = 4 * 1024 * 1024;
 
 /// A device's open stream of server-sent events. Dropping it closes the connection.
@@ -43,8 +43,8 @@ impl EventStream {
         }
         let http = builder.build().map_err(|error| ApiError::Client(error.to_string()))?;
         let request = http.post(format!("{base}/v1/stream")).header(ACCEPT, "text/event-stream").json(&ClientMessage::Hello(hello));
-        let no_answer = |error: reqwest::Error| ApiError::NoAnswer { url: base.clone(), cause: error.to_string() };
-        let response = request.send().await.map_err(no_answer)?;
+        let no_response = |error: reqwest::Error| ApiError::NoAnswer { url: base.clone(), cause: error.to_string() };
+        let response = request.send().await.map_err(no_response)?;
         let status = response.status();
         if !status.is_success() {
             let problem: Result<Problem, _> = response.json().await;
@@ -65,7 +65,7 @@ impl EventStream {
             if let Some(received) = self.ready.pop_front() {
                 return Ok(received);
             }
-            match tokio::time::timeout(SILENCE, self.body.next()).await {
+            match tokio::time::timeout(IDLE_TIMEOUT, self.body.next()).await {
                 Err(_) => return Err(Left::Lost { cause: "no data for two heartbeat intervals".to_owned() }),
                 Ok(None) => return Err(Left::Lost { cause: "end of stream".to_owned() }),
                 Ok(Some(Err(error))) => return Err(Left::Lost { cause: error.to_string() }),
@@ -115,8 +115,8 @@ mod tests {
         let text = ": beat\n\ndata: {\"type\":\"caught_up\"}\n\nid: 1\r\ndata:[{\"type\":\"caught_up\"},{\"type\":\"pong\",\"server_time\":1}]\r\n\r\n";
         for size in 1..text.len() {
             let mut stream = empty();
-            for piece in text.as_bytes().chunks(size) {
-                stream.take(piece).expect("valid event stream");
+            for chunk in text.as_bytes().chunks(size) {
+                stream.take(chunk).expect("valid event stream");
             }
             assert_eq!(stream.ready.len(), 3, "in chunks of {size} bytes");
             assert_eq!(stream.next().await.expect("a message is ready").message, ServerMessage::CaughtUp);

@@ -51,7 +51,7 @@ impl Asset {
 }
 
 /// Serves `asset` with the extra `headers`, or responds with 304 if the client's copy is current.
-pub fn answer(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'static str)]) -> HttpResponse {
+pub fn respond(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'static str)]) -> HttpResponse {
     let is_known = request.get_all(IF_NONE_MATCH).any(|tags| tags.to_str().is_ok_and(|tags| asset.is_in(tags)));
     let mut answer = if is_known { HttpResponse::NotModified() } else { HttpResponse::Ok() };
     for header in headers {
@@ -63,3 +63,7 @@ pub fn answer(asset: &Asset, request: &HeaderMap, headers: &[(&'static str, &'st
     }
     answer.content_type(asset.content_type()).body(asset.body())
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::respond as answer;

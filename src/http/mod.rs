@@ -17,14 +17,14 @@ pub mod spec;
 pub mod server;
 pub mod asset;
 pub mod console;
-pub mod kit;
+pub mod views;
 pub mod routes;
 pub mod state;
 pub mod problem;
 #[cfg(test)]
 mod tests;
 
-// Module paths of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::admin::{backup, cluster, health, metrics as figures, replicas};
 #[doc(hidden)]
@@ -39,3 +39,5 @@ pub use self::request::{body, input};
 pub use self::server::{socket, tls};
 #[doc(hidden)]
 pub use self::spec::{asyncapi, openapi};
+#[doc(hidden)]
+pub use self::views as kit;

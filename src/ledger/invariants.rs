@@ -19,61 +19,61 @@ use super::user::state::User;
 
 /// Describes a violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken(pub String);
+pub struct InvariantViolation(pub String);
 
 fn is_behind(ledger: &Ledger, user: &User) -> bool {
     user.due.is_some_and(|due| due <= ledger.now)
 }
 
-fn hold(is_so: bool, what: impl Fn() -> String) -> Result<(), Broken> {
-    if is_so { Ok(()) } else { Err(Broken(what())) }
+fn ensure(condition: bool, what: impl Fn() -> String) -> Result<(), InvariantViolation> {
+    if condition { Ok(()) } else { Err(InvariantViolation(what())) }
 }
 
 impl Ledger {
     /// Checks all invariants. This scans every user.
     ///
     /// # Errors
-    /// Returns [`Broken`] for the first violation.
-    pub fn check(&self) -> Result<(), Broken> {
+    /// Returns [`InvariantViolation`] for the first violation.
+    pub fn check(&self) -> Result<(), InvariantViolation> {
         let mut expected = Ledger::default();
-        for kept in self.users.iter() {
-            let (id, user) = (kept.id(), kept.user(self.settings.window_carry));
-            self.check_user(id, &user).map_err(|Broken(what)| Broken(format!("user {id}: {what}")))?;
-            let is_hot = matches!(kept, KnownUser::Hot(..));
-            hold(is_hot || user.is_packable(), || format!("user {id} is cold but not idle"))?;
+        for stored in self.users.iter() {
+            let (id, user) = (stored.id(), stored.user(self.settings.window_carry));
+            self.check_user(id, &user).map_err(|InvariantViolation(what)| InvariantViolation(format!("user {id}: {what}")))?;
+            let is_hot = matches!(stored, KnownUser::Hot(..));
+            ensure(is_hot || user.is_packable(), || format!("user {id} is cold but not idle"))?;
             expected.update_indexes(id, UserTotals::default(), UserTotals::of(&user));
         }
         expected.expiry = Expiry::default();
         expected.expiry.follow(Some(self.users.dues()));
-        hold(expected.counts == self.counts, || {
+        ensure(expected.counts == self.counts, || {
             format!("stored counts are {:?}, but the users add up to {:?}", self.counts, expected.counts)
         })?;
         self.check_totals()?;
-        hold(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
-        hold(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
+        ensure(expected.expiry == self.expiry, || "the expiry index does not match the users' due times".to_string())?;
+        ensure(expected.connected == self.connected, || "the index of connected users does not match the users".to_string())?;
         let merges = |ledger: &Ledger| (ledger.merging.clone(), ledger.merged_count);
-        hold(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
-        hold(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
+        ensure(merges(&expected) == merges(self), || "the merge indexes do not match the users".to_string())?;
+        ensure(self.users.len() as u64 == self.counts.users, || "the store's user count does not match the ledger's".to_string())
     }
 
     /// Checks each campaign's `waiting` and `open` totals. Assumes that both IDs of every merge are on this shard.
-    fn check_totals(&self) -> Result<(), Broken> {
+    fn check_totals(&self) -> Result<(), InvariantViolation> {
         for view in self.campaigns.views(&CampaignFilter::All).iter().filter(|view| !view.campaign.is_withdrawn()) {
             let number = view.campaign.number;
             let profiles = || self.users.iter_hot().filter_map(|(_, user)| user.profile.as_ref());
-            let moving = || self.users.iter_hot().flat_map(|(id, user)| self.still_moving(id, user));
-            let moving_copies = || moving().filter_map(|thing| if let Moved::Delivery(delivery) = thing { Some(delivery) } else { None });
+            let moving = || self.users.iter_hot().flat_map(|(id, user)| self.untransferred_items(id, user));
+            let moving_copies = || moving().filter_map(|item| if let Moved::Delivery(delivery) = item { Some(delivery) } else { None });
             let copies = || {
                 let all = self.users.iter_hot().flat_map(|(_, user)| user.replay.iter()).chain(moving_copies());
                 all.filter(|copy| copy.content.campaign() == Some(number))
             };
-            let moving_listings = moving().filter_map(|thing| if let Moved::Listing(listing) = thing { Some(listing) } else { None });
+            let moving_listings = moving().filter_map(|item| if let Moved::Listing(listing) = item { Some(listing) } else { None });
             let listings = profiles().flat_map(|profile| &profile.listed).chain(moving_listings);
-            let named = listings.filter(|listing| listing.number == number && listing.is_waiting).count();
+            let named = listings.filter(|listing| listing.campaign_number == number && listing.is_waiting).count();
             let waiting = (copies().filter(|copy| copy.state == State::Queued).count() + named) as i64;
             let open = copies().filter(|copy| copy.state > State::Queued).count() as i64;
             let totals = &view.totals;
-            hold((totals.waiting, totals.open) == (waiting, open), || {
+            ensure((totals.waiting, totals.open) == (waiting, open), || {
                 format!(
                     "campaign {} counts {} waiting and {} open, but has {waiting} and {open}",
                     view.campaign.id(),
@@ -86,7 +86,7 @@ impl Ledger {
     }
 
     /// Returns the items of a merge source that the target has not received yet.
-    fn still_moving<'a>(&self, id: &UserId, user: &'a User) -> impl Iterator<Item = &'a Moved> + use<'a> {
+    fn untransferred_items<'a>(&self, id: &UserId, user: &'a User) -> impl Iterator<Item = &'a Moved> + use<'a> {
         let merged = user.profile.as_ref().and_then(|profile| profile.merged.as_ref());
         let target = merged.and_then(|merged| self.users.hot(&merged.into));
         let stage = target.and_then(|target| target.open_merges().find(|(from, _)| *from == id)).map(|(_, stage)| stage);
@@ -94,67 +94,67 @@ impl Ledger {
         merged.and_then(|merged| merged.moving.as_ref()).into_iter().flatten().skip(taken as usize)
     }
 
-    fn check_user(&self, id: &UserId, user: &User) -> Result<(), Broken> {
-        hold(!user.is_empty(), || "an empty user is stored".to_string())?;
+    fn check_user(&self, id: &UserId, user: &User) -> Result<(), InvariantViolation> {
+        ensure(!user.is_empty(), || "an empty user is stored".to_string())?;
         // An overdue user's due time may be stale until an `Advance` or another command reaches the user.
-        hold(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || "the stored due time is wrong".to_string())?;
+        ensure(is_behind(self, user) || user.due == user.next_due(self.now, &self.settings), || "the stored due time is wrong".to_string())?;
         let records: Vec<Settled> = user.settled.iter().collect();
         self.check_windows(user, &records)?;
         self.check_bounds(user)?;
         for delivery in user.replay.iter() {
-            self.check_delivery(user, delivery).map_err(|Broken(what)| Broken(format!("delivery {}: {what}", delivery.id())))?;
+            self.check_delivery(user, delivery).map_err(|InvariantViolation(what)| InvariantViolation(format!("delivery {}: {what}", delivery.id())))?;
         }
         self.check_settled(user, &records)?;
         self.check_nothing_waits(id, user)
     }
 
-    fn check_windows(&self, user: &User, records: &[Settled]) -> Result<(), Broken> {
+    fn check_windows(&self, user: &User, records: &[Settled]) -> Result<(), InvariantViolation> {
         let open = user.window.map(|window| window.id);
         // From rule version 2, a delivery's lifetime starts at its publish and is independent of the session window.
-        let is_bound = |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
-        for delivery in user.replay.iter().filter(is_bound) {
-            hold(Some(delivery.window) == open, || format!("{} is unsettled in a window that is not open", delivery.id()))?;
+        let shares_window = |delivery: &&Delivery| self.settings.version.delivery_shares_session_window() && !delivery.content.has_own_window();
+        for delivery in user.replay.iter().filter(shares_window) {
+            ensure(Some(delivery.window) == open, || format!("{} is unsettled in a window that is not open", delivery.id()))?;
         }
         let attached = user.devices.attached_count();
-        hold(attached == 0 || open.is_some(), || "a device is attached and no window is open".to_string())?;
+        ensure(attached == 0 || open.is_some(), || "a device is attached and no window is open".to_string())?;
         let windows = user.replay.iter().map(|delivery| delivery.window).chain(records.iter().map(|record| record.window));
-        hold(windows.chain(open).all(|window| window <= self.last_window), || "a window ID is higher than the last one issued".to_string())
+        ensure(windows.chain(open).all(|window| window <= self.last_window), || "a window ID is higher than the last one issued".to_string())
     }
 
-    fn check_bounds(&self, user: &User) -> Result<(), Broken> {
+    fn check_bounds(&self, user: &User) -> Result<(), InvariantViolation> {
         let bytes: u64 = user.replay.iter().map(Delivery::bytes).sum();
-        hold(bytes == user.replay.bytes(), || format!("the buffer counts {} bytes and has {bytes}", user.replay.bytes()))?;
+        ensure(bytes == user.replay.bytes(), || format!("the buffer counts {} bytes and has {bytes}", user.replay.bytes()))?;
         let settings = &self.settings;
-        let room = user.room(settings);
-        hold(user.buffered_count() <= room.deliveries_max, || "the buffer exceeds its delivery limit".to_string())?;
-        hold(user.buffered_bytes() <= room.bytes_max, || "the buffer exceeds its size limit".to_string())?;
+        let limits = user.buffer_limits(settings);
+        ensure(user.buffered_count() <= limits.deliveries_max, || "the buffer exceeds its delivery limit".to_string())?;
+        ensure(user.buffered_bytes() <= limits.bytes_max, || "the buffer exceeds its size limit".to_string())?;
         let records = user.records_count(settings.version);
-        hold(records <= settings.records_max as usize, || format!("{records} stored deliveries exceed the record limit"))?;
-        hold(user.devices.len() <= 2 * settings.devices_max as usize, || "there are too many devices".to_string())?;
+        ensure(records <= settings.records_max as usize, || format!("{records} stored deliveries exceed the record limit"))?;
+        ensure(user.devices.len() <= 2 * settings.devices_max as usize, || "there are too many devices".to_string())?;
         let priorities: Vec<_> = user.replay.iter().map(|delivery| (-i16::from(delivery.content.priority()), delivery.sequence)).collect();
-        hold(priorities.is_sorted(), || "the buffer is out of order".to_string())
+        ensure(priorities.is_sorted(), || "the buffer is out of order".to_string())
     }
 
-    fn check_delivery(&self, user: &User, delivery: &Delivery) -> Result<(), Broken> {
-        hold(!delivery.state.is_settled(), || format!("state is {:?}, but it is still buffered", delivery.state))?;
-        hold(delivery.step < delivery.content.steps(), || "all steps are finished, but it is not settled".to_string())?;
+    fn check_delivery(&self, user: &User, delivery: &Delivery) -> Result<(), InvariantViolation> {
+        ensure(!delivery.state.is_settled(), || format!("state is {:?}, but it is still buffered", delivery.state))?;
+        ensure(delivery.step < delivery.content.steps(), || "all steps are finished, but it is not settled".to_string())?;
         let held_by = delivery.holders().iter().map(|holder| &holder.device);
         let distinct: BTreeSet<_> = held_by.clone().chain(delivery.former()).collect();
         let listed_count = delivery.holders().len() + delivery.former().len();
-        hold(distinct.len() == listed_count, || "a device appears twice among its current and former holders".to_string())?;
-        hold(delivery.holders().len() <= 1 || !delivery.is_for_active(), || "more than one device holds it".to_string())?;
-        hold(delivery.former().is_empty() || delivery.is_for_active(), || {
+        ensure(distinct.len() == listed_count, || "a device appears twice among its current and former holders".to_string())?;
+        ensure(delivery.holders().len() <= 1 || !delivery.is_single_holder(), || "more than one device holds it".to_string())?;
+        ensure(delivery.former().is_empty() || delivery.is_single_holder(), || {
             "it has former holders, but does not target the active device".to_string()
         })?;
         let are_known = delivery.former().iter().all(|device| user.devices.get(device).is_some());
-        hold(are_known, || "a former holder is not among the user's devices".to_string())?;
-        hold(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || {
+        ensure(are_known, || "a former holder is not among the user's devices".to_string())?;
+        ensure(delivery.holders().iter().all(|holder| holder.offer <= delivery.offers), || {
             "a holder's offer number exceeds the offer count".to_string()
         })?;
         for holder in held_by {
             let device = user.devices.get(holder);
-            hold(device.is_some(), || format!("holder {holder} is not among the user's devices"))?;
-            hold(delivery.device().is_none_or(|own| own == holder), || format!("device {holder} holds another device's delivery"))?;
+            ensure(device.is_some(), || format!("holder {holder} is not among the user's devices"))?;
+            ensure(delivery.device().is_none_or(|own| own == holder), || format!("device {holder} holds another device's delivery"))?;
         }
         let max = delivery.content.max_offers();
         // An edit may lower `max_offers` below the number of offers already made.
@@ -165,18 +165,18 @@ impl Ledger {
             Some(_) => delivery.holders().iter().map(|holder| holder.offer).max().unwrap_or(0),
             None => delivery.offers,
         };
-        hold(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
-        let twins = user
+        ensure(max == 0 || offers <= max || is_edited, || "it was offered too often".to_string())?;
+        let duplicates = user
             .replay
             .iter()
             .filter(|other| (other.id(), other.device(), other.is_test) == (delivery.id(), delivery.device(), delivery.is_test));
-        hold(twins.count() == 1, || "its engagement is buffered twice".to_string())
+        ensure(duplicates.count() == 1, || "its engagement is buffered twice".to_string())
     }
 
-    fn check_settled(&self, user: &User, records: &[Settled]) -> Result<(), Broken> {
+    fn check_settled(&self, user: &User, records: &[Settled]) -> Result<(), InvariantViolation> {
         let carry = self.settings.window_carry;
         for record in records {
-            hold(record.state.is_settled(), || format!("{} has a settled record in state {:?}", record.id, record.state))?;
+            ensure(record.state.is_settled(), || format!("{} has a settled record in state {:?}", record.id, record.state))?;
             // A carried record blocks only its own key. Other devices' deliveries of the engagement continue.
             let blocks = |delivery: &Delivery| record.scope == delivery.content.scope() && record.device.as_ref() == delivery.device();
             // A campaign's next round has its own window.
@@ -187,17 +187,17 @@ impl Ledger {
             };
             let mut open = user.replay.of(&record.id).filter(|delivery| !is_next_round(delivery));
             let again = open.any(|delivery| blocks(delivery) || delivery.device().is_none() && record.device.is_none());
-            hold(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled but buffered again", record.id))?;
+            ensure(!(again && record.times.is_blocking(self.now, carry)), || format!("{} is settled but buffered again", record.id))?;
         }
         let keys: Vec<_> = records.iter().map(|record| (&record.id, record.window, &record.device)).collect();
-        hold(keys.is_sorted(), || "the settled deliveries are out of order".to_string())?;
+        ensure(keys.is_sorted(), || "the settled deliveries are out of order".to_string())?;
         let due = records.iter().map(|record| record.times.forget_at(carry)).min();
-        hold(due == user.settled.forget_due(), || "the stored expiry time of the settled records is wrong".to_string())
+        ensure(due == user.settled.forget_due(), || "the stored expiry time of the settled records is wrong".to_string())
     }
 
     /// Checks that no delivery waits while an eligible device has capacity, and that no hidden device holds a delivery
     /// for the active device while another device is visible.
-    fn check_nothing_waits(&self, id: &UserId, user: &User) -> Result<(), Broken> {
+    fn check_nothing_waits(&self, id: &UserId, user: &User) -> Result<(), InvariantViolation> {
         if is_behind(self, user)
             || self.campaigns.is_start_due(self.now)
             || user.is_behind_campaigns(&self.campaigns, &self.settings, self.now)
@@ -219,15 +219,19 @@ impl Ledger {
             responses: &mut Vec::new(),
             bytes_left: 0,
         };
-        let places = user.places();
+        let candidates = user.candidates();
         for delivery in user.replay.iter() {
-            let waits = user.find_candidate(&places, delivery, &context).is_some();
-            hold(!waits || delivery.is_offered_out(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
-            hold(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
-            hold(user.hidden_holder(delivery, &context).is_none(), || {
+            let waits = user.find_candidate(&candidates, delivery, &context).is_some();
+            ensure(!waits || delivery.has_reached_max_offers(), || format!("{} is not offered although a device has capacity", delivery.id()))?;
+            ensure(user.next_grant(&context, delivery).is_none(), || format!("{} is not granted although it may resume", delivery.id()))?;
+            ensure(user.hidden_holder(delivery, &context).is_none(), || {
                 format!("{} is held by a hidden device while another device is visible", delivery.id())
             })?;
         }
         Ok(())
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::InvariantViolation as Broken;

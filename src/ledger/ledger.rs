@@ -17,7 +17,7 @@ use super::model::effect::Effect;
 use super::model::engagement::Engagement;
 use super::model::ids::{EngagementId, UserId, WindowId};
 use super::model::limits::{HashKey, Settings};
-use super::model::reply::{AckReply, Applied, AttachReply, Bound, ListReply, MergeReply, PublishReply, Reply, State};
+use super::model::reply::{AckReply, Applied, AttachReply, ExceededLimit, ListReply, MergeReply, PublishReply, Reply, State};
 use super::model::time::{LedgerTime, Millis};
 use super::model::view::{Counts, DeliveryView, FeedState, MergeView, UserView};
 use super::outcomes::log::{OutcomeLog, Spillable};
@@ -41,7 +41,7 @@ pub const ADVANCE_USERS_MAX: usize = 256;
 pub const SWEPT_USERS_MAX: usize = 24;
 const FIXED_PACE_USERS_MAX: usize = 16;
 /// Maximum number of users that one step examines.
-const LOOKED_AT_MAX: usize = 4_096;
+const EXAMINED_USERS_MAX: usize = 4_096;
 
 /// The state machine of one shard.
 #[derive(Clone, Debug, Default)]
@@ -82,7 +82,7 @@ pub(super) struct UserTotals {
     due: Option<LedgerTime>,
     counts: Counts,
     /// The campaign change count at the user's last visit. `None` if the user has no devices.
-    looked_at: Option<u64>,
+    visited_change: Option<u64>,
     is_merging: bool,
     is_merged: bool,
 }
@@ -101,8 +101,8 @@ impl UserTotals {
             ledger_bytes: user.bytes(),
         };
         let (is_merging, is_merged) = (user.open_merges().next().is_some(), user.merged_into().is_some());
-        let looked_at = (!user.devices.is_empty()).then(|| user.looked_at());
-        UserTotals { due: user.due, counts, looked_at, is_merging, is_merged }
+        let visited_change = (!user.devices.is_empty()).then(|| user.visited_change());
+        UserTotals { due: user.due, counts, visited_change, is_merging, is_merged }
     }
 }
 
@@ -173,7 +173,7 @@ impl Ledger {
             Command::Note { name, seen, text } => Reply::Note(self.notes.write(name, seen, text)),
             Command::ChangeCampaign { id, change } => Reply::Campaign(self.campaigns.change(&id, change, self.moment())),
             Command::BringCampaign(campaign) => {
-                self.campaigns.bring(campaign, self.moment());
+                self.campaigns.upsert(campaign, self.moment());
                 Reply::Done
             }
             Command::DropCampaign { id, number } => {
@@ -203,7 +203,7 @@ impl Ledger {
                 let capacity = self.targeting_capacity();
                 self.with_any_user(&user, effects, |user, context| {
                     // A merge in progress may bring the key of this event.
-                    let waits = user.takes_in_until(context.settings) > Some(context.at);
+                    let waits = user.merge_wait_until(context.settings) > Some(context.at);
                     if waits { Reply::NotYet } else { Reply::Track(user.track(context, &track, capacity)) }
                 })
             }
@@ -221,7 +221,7 @@ impl Ledger {
             | Command::List { ref user, .. }
             | Command::SignOut { ref user, .. } => {
                 let user = user.clone();
-                self.apply_to_anyone(&user, command, effects)
+                self.apply_creating_user(&user, command, effects)
             }
             Command::Ack { ref user, .. }
             | Command::Dismiss { ref user, .. }
@@ -231,24 +231,24 @@ impl Ledger {
             | Command::Detach { ref user, .. }
             | Command::Visible { ref user, .. } => {
                 let user = user.clone();
-                let wants_answer = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
+                let expects_reply = !matches!(&command, Command::Detach { .. } | Command::Visible { .. });
                 // A message on one of the user's connections refers to a delivery that this ledger already has.
                 let is_posted = !matches!(
                     &command,
                     Command::Ack { by, .. } | Command::Dismiss { by, .. } | Command::DismissWithData { by, .. } if by.connection.is_some()
                 );
-                let may_come = wants_answer && is_posted && self.merging.contains(&user);
+                let may_arrive_by_merge = expects_reply && is_posted && self.merging.contains(&user);
                 let is_withdraw =
-                    may_come && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
+                    may_arrive_by_merge && matches!(command, Command::Withdraw { .. }) && self.settings.version.withdraw_waits_for_merge();
                 // A withdrawal must also end a copy that a merge has yet to transfer. The wait is limited, so that an
                 // unresponsive source shard cannot keep a delivery on screen for long.
-                let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.takes_in_until(&self.settings)) > Some(self.now);
-                if waits || may_come && matches!(command, Command::Reset { .. }) {
+                let waits = is_withdraw && self.users.hot(&user).and_then(|user| user.merge_wait_until(&self.settings)) > Some(self.now);
+                if waits || may_arrive_by_merge && matches!(command, Command::Reset { .. }) {
                     return Reply::NotYet;
                 }
                 match self.apply_to_known(&user, command, effects) {
                     // The merge may not have transferred the delivery yet.
-                    Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_come => Reply::NotYet,
+                    Reply::Ack(AckReply::Unknown { .. }) | Reply::Withdraw(None) if may_arrive_by_merge => Reply::NotYet,
                     // An incoming open copy would replace this one.
                     Reply::Withdraw(Some(end)) if is_withdraw && matches!(end.state, State::Expired | State::Dropped) => Reply::NotYet,
                     reply => reply,
@@ -296,13 +296,13 @@ impl Ledger {
     }
 
     /// Applies a command that creates the user if necessary.
-    fn apply_to_anyone(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
+    fn apply_creating_user(&mut self, id: &UserId, command: Command, effects: &mut Vec<Effect>) -> Reply {
         let is_full = !self.has_room_for_user() && self.users.hot(id).is_none();
         match command {
-            Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(Bound::Ledger)),
+            Command::Publish { .. } if is_full => Reply::Publish(PublishReply::Full(ExceededLimit::Ledger)),
             Command::Publish { engagement, .. } => {
                 self.users.get_or_insert(id);
-                let publish = |user: &mut User, context: &mut Context<'_>| match user.may_be_taking_in(context, &engagement) {
+                let publish = |user: &mut User, context: &mut Context<'_>| match user.must_wait_for_merge(context, &engagement) {
                     true => Reply::NotYet,
                     false => Reply::Publish(user.publish(context, &engagement)),
                 };
@@ -397,13 +397,13 @@ impl Ledger {
         };
         // Campaign changes come first, so that a withdrawn delivery ends as withdrawn rather than expired, and an end
         // time that moved earlier takes effect immediately.
-        user.follow_campaigns(&mut context);
+        user.apply_campaign_changes(&mut context);
         user.pass_time(&mut context);
         let result = change(user, &mut context);
         user.fill(&mut context);
-        user.time_unseen(&context);
-        user.tidy(self.settings.version);
-        user.note_look(&context);
+        user.update_unseen_timers(&context);
+        user.drop_unused_state(self.settings.version);
+        user.mark_visited(&context);
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
         if user.is_empty() {
@@ -424,11 +424,11 @@ impl Ledger {
 
     pub(super) fn update_indexes(&mut self, id: &UserId, before: UserTotals, after: UserTotals) {
         self.expiry.change(id, before.due, after.due);
-        if before.looked_at != after.looked_at {
-            if let Some(change) = before.looked_at {
+        if before.visited_change != after.visited_change {
+            if let Some(change) = before.visited_change {
                 self.connected.remove(&(change, id.clone()));
             }
-            if let Some(change) = after.looked_at {
+            if let Some(change) = after.visited_change {
                 self.connected.insert((change, id.clone()));
             }
         }
@@ -493,33 +493,33 @@ impl Ledger {
     /// Applies campaign changes to the next batch of users. Connected users come first, however many are offline.
     fn sweep(&mut self, effects: &mut Vec<Effect>) {
         let Some(sweep) = self.campaigns.sweep(self.now) else { return };
-        let (mut concerned, mut up_to) = (self.next_connected(), None);
+        let (mut affected, mut up_to) = (self.next_connected(), None);
         // Include at least one user from the full scan, so that it advances even if campaigns change constantly.
-        let count_max = self.swept_users_max().max(concerned.len() + 1);
-        let mut looked_at = 0;
-        for kept in self.users.iter_after(sweep.after.as_ref()) {
-            looked_at += 1;
-            if let KnownUser::Hot(_, user) = &kept
+        let count_max = self.swept_users_max().max(affected.len() + 1);
+        let mut examined = 0;
+        for stored in self.users.iter_after(sweep.after.as_ref()) {
+            examined += 1;
+            if let KnownUser::Hot(_, user) = &stored
                 && self.settings.version.sweep_checks_listings()
             {
                 // Each listing costs a campaign lookup.
-                looked_at += user.listings_count();
+                examined += user.listings_count();
             }
             // Cold users have no open deliveries, devices or listings, so campaigns cannot affect them.
-            if let KnownUser::Hot(id, user) = &kept
+            if let KnownUser::Hot(id, user) = &stored
                 && user.is_behind_campaigns(&self.campaigns, &self.settings, self.now)
-                && !concerned.contains(id)
+                && !affected.contains(id)
             {
-                concerned.push((*id).clone());
+                affected.push((*id).clone());
             }
-            if concerned.len() >= count_max || looked_at >= LOOKED_AT_MAX {
-                up_to = Some(kept.id().clone());
+            if affected.len() >= count_max || examined >= EXAMINED_USERS_MAX {
+                up_to = Some(stored.id().clone());
                 break;
             }
         }
         // A small shard is swept in one step. Sorting gives that step the same order under every rule version.
-        Store::sort(&mut concerned);
-        for id in concerned {
+        Store::sort(&mut affected);
+        for id in affected {
             self.with_user(&id, effects, |_, _| ());
         }
         self.campaigns.swept(up_to, self.moment());
@@ -533,7 +533,7 @@ impl Ledger {
     /// that snapshots contain, so every replica gets the same list.
     fn next_connected(&self) -> Vec<UserId> {
         let changes = if self.settings.version.sweep_visits_connected_first() { self.campaigns.changes() } else { 0 };
-        let behind = self.connected.iter().take_while(|(looked_at, _)| *looked_at < changes);
+        let behind = self.connected.iter().take_while(|(visited_change, _)| *visited_change < changes);
         behind.take(self.swept_users_max()).map(|(_, id)| id.clone()).collect()
     }
 
@@ -712,31 +712,31 @@ impl Ledger {
     /// Returns the user's status, or `None` if the user is unknown or erased.
     #[must_use]
     pub fn user(&self, user: &UserId) -> Option<UserView> {
-        self.seen(user).as_deref().filter(|user| !user.is_forgotten()).map(User::view)
+        self.user_with_campaign_changes(user).as_deref().filter(|user| !user.is_forgotten()).map(User::view)
     }
 
     /// Returns the user with pending campaign changes applied, so that reads do not depend on the sweep's progress.
-    pub(super) fn seen(&self, id: &UserId) -> Option<Cow<'_, User>> {
+    pub(super) fn user_with_campaign_changes(&self, id: &UserId) -> Option<Cow<'_, User>> {
         let user = self.known(id)?;
         if !user.has_outdated_copies(&self.campaigns, self.settings.window_length) {
             return Some(user);
         }
         let mut user = user.into_owned();
-        self.trial_of(id).with_context(id, &mut Vec::new(), |context| user.follow_campaigns(context));
+        self.scratch_ledger(id).with_context(id, &mut Vec::new(), |context| user.apply_campaign_changes(context));
         Some(Cow::Owned(user))
     }
 
     /// Creates a scratch ledger that contains only this user.
-    fn trial_of(&self, id: &UserId) -> Ledger {
+    fn scratch_ledger(&self, id: &UserId) -> Ledger {
         let (settings, campaigns) = (self.settings.clone(), self.campaigns.clone());
-        let mut trial = Ledger { now: self.now, settings, last_window: self.last_window, campaigns, ..Ledger::default() };
+        let mut scratch = Ledger { now: self.now, settings, last_window: self.last_window, campaigns, ..Ledger::default() };
         if let Some(known) = self.known(id) {
-            trial.update_indexes(id, UserTotals::default(), UserTotals::of(&known));
-            *trial.users.get_or_insert(id) = known.into_owned();
+            scratch.update_indexes(id, UserTotals::default(), UserTotals::of(&known));
+            *scratch.users.get_or_insert(id) = known.into_owned();
         }
         // The shard's limits apply to the totals of all users.
-        trial.counts = self.counts;
-        trial
+        scratch.counts = self.counts;
+        scratch
     }
 
     /// Returns the extent of the outcome log, its readers and the notes.
@@ -765,7 +765,7 @@ impl Ledger {
     /// Like [`Ledger::deliveries`], but as of `at`, which may be later than the last command.
     #[must_use]
     pub fn deliveries_at(&self, at: LedgerTime, user: &UserId, (after, limit): (u64, usize)) -> Vec<DeliveryView> {
-        let Some(user) = self.seen(user) else { return Vec::new() };
+        let Some(user) = self.user_with_campaign_changes(user) else { return Vec::new() };
         let mut views = self.decodable(user.delivery_views(at.max(self.now)));
         views.retain(|view| view.sequence > after);
         if let Some(last) = limit.checked_sub(1).and_then(|last| views.get(last)).map(|view| view.sequence) {
@@ -778,7 +778,7 @@ impl Ledger {
     /// timeline can be slow, so it is left to the caller.
     #[must_use]
     pub fn engagement_parts(&self, user: &UserId, id: &EngagementId) -> Option<(Vec<DeliveryView>, OutcomeLog)> {
-        let deliveries = self.decodable(self.seen(user)?.engagement_views(id, self.now));
+        let deliveries = self.decodable(self.user_with_campaign_changes(user)?.engagement_views(id, self.now));
         if deliveries.is_empty() { None } else { Some((deliveries, self.outcomes.clone())) }
     }
 
@@ -821,12 +821,12 @@ impl Ledger {
     /// publish would have to wait for a merge.
     #[must_use]
     pub fn try_publish(&self, user: &UserId, engagement: &Arc<Engagement>, at: LedgerTime) -> Option<PublishReply> {
-        let applied = self.trial_of(user).apply(Command::Publish { user: user.clone(), engagement: Arc::clone(engagement) }, at);
+        let applied = self.scratch_ledger(user).apply(Command::Publish { user: user.clone(), engagement: Arc::clone(engagement) }, at);
         match applied.reply {
             Reply::Publish(reply) => Some(reply),
             Reply::NotYet => None,
             // The user was merged. The caller has to query the merge target for the real result.
-            _ => Some(PublishReply::Full(Bound::Records)),
+            _ => Some(PublishReply::Full(ExceededLimit::Records)),
         }
     }
 }

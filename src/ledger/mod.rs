@@ -80,7 +80,7 @@ pub use ledger::Ledger;
 pub use model::command::Command;
 pub use model::reply::{Applied, Reply};
 
-// Module paths of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::campaign::{registry as campaigns, tags, totals};
 #[doc(hidden)]

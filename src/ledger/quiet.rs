@@ -49,7 +49,7 @@ impl Ledger {
 
     fn has_campaign_for(&self, (id, user): (&UserId, Option<&User>), attach: &Attach, at: LedgerTime) -> bool {
         let campaigns = self.campaigns.for_user(&Subject::connecting(id, user, &attach.tags, at));
-        let is_new = |id| user.is_none_or(|user| !user.has_had(&self.campaigns, (at, self.settings.version), id));
+        let is_new = |id| user.is_none_or(|user| !user.has_received(&self.campaigns, (at, self.settings.version), id));
         campaigns.iter().any(|id| is_new(id) && self.campaigns.device_filter(id, at).accepts(&attach.context))
     }
 }

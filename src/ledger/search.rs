@@ -9,7 +9,7 @@ use super::storage::snapshot::View;
 /// Ranks a match: 0 if the ID starts with `part`, 1 if it contains it, `None` otherwise. `part` must be lower case.
 #[must_use]
 pub fn rank(id: &UserId, part: &str) -> Option<usize> {
-    id.as_str().to_lowercase().find(part).map(|place| place.min(1))
+    id.as_str().to_lowercase().find(part).map(|position| position.min(1))
 }
 
 impl View {
@@ -18,11 +18,11 @@ impl View {
     pub fn users_with(&self, part: &str, limit: usize) -> Vec<UserId> {
         let part = part.to_lowercase();
         let mut first = BTreeSet::new();
-        for kept in self.users.iter() {
-            let Some(rank) = rank(kept.id(), &part) else { continue };
-            let found = (rank, kept.id().clone());
-            let has_place = first.len() < limit || first.last().is_some_and(|last| found < *last);
-            if has_place && !kept.user(Millis(0)).is_forgotten() {
+        for stored in self.users.iter() {
+            let Some(rank) = rank(stored.id(), &part) else { continue };
+            let found = (rank, stored.id().clone());
+            let fits = first.len() < limit || first.last().is_some_and(|last| found < *last);
+            if fits && !stored.user(Millis(0)).is_forgotten() {
                 first.insert(found);
             }
             if first.len() > limit {

@@ -1,6 +1,6 @@
 //! Parses one client message from JSON, without authenticating it.
 //!
-//! Unknown fields are ignored. Any other problem produces a [`Refusal`] that identifies the message as far as possible.
+//! Unknown fields are ignored. Any other problem produces a [`Rejection`] that identifies the message as far as possible.
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use super::code::Code;
 use super::hello::{self, Hello, HelloAck};
 use super::json;
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 use crate::ledger::model::command::{Ack, Defer, Key, Visibility};
 use crate::ledger::model::engagement::{DATA_MAX_BYTES, Payload};
 use crate::ledger::model::ids::{EngagementId, EventId, EventName, WindowId};
@@ -70,13 +70,13 @@ impl ClientMessage {
 impl ClientMessage {
     /// Builds an `error` in response to this message.
     #[must_use]
-    pub fn refuse(&self, code: Code, message: &'static str) -> Refusal {
-        let refusal = Refusal::new(code, message);
+    pub fn refuse(&self, code: Code, message: &'static str) -> Rejection {
+        let rejection = Rejection::new(code, message);
         match self {
-            ClientMessage::Ack { ack, reference } => refusal.with_reference(*reference).with_key(&ack.id, ack.window),
-            ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => refusal.with_reference(*reference),
-            ClientMessage::Defer(defer) => refusal.with_key(&defer.key.id, defer.key.window),
-            _ => refusal,
+            ClientMessage::Ack { ack, reference } => rejection.with_reference(*reference).with_key(&ack.id, ack.window),
+            ClientMessage::Ping { reference } | ClientMessage::Track { reference, .. } => rejection.with_reference(*reference),
+            ClientMessage::Defer(defer) => rejection.with_key(&defer.key.id, defer.key.window),
+            _ => rejection,
         }
     }
 }
@@ -135,10 +135,10 @@ pub struct NotJson;
 ///
 /// # Errors
 /// [`NotJson`], in which case the rest of the frame cannot be parsed either.
-pub fn parse(text: &str) -> Result<Result<ClientMessage, Refusal>, NotJson> {
+pub fn parse(text: &str) -> Result<Result<ClientMessage, Rejection>, NotJson> {
     Ok(match fields(text)? {
         Ok(fields) => fields.message(),
-        Err(refusal) => Err(refusal),
+        Err(rejection) => Err(rejection),
     })
 }
 
@@ -149,7 +149,7 @@ pub(super) fn comes_after_hello(message: &str) -> bool {
 }
 
 /// Splits an object into its fields. Rejects arrays, which serde would accept as positional fields.
-pub(super) fn fields(text: &str) -> Result<Result<MessageFields<'_>, Refusal>, NotJson> {
+pub(super) fn fields(text: &str) -> Result<Result<MessageFields<'_>, Rejection>, NotJson> {
     let parsed = serde_json::from_str::<MessageFields<'_>>(text);
     let is_object = text.trim_ascii_start().starts_with('{');
     match parsed {
@@ -163,13 +163,13 @@ pub(super) fn fields(text: &str) -> Result<Result<MessageFields<'_>, Refusal>, N
     }
 }
 
-pub(super) fn bad(message: &'static str) -> Refusal {
-    Refusal::new(Code::BadMessage, message)
+pub(super) fn bad(message: &'static str) -> Rejection {
+    Rejection::new(Code::BadMessage, message)
 }
 
 impl MessageFields<'_> {
-    fn message(&self) -> Result<ClientMessage, Refusal> {
-        let reference = self.reference().map_err(|refusal| self.named(refusal))?;
+    fn message(&self) -> Result<ClientMessage, Rejection> {
+        let reference = self.reference().map_err(|rejection| self.named(rejection))?;
         let message = match self.kind.and_then(text).as_deref() {
             Some(kind @ ("ack" | "dismiss")) => self.ack(kind).map(|ack| ClientMessage::Ack { ack, reference }),
             Some("defer") => self.defer().map(ClientMessage::Defer),
@@ -182,39 +182,39 @@ impl MessageFields<'_> {
             Some(_) => Err(bad("unknown message type")),
             None => Err(bad("type must be a string")),
         };
-        message.map_err(|refusal| self.named(refusal).with_reference(reference))
+        message.map_err(|rejection| self.named(rejection).with_reference(reference))
     }
 
     /// Adds the delivery's `id` and `window` to an error, if they are readable.
-    fn named(&self, mut refusal: Refusal) -> Refusal {
-        refusal.id = self.id.and_then(text).map(Cow::into_owned);
-        refusal.window = self.window.and_then(text).map(Cow::into_owned);
-        refusal
+    fn named(&self, mut rejection: Rejection) -> Rejection {
+        rejection.id = self.id.and_then(text).map(Cow::into_owned);
+        rejection.window = self.window.and_then(text).map(Cow::into_owned);
+        rejection
     }
 
-    fn reference(&self) -> Result<Option<i64>, Refusal> {
+    fn reference(&self) -> Result<Option<i64>, Rejection> {
         self.reference.map(|raw| raw.get().parse().map_err(|_| bad("ref must be an integer"))).transpose()
     }
 
     /// Parses an ack or dismiss inside a hello. An error includes the delivery's key.
     pub(super) fn hello_ack(&self, kind: &str) -> HelloAck {
         let reference = self.reference();
-        let ack = reference.clone().and_then(|_| self.ack(kind)).map_err(|refusal| self.named(refusal));
+        let ack = reference.clone().and_then(|_| self.ack(kind)).map_err(|rejection| self.named(rejection));
         let reference = reference.unwrap_or_default();
-        HelloAck { ack: ack.map_err(|refusal| refusal.with_reference(reference)), reference }
+        HelloAck { ack: ack.map_err(|rejection| rejection.with_reference(reference)), reference }
     }
 
     /// Parses a message whose type `kind` is `ack` or `dismiss`.
-    fn ack(&self, kind: &str) -> Result<Ack, Refusal> {
+    fn ack(&self, kind: &str) -> Result<Ack, Rejection> {
         let is_dismiss = kind == "dismiss";
         let step =
             self.step.map_or(is_dismiss.then_some(0), |raw| raw.get().parse::<i64>().ok()).ok_or_else(|| bad("step must be an integer"))?;
         let Key { id, window } = self.key()?;
-        let step = u32::try_from(step).map_err(|_| Refusal::new(Code::StepOutOfRange, "step is out of range"))?;
+        let step = u32::try_from(step).map_err(|_| Rejection::new(Code::StepOutOfRange, "step is out of range"))?;
         Ok(Ack { id, window, step, data: self.data()?, revision: self.revision()?, is_dismiss })
     }
 
-    fn defer(&self) -> Result<Defer, Refusal> {
+    fn defer(&self) -> Result<Defer, Rejection> {
         let is_deferred = self.deferred.and_then(|raw| raw.get().parse::<bool>().ok());
         let request = self.request.and_then(|raw| raw.get().parse::<u32>().ok());
         Ok(Defer {
@@ -224,50 +224,50 @@ impl MessageFields<'_> {
         })
     }
 
-    fn event(&self) -> Result<Event, Refusal> {
+    fn event(&self) -> Result<Event, Rejection> {
         let name = self.event.and_then(text).and_then(|name| EventName::parse(&name).ok());
         let name = name.ok_or_else(|| bad("event must be a string of 1 to 128 bytes without control characters"))?;
         let id = self.id.map(|id| text(id).and_then(|id| EventId::parse(&id).ok()));
         let id = id.map(|id| id.ok_or_else(|| bad("id must be a string of 1 to 128 bytes without control characters"))).transpose()?;
         let properties = self.properties.map_or("{}", RawValue::get);
         if properties.len() > DATA_MAX_BYTES {
-            return Err(Refusal::new(Code::TooLarge, format!("properties must not exceed {DATA_MAX_BYTES} bytes")));
+            return Err(Rejection::new(Code::TooLarge, format!("properties must not exceed {DATA_MAX_BYTES} bytes")));
         }
         let properties = serde_json::from_str(properties).map_err(|_| bad("properties must be an object with at most 127 levels"))?;
         Ok(Event { name, id, properties: Attributes::from_properties(&properties) })
     }
 
-    fn data(&self) -> Result<Option<Payload>, Refusal> {
+    fn data(&self) -> Result<Option<Payload>, Rejection> {
         let Some(data) = self.data.map(RawValue::get) else { return Ok(None) };
         if data.len() > DATA_MAX_BYTES {
-            return Err(Refusal::new(Code::TooLarge, format!("data must not exceed {DATA_MAX_BYTES} bytes")));
+            return Err(Rejection::new(Code::TooLarge, format!("data must not exceed {DATA_MAX_BYTES} bytes")));
         }
-        if !json::is_sound(data) {
+        if !json::is_portable(data) {
             return Err(bad("data is nested too deeply, or contains an invalid string or number"));
         }
         Ok(Some(Payload(Bytes::copy_from_slice(data.as_bytes()))))
     }
 
-    pub(super) fn key(&self) -> Result<Key, Refusal> {
+    pub(super) fn key(&self) -> Result<Key, Rejection> {
         let id = self.engagement_id()?;
         let window = self.window.and_then(text).ok_or_else(|| bad("window must be a string"))?;
         // No delivery can have a malformed window ID.
-        let window: WindowId = window.parse().map_err(|_| Refusal::new(Code::UnknownDelivery, "unknown delivery"))?;
+        let window: WindowId = window.parse().map_err(|_| Rejection::new(Code::UnknownDelivery, "unknown delivery"))?;
         Ok(Key { id, window })
     }
 
     /// Returns the revision, or 0 if absent.
-    pub(super) fn revision(&self) -> Result<u64, Refusal> {
+    pub(super) fn revision(&self) -> Result<u64, Rejection> {
         let Some(revision) = self.revision.map(RawValue::get).filter(|revision| *revision != "null") else { return Ok(0) };
         revision.parse().map_err(|_| bad("revision must be an integer"))
     }
 
-    fn engagement_id(&self) -> Result<EngagementId, Refusal> {
+    fn engagement_id(&self) -> Result<EngagementId, Rejection> {
         let id = self.id.and_then(text).ok_or_else(|| bad("id must be a string"))?;
-        EngagementId::parse(&id).map_err(|error| Refusal::new(Code::BadMessage, format!("id is not valid: {error}")))
+        EngagementId::parse(&id).map_err(|error| Rejection::new(Code::BadMessage, format!("id is not valid: {error}")))
     }
 
-    fn visibility(&self) -> Result<Visibility, Refusal> {
+    fn visibility(&self) -> Result<Visibility, Rejection> {
         match self.visible.map(RawValue::get) {
             Some("true") => Ok(Visibility::Visible),
             Some("false") => Ok(Visibility::Hidden),
@@ -275,7 +275,7 @@ impl MessageFields<'_> {
         }
     }
 
-    fn token(&self) -> Result<Token, Refusal> {
+    fn token(&self) -> Result<Token, Rejection> {
         self.token.and_then(text).map(|token| Token(token.into_owned())).ok_or_else(|| bad("token must be a string"))
     }
 }

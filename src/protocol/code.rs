@@ -155,8 +155,8 @@ mod tests {
 
     #[test]
     fn all_codes_are_listed_once() {
-        for (place, code) in Code::ALL.into_iter().enumerate() {
-            assert_eq!(code as usize, place, "{code:?}");
+        for (index, code) in Code::ALL.into_iter().enumerate() {
+            assert_eq!(code as usize, index, "{code:?}");
         }
         let meanings =
             include_str!("code.rs").lines().filter(|line| line.trim().starts_with("Code::") && line.contains("=> meaning(")).count();

@@ -6,20 +6,20 @@ use std::fmt;
 
 use super::client_message::{self, ClientMessage};
 use super::code::Code;
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 
 /// Maximum number of messages per frame.
 pub const FRAME_MESSAGES_MAX: usize = 256;
 
 /// The parse result of each message in a frame.
-pub type Messages = Vec<Result<ClientMessage, Refusal>>;
+pub type Messages = Vec<Result<ClientMessage, Rejection>>;
 
 /// Parses a frame.
 ///
 /// # Errors
-/// A [`Refusal`] for the whole frame if it is not JSON or has too many messages. None of its messages is accepted.
-pub fn parse(text: &str) -> Result<Messages, Refusal> {
-    let broken = || Refusal::new(Code::BadMessage, "the frame is not JSON");
+/// A [`Rejection`] for the whole frame if it is not JSON or has too many messages. None of its messages is accepted.
+pub fn parse(text: &str) -> Result<Messages, Rejection> {
+    let broken = || Rejection::new(Code::BadMessage, "the frame is not JSON");
     // Some clients start their first message with a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if !text.trim_ascii_start().starts_with('[') {
@@ -29,7 +29,7 @@ pub fn parse(text: &str) -> Result<Messages, Refusal> {
     let items = deserializer.deserialize_seq(Items).map_err(|_| broken())?;
     deserializer.end().map_err(|_| broken())?;
     if items.count > FRAME_MESSAGES_MAX {
-        return Err(Refusal::new(Code::TooLarge, format!("a frame must not contain more than {FRAME_MESSAGES_MAX} messages")));
+        return Err(Rejection::new(Code::TooLarge, format!("a frame must not contain more than {FRAME_MESSAGES_MAX} messages")));
     }
     items.first.into_iter().map(|item| client_message::parse(item.get()).map_err(|_| broken())).collect()
 }

@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 use super::client_message::{MessageFields, Token, bad, fields, text};
 use super::code::Code;
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 use crate::ledger::model::command::{Ack, Key, Visibility};
 use crate::ledger::model::ids::DeviceId;
 use crate::ledger::targeting::attributes::is_name;
@@ -41,18 +41,18 @@ pub struct Hello {
 /// An ack or dismiss for which the client has no confirm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HelloAck {
-    pub ack: Result<Ack, Refusal>,
+    pub ack: Result<Ack, Rejection>,
     /// The client's `ref`, echoed in the response.
     pub reference: Option<i64>,
 }
 
-pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Refusal> {
+pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Rejection> {
     let token = match fields.token {
         None => None,
         Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a string"))?.into_owned())),
     };
     let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a string"))?;
-    let device = DeviceId::parse(&device).map_err(|error| Refusal::new(Code::BadMessage, format!("device is not valid: {error}")))?;
+    let device = DeviceId::parse(&device).map_err(|error| Rejection::new(Code::BadMessage, format!("device is not valid: {error}")))?;
     let visibility = match fields.visible.map(RawValue::get) {
         None | Some("true") => Visibility::Visible,
         Some("false") => Visibility::Hidden,
@@ -70,11 +70,11 @@ pub(super) fn read(fields: &MessageFields<'_>) -> Result<Hello, Refusal> {
     Ok(Hello { token, device, visibility, max_in_flight, acks, dismissals, open, revisions, can_defer, context })
 }
 
-fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Refusal> {
+fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Rejection> {
     let Some(raw) = fields.context else { return Ok(DeviceContext::default()) };
     let object: Map<String, Value> = serde_json::from_str(raw.get()).map_err(|_| bad("context must be an object"))?;
     if object.len() > CONTEXT_KEYS_MAX || !serde_json::to_vec(&object).is_ok_and(|compact| compact.len() <= CONTEXT_MAX_BYTES) {
-        return Err(Refusal::new(
+        return Err(Rejection::new(
             Code::BadMessage,
             format!("context must have at most {CONTEXT_KEYS_MAX} keys and {CONTEXT_MAX_BYTES} bytes"),
         ));
@@ -85,33 +85,33 @@ fn context(fields: &MessageFields<'_>) -> Result<DeviceContext, Refusal> {
     Ok(DeviceContext::from_json(&object))
 }
 
-fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Refusal> {
+fn max_in_flight(fields: &MessageFields<'_>) -> Result<u16, Rejection> {
     let Some(raw) = fields.max_in_flight else { return Ok(MAX_IN_FLIGHT_DEFAULT) };
     match raw.get().parse::<u16>() {
         Ok(number) if (1..=MAX_IN_FLIGHT_MAX).contains(&number) => Ok(number),
-        _ => Err(Refusal::new(Code::BadMessage, format!("max_in_flight must be an integer from 1 to {MAX_IN_FLIGHT_MAX}"))),
+        _ => Err(Rejection::new(Code::BadMessage, format!("max_in_flight must be an integer from 1 to {MAX_IN_FLIGHT_MAX}"))),
     }
 }
 
 fn acks(items: Vec<&RawValue>, kind: &str) -> Vec<HelloAck> {
-    let read = |item| object(item).map_or_else(|refusal| HelloAck { ack: Err(refusal), reference: None }, |fields| fields.hello_ack(kind));
+    let read = |item| object(item).map_or_else(|rejection| HelloAck { ack: Err(rejection), reference: None }, |fields| fields.hello_ack(kind));
     items.into_iter().map(read).collect()
 }
 
 /// Parses `open`. Skips keys with a malformed window ID, which the ledger cannot have issued.
-fn open(hello: &MessageFields<'_>) -> Result<Vec<(Key, u64)>, Refusal> {
+fn open(hello: &MessageFields<'_>) -> Result<Vec<(Key, u64)>, Rejection> {
     let mut keys = Vec::new();
     for item in list(hello.open, "open must be an array of at most 256 deliveries")? {
         match object(item).and_then(|fields| Ok((fields.key()?, fields.revision()?))) {
             Ok(key) => keys.push(key),
-            Err(refusal) if refusal.code == Code::UnknownDelivery => {}
-            Err(refusal) => return Err(refusal),
+            Err(rejection) if rejection.code == Code::UnknownDelivery => {}
+            Err(rejection) => return Err(rejection),
         }
     }
     Ok(keys)
 }
 
-fn list<'a>(raw: Option<&'a RawValue>, wrong: &'static str) -> Result<Vec<&'a RawValue>, Refusal> {
+fn list<'a>(raw: Option<&'a RawValue>, wrong: &'static str) -> Result<Vec<&'a RawValue>, Rejection> {
     let Some(raw) = raw else { return Ok(Vec::new()) };
     let items: Vec<&RawValue> = serde_json::from_str(raw.get()).map_err(|_| bad(wrong))?;
     if items.len() > HELLO_KEYS_MAX {
@@ -120,6 +120,6 @@ fn list<'a>(raw: Option<&'a RawValue>, wrong: &'static str) -> Result<Vec<&'a Ra
     Ok(items)
 }
 
-fn object(item: &RawValue) -> Result<MessageFields<'_>, Refusal> {
+fn object(item: &RawValue) -> Result<MessageFields<'_>, Rejection> {
     fields(item.get()).unwrap_or_else(|_| Err(bad("each entry must be an object")))
 }

@@ -8,26 +8,26 @@ pub const DEPTH_MAX: u16 = 100;
 
 /// Whether `text` is one JSON value, nested at most [`DEPTH_MAX`] deep, with representable strings and numbers.
 #[must_use]
-pub fn is_sound(text: &str) -> bool {
+pub fn is_portable(text: &str) -> bool {
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    Sound { levels_left: DEPTH_MAX }.deserialize(&mut deserializer).is_ok() && deserializer.end().is_ok()
+    PortabilityCheck { levels_left: DEPTH_MAX }.deserialize(&mut deserializer).is_ok() && deserializer.end().is_ok()
 }
 
 #[derive(Clone, Copy)]
-struct Sound {
+struct PortabilityCheck {
     levels_left: u16,
 }
 
-impl Sound {
-    fn inner<E: serde::de::Error>(self) -> Result<Sound, E> {
+impl PortabilityCheck {
+    fn inner<E: serde::de::Error>(self) -> Result<PortabilityCheck, E> {
         match self.levels_left.checked_sub(1) {
-            Some(levels_left) => Ok(Sound { levels_left }),
+            Some(levels_left) => Ok(PortabilityCheck { levels_left }),
             None => Err(E::custom("too deep")),
         }
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Sound {
+impl<'de> DeserializeSeed<'de> for PortabilityCheck {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
@@ -44,7 +44,7 @@ macro_rules! plain {
     };
 }
 
-impl<'de> Visitor<'de> for Sound {
+impl<'de> Visitor<'de> for PortabilityCheck {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -79,14 +79,18 @@ mod tests {
     #[test]
     fn non_portable_json_is_rejected() {
         for text in ["1", "null", r#""ä\n""#, r#"{"a":[1,{"b":-2.5e3}]}"#] {
-            assert!(is_sound(text), "{text}");
+            assert!(is_portable(text), "{text}");
         }
         for text in ["", "1 2", "{", r#""\ud800""#, "1e999", r#"{"a":"\ud800"}"#] {
-            assert!(!is_sound(text), "{text}");
+            assert!(!is_portable(text), "{text}");
         }
         let nested = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
-        assert!(is_sound(&nested(usize::from(DEPTH_MAX))));
-        assert!(!is_sound(&nested(usize::from(DEPTH_MAX) + 1)));
-        assert!(!is_sound(&nested(2_000)));
+        assert!(is_portable(&nested(usize::from(DEPTH_MAX))));
+        assert!(!is_portable(&nested(usize::from(DEPTH_MAX) + 1)));
+        assert!(!is_portable(&nested(2_000)));
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::is_portable as is_sound;

@@ -9,7 +9,7 @@
 
 pub mod code;
 pub mod json;
-pub mod refusal;
+pub mod rejection;
 pub mod client_message;
 pub mod hello;
 pub mod frame;
@@ -28,3 +28,7 @@ pub mod api;
 mod fuzz_checks;
 
 pub use crate::ledger::model::duration;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::rejection as refusal;

@@ -6,7 +6,7 @@ use serde_json::value::RawValue;
 use super::client_message::{Token, bad, text};
 use super::code::Code;
 use super::frame::{self, Messages};
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 use crate::ledger::model::ids::DeviceId;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,8 +30,8 @@ struct PostFields<'a> {
 /// Parses a request body.
 ///
 /// # Errors
-/// A [`Refusal`] for the whole body. None of its messages is accepted.
-pub fn parse(body: &[u8]) -> Result<Post, Refusal> {
+/// A [`Rejection`] for the whole body. None of its messages is accepted.
+pub fn parse(body: &[u8]) -> Result<Post, Rejection> {
     let body = std::str::from_utf8(body).map_err(|_| bad("the body is not UTF-8"))?;
     if !body.trim_ascii_start().starts_with('{') {
         return Err(bad("the body must be an object"));
@@ -42,7 +42,7 @@ pub fn parse(body: &[u8]) -> Result<Post, Refusal> {
         Some(raw) => Some(Token(text(raw).ok_or_else(|| bad("token must be a string"))?.into_owned())),
     };
     let device = fields.device.and_then(text).ok_or_else(|| bad("device must be a string"))?;
-    let device = DeviceId::parse(&device).map_err(|error| Refusal::new(Code::BadMessage, format!("device is not valid: {error}")))?;
+    let device = DeviceId::parse(&device).map_err(|error| Rejection::new(Code::BadMessage, format!("device is not valid: {error}")))?;
     let messages = fields.messages.map(RawValue::get).filter(|messages| messages.starts_with('['));
     let messages = frame::parse(messages.ok_or_else(|| bad("messages must be an array"))?)?;
     Ok(Post { token, device, messages })

@@ -3,7 +3,7 @@
 
 use super::code::Code;
 use super::object::Object;
-use super::refusal::Refusal;
+use super::rejection::Rejection;
 use crate::ledger::model::effect::{Offer, Resume, WithdrawReason};
 use crate::ledger::model::engagement::{Payload, Scope, SettleOn};
 use crate::ledger::model::ids::{ConnectionId, DeviceId, EngagementId, UserId, WindowId};
@@ -22,7 +22,7 @@ pub enum ServerMessage<'a> {
     Withdraw { id: &'a EngagementId, window: WindowId, reason: WithdrawReason, at: LedgerTime },
     Notice { id: &'a EngagementId, payload: &'a Payload, at: LedgerTime },
     Window(Window),
-    Error(&'a Refusal),
+    Error(&'a Rejection),
     Pong { reference: Option<i64>, server_time: LedgerTime },
     Bye(Bye),
     Update { id: &'a EngagementId, window: WindowId, payload: &'a Payload, revision: u64 },
@@ -43,50 +43,50 @@ pub struct Welcome<'a> {
     pub heartbeat_ms: u64,
     pub max_in_flight: u16,
     /// One response per ack of the hello, in order.
-    pub acks: &'a [(Answer, Option<i64>)],
+    pub acks: &'a [(AckResponse, Option<i64>)],
     /// The same for its dismissals. `None` if they were ignored, because the shard has not been upgraded yet.
-    pub dismissals: Option<&'a [(Answer, Option<i64>)]>,
+    pub dismissals: Option<&'a [(AckResponse, Option<i64>)]>,
     /// `views.link_schemes`. The configuration admits no character that needs escaping.
     pub link_schemes: &'a [String],
 }
 
 /// The response to an ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum AckResponse {
     Confirm(Confirm),
-    Error(Refusal),
+    Error(Rejection),
 }
 
-impl Answer {
+impl AckResponse {
     /// Returns the response as a standalone message.
     #[must_use]
     pub fn message(&self, reference: Option<i64>) -> ServerMessage<'_> {
         match self {
-            Answer::Confirm(confirm) => ServerMessage::Confirm { confirm, reference },
-            Answer::Error(refusal) => ServerMessage::Error(refusal),
+            AckResponse::Confirm(confirm) => ServerMessage::Confirm { confirm, reference },
+            AckResponse::Error(rejection) => ServerMessage::Error(rejection),
         }
     }
 }
 
-impl Answer {
-    /// Sets the client's `ref` on an error. A confirm gets it from [`Answer::message`].
+impl AckResponse {
+    /// Sets the client's `ref` on an error. A confirm gets it from [`AckResponse::message`].
     pub fn refer_to(&mut self, reference: Option<i64>) {
-        if let Answer::Error(refusal) = self {
-            refusal.reference = reference;
+        if let AckResponse::Error(rejection) = self {
+            rejection.reference = reference;
         }
     }
 }
 
-impl From<AckReply> for Answer {
-    fn from(reply: AckReply) -> Answer {
+impl From<AckReply> for AckResponse {
+    fn from(reply: AckReply) -> AckResponse {
         match reply {
-            AckReply::Confirm(confirm) => Answer::Confirm(confirm),
-            AckReply::Unknown { id, window } => Answer::Error(Refusal::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window)),
+            AckReply::Confirm(confirm) => AckResponse::Confirm(confirm),
+            AckReply::Unknown { id, window } => AckResponse::Error(Rejection::new(Code::UnknownDelivery, "unknown delivery").with_key(id, window)),
             AckReply::SignedOut { id, window } => {
-                Answer::Error(Refusal::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window))
+                AckResponse::Error(Rejection::new(Code::Unauthorized, "the user signed out after this token was issued").with_key(id, window))
             }
             AckReply::OutOfRange { id, window, steps } => {
-                Answer::Error(Refusal::new(Code::StepOutOfRange, format!("step must be from 0 to {steps}")).with_key(id, window))
+                AckResponse::Error(Rejection::new(Code::StepOutOfRange, format!("step must be from 0 to {steps}")).with_key(id, window))
             }
         }
     }
@@ -127,7 +127,7 @@ impl ServerMessage<'_> {
     /// Returns a generous estimate of the serialized size.
     #[must_use]
     pub fn room_bytes(&self) -> usize {
-        const WORDS_BYTES: usize = 320;
+        const OVERHEAD_BYTES: usize = 320;
         let json = |json: Option<&Payload>| json.map_or(0, |json| json.0.len());
         let carried = match self {
             ServerMessage::Offer(offer) => json(Some(&offer.payload)) + json(offer.data.as_ref()),
@@ -136,7 +136,7 @@ impl ServerMessage<'_> {
             ServerMessage::CaughtUp => return r#"{"type":"caught_up"}"#.len(),
             _ => 0,
         };
-        carried + WORDS_BYTES
+        carried + OVERHEAD_BYTES
     }
 
     /// Writes the message as a JSON object.
@@ -163,7 +163,7 @@ impl ServerMessage<'_> {
                 object.number("at", at.0);
             }
             ServerMessage::Window(window) => object.window("window", window),
-            ServerMessage::Error(refusal) => write_error(&mut object, refusal),
+            ServerMessage::Error(rejection) => write_error(&mut object, rejection),
             ServerMessage::Pong { reference, server_time } => {
                 object.reference(*reference);
                 object.number("server_time", server_time.0);
@@ -196,7 +196,7 @@ fn write_welcome(object: &mut Object<'_>, welcome: &Welcome<'_>) {
     if !welcome.link_schemes.is_empty() {
         object.list("link_schemes", welcome.link_schemes, |scheme, out| out.extend(["\"", scheme, "\""]));
     }
-    let write = |(answer, reference): &(Answer, Option<i64>), out: &mut String| answer.message(*reference).write(out);
+    let write = |(response, reference): &(AckResponse, Option<i64>), out: &mut String| response.message(*reference).write(out);
     object.list("features", welcome.dismissals.map(|_| r#""dismissals""#).as_slice(), |feature, out| out.push_str(feature));
     object.list("dismissals", welcome.dismissals.unwrap_or_default(), write);
     object.list("acks", welcome.acks, write);
@@ -238,15 +238,15 @@ fn write_confirm(object: &mut Object<'_>, confirm: &Confirm, reference: Option<i
     object.reference(reference);
 }
 
-fn write_error(object: &mut Object<'_>, refusal: &Refusal) {
-    object.word("code", refusal.code.name());
-    object.text("message", &refusal.message);
-    object.number("retry", refusal.code.meaning().retry);
-    object.reference(refusal.reference);
-    if let Some(id) = &refusal.id {
+fn write_error(object: &mut Object<'_>, rejection: &Rejection) {
+    object.word("code", rejection.code.name());
+    object.text("message", &rejection.message);
+    object.number("retry", rejection.code.meaning().retry);
+    object.reference(rejection.reference);
+    if let Some(id) = &rejection.id {
         object.text("id", id);
     }
-    if let Some(window) = &refusal.window {
+    if let Some(window) = &rejection.window {
         object.text("window", window);
     }
 }
@@ -299,3 +299,7 @@ fn withdraw_reason(reason: WithdrawReason) -> &'static str {
 
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::AckResponse as Answer;

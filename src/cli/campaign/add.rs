@@ -7,10 +7,10 @@ use anyhow::{Context as _, bail};
 use clap::Args;
 
 use super::contents;
-use crate::cli::target::{Need, Target};
+use crate::cli::target::{Permission, Target};
 use crate::cli::user_list::ListOptions;
-use crate::cli::waiting::{WaitLimit, is_transient};
-use crate::cli::{output, pasted};
+use crate::cli::polling::{WaitLimit, is_transient};
+use crate::cli::{output, value_parsers};
 use crate::client::{Api, ApiError, ManyItem};
 use crate::config::Span;
 
@@ -22,10 +22,10 @@ const RETRY_TIMEOUT: Span = Span::from_secs(60);
 #[derive(Debug, Args)]
 pub(super) struct Add {
     /// Campaign ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     /// User IDs to add
-    #[arg(value_parser = pasted::text)]
+    #[arg(value_parser = value_parsers::text)]
     users: Vec<String>,
     /// File of user IDs, one per line or in a column of a CSV; - reads stdin
     #[arg(long, value_name = "FILE", required_unless_present = "users")]
@@ -45,7 +45,7 @@ impl Add {
         if users.is_empty() {
             bail!("the list contains no users");
         }
-        let api = self.target.api(Need::ManageCampaigns)?;
+        let api = self.target.api(Permission::ManageCampaigns)?;
         let (mut listed, mut known, mut rejected) = (0, 0, 0);
         for part in users.chunks(BATCH_USERS_MAX) {
             let results = match self.list(&api, part).await {
@@ -81,9 +81,9 @@ impl Add {
 
     /// Adds one batch of users, retrying while the node is unavailable.
     async fn list(&self, api: &Api, users: &[String]) -> Result<Vec<ManyItem>, ApiError> {
-        let is_told = Cell::new(false);
+        let has_warned = Cell::new(false);
         let again = |error: &ApiError| {
-            if is_transient(error) && !is_told.replace(true) {
+            if is_transient(error) && !has_warned.replace(true) {
                 output::note(format_args!("retrying for up to {RETRY_TIMEOUT}: {error}"));
             }
             is_transient(error)

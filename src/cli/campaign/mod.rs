@@ -16,8 +16,8 @@ use self::display::{rows, sentences, storage_warning};
 use self::put::Put;
 pub(super) use self::targeting::tag;
 use super::results::{Download, Responses, Summarize};
-use super::target::{Need, Target};
-use super::{escape, output, pasted};
+use super::target::{Permission, Target};
+use super::{escape, output, value_parsers};
 use crate::client::{Api, CampaignStatus};
 
 #[derive(Debug, Args)]
@@ -59,7 +59,7 @@ enum CampaignVerb {
 #[derive(Debug, Args)]
 struct CampaignArgs {
     /// Campaign ID
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     #[command(flatten)]
     options: OutputOptions,
@@ -70,7 +70,7 @@ struct Test {
     #[command(flatten)]
     campaign: CampaignArgs,
     /// ID of the user who receives the test
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     user: String,
 }
 
@@ -99,12 +99,12 @@ impl Campaigns {
             CampaignVerb::Launch(one) => one.launch().await,
             CampaignVerb::Test(test) => test.run().await,
             CampaignVerb::List(options) => {
-                let list = options.target.api(Need::AnyRole)?.campaign_list().await?;
+                let list = options.target.api(Permission::AnyRole)?.campaign_list().await?;
                 output::warnings(&list.warnings);
                 output::warnings(list.storage.and_then(storage_warning).as_slice());
                 if options.json { output::json(&list.campaigns) } else { output::data(output::table(&rows(&list.campaigns))) }
             }
-            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Need::AnyRole)?.campaign_status(&one.id).await?),
+            CampaignVerb::Show(one) => one.options.show(&one.options.target.api(Permission::AnyRole)?.campaign_status(&one.id).await?),
             CampaignVerb::Pause(one) => one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": true})).await?),
             CampaignVerb::Resume(one) => {
                 one.options.show(&one.api()?.patch_campaign_with_status(&one.id, &json!({"paused": false})).await?)
@@ -122,7 +122,7 @@ impl Campaigns {
 
 impl CampaignArgs {
     fn api(&self) -> anyhow::Result<Api> {
-        self.options.target.api(Need::ManageCampaigns)
+        self.options.target.api(Permission::ManageCampaigns)
     }
 
     async fn launch(&self) -> anyhow::Result<()> {

@@ -11,13 +11,13 @@ use serde_json::{Map, Value, json};
 use super::targeting::{Targeting, TargetingBody};
 use super::{OutputOptions, contents};
 use crate::cli::input::{self, DateAs};
-use crate::cli::target::Need;
-use crate::cli::{encoding, pasted};
+use crate::cli::target::Permission;
+use crate::cli::{encoding, value_parsers};
 
 #[derive(Debug, Args)]
 pub(super) struct Put {
     /// Campaign ID of your choice
-    #[arg(allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(allow_hyphen_values = true, value_parser = value_parsers::text)]
     id: String,
     /// Read the whole campaign from a JSON file in the HTTP API's format; - reads stdin
     #[arg(long, value_name = "FILE", conflicts_with_all = [
@@ -26,10 +26,10 @@ pub(super) struct Put {
     ])]
     file: Option<PathBuf>,
     /// Content to show, as any JSON value
-    #[arg(long, allow_hyphen_values = true, required_unless_present = "file", value_parser = pasted::payload)]
+    #[arg(long, allow_hyphen_values = true, required_unless_present = "file", value_parser = value_parsers::payload)]
     payload: Option<Box<RawValue>>,
     /// Name to display in lists and in the console
-    #[arg(long, allow_hyphen_values = true, value_parser = pasted::text)]
+    #[arg(long, allow_hyphen_values = true, value_parser = value_parsers::text)]
     name: Option<String>,
     /// Save the campaign without offering it; `engage campaign launch`, or a `put` without --draft, launches it
     #[arg(long)]
@@ -37,7 +37,7 @@ pub(super) struct Put {
     #[command(flatten)]
     targeting: Targeting,
     /// User attribute to store with each response; can be repeated or comma-separated
-    #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = pasted::text)]
+    #[arg(long, value_name = "ATTRIBUTE", value_delimiter = ',', value_parser = value_parsers::text)]
     record: Vec<String>,
     /// Number of steps [default: derived from a survey or tour payload, otherwise 1]
     #[arg(long, value_parser = input::whole::<u8>(1..=100))]
@@ -55,7 +55,7 @@ pub(super) struct Put {
     #[arg(long, value_name = "DURATION", requires = "group", value_parser = input::period())]
     spacing: Option<String>,
     /// Offer only to devices whose context matches this condition, such as '{"platform":"ios"}' [default: web for a tour, otherwise all]
-    #[arg(long, value_name = "JSON", value_parser = pasted::object)]
+    #[arg(long, value_name = "JSON", value_parser = value_parsers::object)]
     show_on: Option<Map<String, Value>>,
     /// Start time, such as 2026-12-24T18:00:00Z or "24 Dec 2026 18:00 Europe/Berlin"
     #[arg(long, value_name = "TIME", value_parser = input::time(DateAs::StartOfDay))]
@@ -108,13 +108,13 @@ struct Engagement<'a> {
 impl Put {
     pub(super) async fn run(&self) -> anyhow::Result<()> {
         let body = self.body()?;
-        self.options.show(&self.options.target.api(Need::ManageCampaigns)?.put_campaign_with_status(&self.id, &body).await?)
+        self.options.show(&self.options.target.api(Permission::ManageCampaigns)?.put_campaign_with_status(&self.id, &body).await?)
     }
 
     fn body(&self) -> anyhow::Result<Box<RawValue>> {
         if let Some(file) = &self.file {
             let text = encoding::decode(&contents(file)?).with_context(|| format!("cannot read {}", file.display()))?;
-            return pasted::as_written(&text).with_context(|| format!("{} is not JSON", file.display()));
+            return value_parsers::as_written(&text).with_context(|| format!("{} is not JSON", file.display()));
         }
         let engagement = Engagement {
             payload: self.payload.as_deref(),

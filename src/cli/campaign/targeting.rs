@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use crate::cli::arguments::UsageError;
-use crate::cli::{input, pasted};
+use crate::cli::{input, value_parsers};
 use crate::config::Span;
 
 #[derive(Debug, Args)]
@@ -20,16 +20,16 @@ pub(super) struct Targeting {
     #[arg(long, group = "audience", value_name = "KEY=VALUE", value_parser = tag)]
     tag: Vec<(String, String)>,
     /// Target users whose attributes and tags match this condition, such as '{"seats":{"$gt":5}}'
-    #[arg(long = "match", group = "audience", value_name = "JSON", value_parser = pasted::object)]
+    #[arg(long = "match", group = "audience", value_name = "JSON", value_parser = value_parsers::object)]
     condition: Option<Map<String, Value>>,
     /// Limit the campaign to this percentage of the audience, such as 10 or 2.5%; raising it keeps the selected users
     #[arg(long, allow_negative_numbers = true, value_parser = input::percent())]
     percent: Option<f64>,
     /// Offer the campaign only after the user has sent this event
-    #[arg(long, value_name = "EVENT", value_parser = pasted::text)]
+    #[arg(long, value_name = "EVENT", value_parser = value_parsers::text)]
     trigger: Option<String>,
     /// Count only events whose properties match this condition, such as '{"total":{"$gt":50}}'
-    #[arg(long, value_name = "JSON", requires = "trigger", value_parser = pasted::object)]
+    #[arg(long, value_name = "JSON", requires = "trigger", value_parser = value_parsers::object)]
     trigger_match: Option<Map<String, Value>>,
     /// Number of matching events required [default: 1]
     #[arg(long, value_name = "COUNT", requires = "trigger", value_parser = input::whole::<u16>(1..=1_000))]

@@ -38,14 +38,14 @@ pub(super) fn read(text: &str, date_as: DateAs, now_ms: u64) -> Result<Reading<u
     // Civil arithmetic reaches the end of the year 9999, which a `Timestamp` does not.
     let ms = civil.duration_since(EPOCH).as_millis() - i128::from(offset.seconds()) * 1_000;
     let value = u64::try_from(ms).map_err(|_| out_of_range())?;
-    let place = match (&fields.zone, fields.offset_s) {
+    let time_zone = match (&fields.zone, fields.offset_s) {
         (Some(name), _) => zone.iana_name().unwrap_or(name).to_owned(),
         (None, Some(0)) => "UTC".to_owned(),
         (None, Some(_)) => format!("UTC{offset}"),
         (None, None) => "UTC, because no time zone was given".to_owned(),
     };
     let canonical = output::time(value);
-    let note = (text != canonical).then(|| format!("{canonical} ({} {place})", civil.strftime("%a %-d %b %Y %H:%M")));
+    let note = (text != canonical).then(|| format!("{canonical} ({} {time_zone})", civil.strftime("%a %-d %b %Y %H:%M")));
     Ok(Reading { value, note })
 }
 

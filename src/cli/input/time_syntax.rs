@@ -89,8 +89,8 @@ struct Scanner<'a> {
 }
 
 impl<'a> Scanner<'a> {
-    fn take(&mut self, is_wanted: impl Fn(char) -> bool) -> &'a str {
-        let (taken, rest) = self.rest.split_at(self.rest.find(|c| !is_wanted(c)).unwrap_or(self.rest.len()));
+    fn take(&mut self, predicate: impl Fn(char) -> bool) -> &'a str {
+        let (taken, rest) = self.rest.split_at(self.rest.find(|c| !predicate(c)).unwrap_or(self.rest.len()));
         self.rest = rest;
         taken
     }

@@ -164,8 +164,8 @@ fn only_column(rows: &[Row], header: usize, columns: &[usize]) -> Result<Layout,
     }
 }
 
-fn columns_where(row: &Row, is_wanted: impl Fn(&str) -> bool) -> Vec<usize> {
-    (0..row.cells.len()).filter(|column| is_wanted(row.cell(*column))).collect()
+fn columns_where(row: &Row, predicate: impl Fn(&str) -> bool) -> Vec<usize> {
+    (0..row.cells.len()).filter(|column| predicate(row.cell(*column))).collect()
 }
 
 /// Returns the columns that have a value in or below the header.

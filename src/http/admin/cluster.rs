@@ -20,7 +20,7 @@ use crate::protocol::code::Code;
 
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Run};
-use crate::http::spec::openapi::{schemas, words};
+use crate::http::spec::openapi::{schemas, enums};
 
 /// Limit on concurrent `/v1/cluster/figures` requests. Each request collects metrics from every node.
 const METRICS_REQUESTS_MAX: usize = 16;
@@ -90,26 +90,27 @@ impl Cluster {
         run: Run,
         change: impl Future<Output = Result<(), MembershipError>>,
     ) -> Result<HttpResponse, Problem> {
-        let answer = ChangeAnswer { name: name.to_owned(), state, warnings: self.members.warnings_without(name) };
+        let response = ChangeBody { name: name.to_owned(), state, warnings: self.members.warnings_without(name) };
         if run == Run::Dry {
             let is_known = self.members.view().nodes.iter().any(|node| node.name == name);
-            return if is_known { Ok(HttpResponse::Ok().json(answer)) } else { Err(refused(name, MembershipError::Unknown)) };
+            return if is_known { Ok(HttpResponse::Ok().json(response)) } else { Err(to_problem(name, MembershipError::Unknown)) };
         }
         let changed = tokio::time::timeout(self.request_timeout, change).await;
-        changed.unwrap_or(Err(MembershipError::Unavailable)).map_err(|error| refused(name, error))?;
-        Ok(HttpResponse::Accepted().json(answer))
+        changed.unwrap_or(Err(MembershipError::Unavailable)).map_err(|error| to_problem(name, error))?;
+        Ok(HttpResponse::Accepted().json(response))
     }
 }
 
 /// The nodes and shards of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ClusterAnswer {
+#[schema(as = ClusterAnswer)]
+pub struct ClusterBody {
     pub cluster_id: String,
-    pub health: HealthAnswer,
-    pub nodes: Vec<NodeAnswer>,
-    pub shards: Vec<ShardAnswer>,
+    pub health: HealthBody,
+    pub nodes: Vec<NodeBody>,
+    pub shards: Vec<ShardBody>,
     /// Empty if no node has a `node.zone`.
-    pub zones: Vec<ZoneAnswer>,
+    pub zones: Vec<ZoneBody>,
     /// Human-readable warnings about the configuration and the ledger time of the responding node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
@@ -118,16 +119,18 @@ pub struct ClusterAnswer {
 
 /// The verdict on a cluster. Nodes that reach each other agree on it, even without a quorum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct HealthAnswer {
-    #[schema(schema_with = words::health_state)]
+#[schema(as = HealthAnswer)]
+pub struct HealthBody {
+    #[schema(schema_with = enums::health_state)]
     pub state: HealthState,
     /// Empty if the cluster is healthy.
-    pub problems: Vec<HealthProblemAnswer>,
+    pub problems: Vec<HealthProblemBody>,
 }
 
 /// A reason why a cluster is not healthy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct HealthProblemAnswer {
+#[schema(as = HealthProblemAnswer)]
+pub struct HealthProblemBody {
     /// A stable identifier, such as `too_few_replicas` or `disk_stalled`. Later versions may add codes.
     pub code: String,
     /// A human-readable description.
@@ -136,14 +139,15 @@ pub struct HealthProblemAnswer {
 
 /// A node of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct NodeAnswer {
+#[schema(as = NodeAnswer)]
+pub struct NodeBody {
     pub name: String,
     pub id: u64,
     /// Address for publishers and clients.
     pub http: String,
     /// Address for other nodes.
     pub cluster: String,
-    #[schema(schema_with = words::node_state)]
+    #[schema(schema_with = enums::node_state)]
     pub state: NodeState,
     /// Number of shards that the node leads.
     pub leaders: u32,
@@ -164,7 +168,8 @@ pub struct NodeAnswer {
 
 /// A zone, and what its loss would stop. Nodes that are already unreachable count as lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ZoneAnswer {
+#[schema(as = ZoneAnswer)]
+pub struct ZoneBody {
     pub name: String,
     /// Names of the nodes in the zone.
     pub nodes: Vec<String>,
@@ -176,7 +181,8 @@ pub struct ZoneAnswer {
 
 /// A shard of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ShardAnswer {
+#[schema(as = ShardAnswer)]
+pub struct ShardBody {
     pub shard: u16,
     /// Name of the leader, or `null` if there is none.
     pub leader: Option<String>,
@@ -191,10 +197,11 @@ pub struct ShardAnswer {
 
 /// A membership change that has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ChangeAnswer {
+#[schema(as = ChangeAnswer)]
+pub struct ChangeBody {
     pub name: String,
     /// The node's new state. Use `GET /v1/cluster` to follow the progress.
-    #[schema(schema_with = words::node_state)]
+    #[schema(schema_with = enums::node_state)]
     pub state: NodeState,
     /// Present if the replicas are spread less well over the zones without this node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -205,11 +212,11 @@ pub struct ChangeAnswer {
 /// List nodes and shards
 #[utoipa::path(
     get, path = "/v1/cluster", tag = "cluster", operation_id = "cluster",
-    responses((status = 200, description = "The cluster as seen by the responding node.", body = ClusterAnswer)),
+    responses((status = 200, description = "The cluster as seen by the responding node.", body = ClusterBody)),
 )]
 pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
     let advice = cluster.advice.iter().cloned().chain(cluster.members.warnings()).collect();
-    HttpResponse::Ok().json(ClusterAnswer { advice, ..answer(cluster.members.view()) })
+    HttpResponse::Ok().json(ClusterBody { advice, ..to_body(cluster.members.view()) })
 }
 
 /// Drain a node
@@ -220,8 +227,8 @@ pub async fn cluster(cluster: web::Data<Cluster>) -> HttpResponse {
     post, path = "/v1/cluster/nodes/{name}/drain", tag = "cluster", operation_id = "drainNode",
     params(schemas::NodePath, schemas::WarningsOnly),
     responses(
-        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeAnswer),
-        (status = 202, description = "The drain has started.", body = ChangeAnswer),
+        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeBody),
+        (status = 202, description = "The drain has started.", body = ChangeBody),
         (status = 404, description = "`not_found`: the cluster has no such node."),
         (status = 409, description = "`last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
@@ -239,8 +246,8 @@ pub async fn drain(cluster: web::Data<Cluster>, request: HttpRequest) -> Result<
     delete, path = "/v1/cluster/nodes/{name}", tag = "cluster", operation_id = "removeNode",
     params(schemas::NodePath, schemas::WarningsOnly),
     responses(
-        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeAnswer),
-        (status = 202, description = "The removal has started.", body = ChangeAnswer),
+        (status = 200, description = "With `dry_run`: nothing was changed.", body = ChangeBody),
+        (status = 202, description = "The removal has started.", body = ChangeBody),
         (status = 404, description = "`not_found`: the cluster has no such node."),
         (status = 409, description = "`not_drained`: the node is alive and must be drained first. `last_node` or `loses_majority`: the cluster cannot operate without this node."),
     ),
@@ -250,7 +257,7 @@ pub async fn remove(cluster: web::Data<Cluster>, request: HttpRequest) -> Result
     cluster.change((&name, NodeState::Leaving), Run::read(&request)?, cluster.members.remove(&name)).await
 }
 
-fn refused(name: &str, error: MembershipError) -> Problem {
+fn to_problem(name: &str, error: MembershipError) -> Problem {
     let code = match error {
         MembershipError::Unknown => Code::NotFound,
         MembershipError::NotDrained => Code::NotDrained,
@@ -261,39 +268,39 @@ fn refused(name: &str, error: MembershipError) -> Problem {
     Problem::new(code, format!("node {name}: {error}"))
 }
 
-fn answer(view: ClusterView) -> ClusterAnswer {
+fn to_body(view: ClusterView) -> ClusterBody {
     let names: BTreeMap<NodeId, String> = view.nodes.iter().map(|node| (node.id, node.name.clone())).collect();
     // A node that was just removed can still appear in a shard's membership.
     let name = |id: NodeId| names.get(&id).cloned().unwrap_or_else(|| format!("node-{id}"));
-    let shards = view.shards.into_iter().map(|shard| shard_answer(shard, &name)).collect();
-    let zone = |ZoneView { name: zone, nodes, shards_at_risk, is_metadata_at_risk }| ZoneAnswer {
+    let shards = view.shards.into_iter().map(|shard| shard_body(shard, &name)).collect();
+    let zone = |ZoneView { name: zone, nodes, shards_at_risk, is_metadata_at_risk }| ZoneBody {
         name: zone,
         nodes: nodes.into_iter().map(name).collect(),
         shards_at_risk: shards_at_risk.into_iter().map(|shard| shard.0).collect(),
         metadata_at_risk: is_metadata_at_risk,
     };
     let zones = view.zones.into_iter().map(zone).collect();
-    ClusterAnswer {
+    ClusterBody {
         cluster_id: view.cluster_id,
         health: view.health.into(),
-        nodes: view.nodes.into_iter().map(NodeAnswer::from).collect(),
+        nodes: view.nodes.into_iter().map(NodeBody::from).collect(),
         shards,
         zones,
         advice: Vec::new(),
     }
 }
 
-impl From<ClusterHealth> for HealthAnswer {
-    fn from(health: ClusterHealth) -> HealthAnswer {
-        let problems = health.problems.into_iter().map(|HealthProblem { code, detail }| HealthProblemAnswer { code, detail });
-        HealthAnswer { state: health.state, problems: problems.collect() }
+impl From<ClusterHealth> for HealthBody {
+    fn from(health: ClusterHealth) -> HealthBody {
+        let problems = health.problems.into_iter().map(|HealthProblem { code, detail }| HealthProblemBody { code, detail });
+        HealthBody { state: health.state, problems: problems.collect() }
     }
 }
 
-impl From<NodeView> for NodeAnswer {
-    fn from(node: NodeView) -> NodeAnswer {
+impl From<NodeView> for NodeBody {
+    fn from(node: NodeView) -> NodeBody {
         let NodeView { name, id, http, cluster, state, leaders, replicas, connections, clock_offset_ms, zone, is_edge, is_replaced } = node;
-        NodeAnswer {
+        NodeBody {
             name,
             id: id.0,
             http,
@@ -310,9 +317,9 @@ impl From<NodeView> for NodeAnswer {
     }
 }
 
-fn shard_answer(shard: ShardView, name: &dyn Fn(NodeId) -> String) -> ShardAnswer {
+fn shard_body(shard: ShardView, name: &dyn Fn(NodeId) -> String) -> ShardBody {
     let names = |ids: Vec<NodeId>| ids.into_iter().map(name).collect();
-    ShardAnswer {
+    ShardBody {
         shard: shard.shard.0,
         leader: shard.leader.map(name),
         term: shard.term,
@@ -323,3 +330,13 @@ fn shard_answer(shard: ShardView, name: &dyn Fn(NodeId) -> String) -> ShardAnswe
         lag: shard.lag,
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::ChangeBody as ChangeAnswer;
+#[doc(hidden)]
+pub use self::ClusterBody as ClusterAnswer;
+#[doc(hidden)]
+pub use self::NodeBody as NodeAnswer;
+#[doc(hidden)]
+pub use self::ShardBody as ShardAnswer;

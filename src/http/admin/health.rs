@@ -121,7 +121,7 @@ async fn metrics(health: web::Data<Health>) -> HttpResponse {
 type Value = fn(&ShardStatus) -> u64;
 
 /// Gauges for every shard that has a replica on this node.
-const OF_EACH: [(&str, Value); 5] = [
+const REPLICA_GAUGES: [(&str, Value); 5] = [
     (names::SHARD_TERM, |status| status.term),
     (names::SHARD_APPLIED_INDEX, |status| status.applied_index),
     (names::SHARD_QUEUED, |status| status.queued_count),
@@ -130,7 +130,7 @@ const OF_EACH: [(&str, Value); 5] = [
 ];
 
 /// Gauges for the shards that this node owns, so that a sum over all nodes counts each user once.
-const OF_OWNED: [(&str, Value); 5] = [
+const OWNER_GAUGES: [(&str, Value); 5] = [
     (names::USERS, |status| status.counts.users),
     (names::BUFFERED_DELIVERIES, |status| status.counts.buffered_deliveries),
     (names::BUFFERED_BYTES, |status| status.counts.buffered_bytes),
@@ -149,7 +149,7 @@ fn write_shards(text: &mut String, shards: &[ShardStatus], cluster: &ClusterView
     let line = |value: Value| move |status: &ShardStatus| (format!("shard=\"{}\"", status.shard), value(status));
     let owners = shards.iter().map(|status| (format!("shard=\"{}\"", status.shard), u64::from(owns(status, &cluster.shards))));
     telemetry::write_gauge(text, names::SHARD_OWNER, owners);
-    for (name, value) in OF_EACH {
+    for (name, value) in REPLICA_GAUGES {
         telemetry::write_gauge(text, name, shards.iter().map(line(value)));
     }
     let led = shards.iter().filter_map(|status| Some((format!("shard=\"{}\"", status.shard), status.leader?)));
@@ -162,7 +162,7 @@ fn write_shards(text: &mut String, shards: &[ShardStatus], cluster: &ClusterView
     let ages = shards.iter().filter_map(|status| Some((format!("shard=\"{}\"", status.shard), status.quorum_age_ms?)));
     telemetry::write_gauge(text, names::SHARD_QUORUM_AGE_MS, ages);
     let owned = || shards.iter().filter(|status| status.is_owner);
-    for (name, value) in OF_OWNED {
+    for (name, value) in OWNER_GAUGES {
         telemetry::write_gauge(text, name, owned().map(line(value)));
     }
 }

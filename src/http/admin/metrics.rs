@@ -22,7 +22,8 @@ use crate::http::state::Api;
 
 /// Metrics of all nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct FiguresAnswer {
+#[schema(as = FiguresAnswer)]
+pub struct FiguresBody {
     /// Name of the responding node.
     pub node: String,
     /// Upper bounds of the buckets of all histograms, in seconds.
@@ -31,49 +32,52 @@ pub struct FiguresAnswer {
     /// shard responded.
     pub outcomes_cursor: Option<String>,
     /// All cluster members, ordered by ID.
-    pub nodes: Vec<MemberAnswer>,
+    pub nodes: Vec<MemberBody>,
 }
 
 /// A cluster member and its metrics.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct MemberAnswer {
+#[schema(as = MemberAnswer)]
+pub struct MemberBody {
     pub name: String,
     pub id: u64,
     /// Estimated offset of the member's clock from the responding node's clock in milliseconds, positive if it is
     /// ahead.
     pub clock_ahead_ms: Option<i64>,
     /// `null` if the member did not respond within 700 ms.
-    pub figures: Option<NodeFiguresAnswer>,
+    pub figures: Option<NodeFiguresBody>,
 }
 
 /// Metrics of one node. Counters start at zero when the process starts.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct NodeFiguresAnswer {
+#[schema(as = NodeFiguresAnswer)]
+pub struct NodeFiguresBody {
     /// The node's wall clock, in milliseconds since the Unix epoch.
     pub at: u64,
     /// Process uptime in milliseconds, from the monotonic clock. Use it as the time base for rates. A decrease means
     /// that the process restarted.
     pub up_ms: u64,
     pub version: String,
-    pub counts: CountsAnswer,
-    pub times: TimesAnswer,
+    pub counts: CountsBody,
+    pub times: TimesBody,
     /// Open client connections, by kind.
     pub connections: BTreeMap<String, u64>,
-    pub links: Vec<LinkAnswer>,
+    pub links: Vec<LinkBody>,
     /// Shards that the node owns.
-    pub shards: Vec<OwnedAnswer>,
+    pub shards: Vec<OwnedBody>,
     /// Shards whose Raft group has failed permanently on this node. If there are any, the process is about to exit.
     pub failed_shards: Vec<u16>,
     pub memory_bytes: Option<u64>,
     pub open_files: Option<u64>,
     /// Disk that holds the data directory. `null` with in-memory storage.
-    pub disk: Option<DiskAnswer>,
-    pub bounds: BoundsAnswer,
+    pub disk: Option<DiskBody>,
+    pub bounds: BoundsBody,
 }
 
 /// Event counters.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct CountsAnswer {
+#[schema(as = CountsAnswer)]
+pub struct CountsBody {
     /// Publishes, by response status.
     pub publishes: BTreeMap<String, u64>,
     /// Acks and dismisses, by result: `confirm` or an error code.
@@ -96,7 +100,8 @@ pub struct CountsAnswer {
 /// Latency histograms. Each has one count per entry of `bounds_seconds` and a final overflow bucket. A histogram
 /// without samples is empty.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct TimesAnswer {
+#[schema(as = TimesAnswer)]
+pub struct TimesBody {
     /// Time from receiving a publish to committing it.
     pub publish: Vec<u64>,
     /// Time from receiving an ack to confirming it.
@@ -109,7 +114,8 @@ pub struct TimesAnswer {
 
 /// The link to one other node.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct LinkAnswer {
+#[schema(as = LinkAnswer)]
+pub struct LinkBody {
     pub node: String,
     pub up: bool,
     /// Number of times the link was established. All but the first are reconnects.
@@ -125,7 +131,8 @@ pub struct LinkAnswer {
 
 /// Metrics of a shard, reported by its owner.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct OwnedAnswer {
+#[schema(as = OwnedAnswer)]
+pub struct OwnedBody {
     pub shard: u16,
     /// Milliseconds since a quorum last acknowledged the owner.
     pub quorum_age_ms: u64,
@@ -140,14 +147,16 @@ pub struct OwnedAnswer {
 
 /// Space on the disk that holds the data directory.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct DiskAnswer {
+#[schema(as = DiskAnswer)]
+pub struct DiskBody {
     pub free_bytes: u64,
     pub all_bytes: u64,
 }
 
 /// Limits to compare the metrics against.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct BoundsAnswer {
+#[schema(as = BoundsAnswer)]
+pub struct BoundsBody {
     /// `cluster.replication`.
     pub replication: u16,
     /// `limits.connections`, or fewer if the open file limit is lower.
@@ -165,26 +174,26 @@ pub struct BoundsAnswer {
 /// on each node instead.
 #[utoipa::path(
     get, path = "/v1/cluster/figures", tag = "cluster", operation_id = "figures",
-    responses((status = 200, description = "All members. `figures` is `null` for members that did not respond.", body = FiguresAnswer)),
+    responses((status = 200, description = "All members. `figures` is `null` for members that did not respond.", body = FiguresBody)),
 )]
 pub async fn figures(api: web::Data<Api>, cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
     let busy = |_| Problem::new(Code::RateLimited, "too many concurrent metrics requests; hint: try again in a second");
     let _permit = Arc::clone(&cluster.metrics_requests).try_acquire_owned().map_err(busy)?;
-    let answer = answer(cluster.figures.me(), cluster.figures.of_all().await, api.read.shard_count());
-    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(answer))
+    let body = to_body(cluster.figures.me(), cluster.figures.of_all().await, api.read.shard_count());
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(body))
 }
 
-fn answer(node: String, members: Vec<MemberFigures>, shard_count: u16) -> FiguresAnswer {
+fn to_body(node: String, members: Vec<MemberFigures>, shard_count: u16) -> FiguresBody {
     let names: BTreeMap<NodeId, String> = members.iter().map(|member| (member.id, member.name.clone())).collect();
     let outcomes_cursor = end_of_outcomes(&members, shard_count).map(|cursor| cursor.to_string());
-    let member = |MemberFigures { name, id, figures, clock_ahead_ms }| MemberAnswer {
+    let member = |MemberFigures { name, id, figures, clock_ahead_ms }| MemberBody {
         name,
         id: id.0,
         clock_ahead_ms,
-        figures: figures.map(|figures| node_answer(figures, &names)),
+        figures: figures.map(|figures| node_body(figures, &names)),
     };
     let nodes = members.into_iter().map(member).collect();
-    FiguresAnswer { node, bounds_seconds: SECONDS_BUCKETS, outcomes_cursor, nodes }
+    FiguresBody { node, bounds_seconds: SECONDS_BUCKETS, outcomes_cursor, nodes }
 }
 
 /// Returns the cursor after the newest outcome of every shard. If two nodes claim a shard, the lower position is used,
@@ -198,14 +207,14 @@ fn end_of_outcomes(members: &[MemberFigures], shard_count: u16) -> Option<Cursor
     (shard_count > 0 && newest.len() == usize::from(shard_count)).then(|| Cursor::new(ShardId(0), newest.into_values().collect()))
 }
 
-fn node_answer(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFiguresAnswer {
+fn node_body(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFiguresBody {
     let NodeFigures { at, up_ms, version, counts, times, connections, links, shards, failed, memory_bytes, open_files, disk, bounds } =
         figures;
-    NodeFiguresAnswer {
+    NodeFiguresBody {
         at,
         up_ms,
         version,
-        counts: CountsAnswer {
+        counts: CountsBody {
             publishes: counts.publishes,
             acks: counts.acks,
             offers: counts.offers,
@@ -216,15 +225,15 @@ fn node_answer(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFi
             leases_run_out: counts.leases_run_out,
             redelivered: counts.redelivered,
         },
-        times: TimesAnswer { publish: times.publish, confirm: times.confirm, commit: times.commit, log_sync: times.log_sync },
+        times: TimesBody { publish: times.publish, confirm: times.confirm, commit: times.commit, log_sync: times.log_sync },
         connections,
-        links: links.into_iter().map(LinkAnswer::from).collect(),
-        shards: shards.into_iter().map(|shard| owned_answer(shard, names)).collect(),
+        links: links.into_iter().map(LinkBody::from).collect(),
+        shards: shards.into_iter().map(|shard| owned_shard_body(shard, names)).collect(),
         failed_shards: failed.into_iter().map(|shard| shard.0).collect(),
         memory_bytes,
         open_files,
-        disk: disk.map(|disk| DiskAnswer { free_bytes: disk.free_bytes, all_bytes: disk.all_bytes }),
-        bounds: BoundsAnswer {
+        disk: disk.map(|disk| DiskBody { free_bytes: disk.free_bytes, all_bytes: disk.all_bytes }),
+        bounds: BoundsBody {
             replication: bounds.replication,
             connections: bounds.connections,
             open_files: bounds.open_files,
@@ -234,16 +243,16 @@ fn node_answer(figures: NodeFigures, names: &BTreeMap<NodeId, String>) -> NodeFi
     }
 }
 
-impl From<LinkFigures> for LinkAnswer {
-    fn from(link: LinkFigures) -> LinkAnswer {
+impl From<LinkFigures> for LinkBody {
+    fn from(link: LinkFigures) -> LinkBody {
         let LinkFigures { node, is_up: up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent } = link;
-        LinkAnswer { node, up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent }
+        LinkBody { node, up, opened, round_trip, queued_bytes, in_bytes, out_bytes, not_sent }
     }
 }
 
-fn owned_answer(shard: OwnedFigures, names: &BTreeMap<NodeId, String>) -> OwnedAnswer {
+fn owned_shard_body(shard: OwnedFigures, names: &BTreeMap<NodeId, String>) -> OwnedBody {
     let name = |id: NodeId| names.get(&id).cloned().unwrap_or_else(|| format!("node-{id}"));
-    OwnedAnswer {
+    OwnedBody {
         shard: shard.shard.0,
         quorum_age_ms: shard.quorum_age_ms,
         queued: shard.queued,
@@ -253,3 +262,23 @@ fn owned_answer(shard: OwnedFigures, names: &BTreeMap<NodeId, String>) -> OwnedA
         ledger_bytes: shard.ledger_bytes,
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::BoundsBody as BoundsAnswer;
+#[doc(hidden)]
+pub use self::CountsBody as CountsAnswer;
+#[doc(hidden)]
+pub use self::DiskBody as DiskAnswer;
+#[doc(hidden)]
+pub use self::FiguresBody as FiguresAnswer;
+#[doc(hidden)]
+pub use self::LinkBody as LinkAnswer;
+#[doc(hidden)]
+pub use self::MemberBody as MemberAnswer;
+#[doc(hidden)]
+pub use self::NodeFiguresBody as NodeFiguresAnswer;
+#[doc(hidden)]
+pub use self::OwnedBody as OwnedAnswer;
+#[doc(hidden)]
+pub use self::TimesBody as TimesAnswer;

@@ -15,15 +15,17 @@ use crate::http::problem::Problem;
 
 /// The replicas of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ReplicasAnswer {
+#[schema(as = ReplicasAnswer)]
+pub struct ReplicasBody {
     /// Name of the responding node. Only its own replicas are listed.
     pub node: String,
-    pub replicas: Vec<ReplicaAnswer>,
+    pub replicas: Vec<ReplicaBody>,
 }
 
 /// A shard replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ReplicaAnswer {
+#[schema(as = ReplicaAnswer)]
+pub struct ReplicaBody {
     pub shard: u16,
     /// Index of the last applied log entry.
     pub applied_index: u64,
@@ -38,21 +40,27 @@ pub struct ReplicaAnswer {
 /// state, so do not poll it frequently.
 #[utoipa::path(
     get, path = "/v1/cluster/replicas", tag = "cluster", operation_id = "replicas",
-    responses((status = 200, description = "The replicas of the responding node.", body = ReplicasAnswer)),
+    responses((status = 200, description = "The replicas of the responding node.", body = ReplicasBody)),
 )]
 pub async fn replicas(cluster: web::Data<Cluster>) -> Result<HttpResponse, Problem> {
     let busy = |_| Problem::new(Code::RateLimited, "too many backups or replica checks are in progress; hint: send one request at a time");
     // Hashing a replica costs as much as a backup, so both share one limit.
     let _permit = Arc::clone(&cluster.backups).try_acquire_owned().map_err(busy)?;
     let states = cluster.replicas.states().await.map_err(|error| Problem::new(Code::Unavailable, error.to_string()))?;
-    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(answer(states)))
+    Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).json(to_body(states)))
 }
 
-fn answer(states: ReplicaStates) -> ReplicasAnswer {
-    let one = |ReplicaState { shard, applied_index, state_hash }| ReplicaAnswer {
+fn to_body(states: ReplicaStates) -> ReplicasBody {
+    let one = |ReplicaState { shard, applied_index, state_hash }| ReplicaBody {
         shard: shard.0,
         applied_index,
         state_hash: format!("{state_hash:016x}"),
     };
-    ReplicasAnswer { node: states.node, replicas: states.replicas.into_iter().map(one).collect() }
+    ReplicasBody { node: states.node, replicas: states.replicas.into_iter().map(one).collect() }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::ReplicaBody as ReplicaAnswer;
+#[doc(hidden)]
+pub use self::ReplicasBody as ReplicasAnswer;

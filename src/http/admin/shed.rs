@@ -13,7 +13,8 @@ use crate::http::spec::openapi::schemas;
 
 /// The result of shedding connections.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ShedAnswer {
+#[schema(as = ShedAnswer)]
+pub struct ShedBody {
     pub name: String,
     /// Number of clients that were asked to reconnect. Less than `count` if the node has fewer connections.
     pub closed: u64,
@@ -27,7 +28,7 @@ pub struct ShedAnswer {
     post, path = "/v1/cluster/nodes/{name}/shed", tag = "cluster", operation_id = "shedConnections",
     params(schemas::NodePath, ("count" = u64, Query, description = "Number of connections to close.", minimum = 1, maximum = 1000)),
     responses(
-        (status = 200, description = "The clients were asked to reconnect.", body = ShedAnswer),
+        (status = 200, description = "The clients were asked to reconnect.", body = ShedBody),
         (status = 404, description = "`not_found`: the cluster has no such node."),
         (status = 503, description = "`unavailable`: the node is unreachable, runs an older version, or did not respond in time. After a timeout, it may have closed the connections."),
     ),
@@ -37,7 +38,7 @@ pub async fn shed(nodes: web::Data<dyn Shed>, request: HttpRequest) -> Result<Ht
     let count = Query::read(&request, &["count"])?.number("count", 1..=SHED_COUNT_MAX)?;
     let count = count.ok_or_else(|| input::bad("count", "is required; hint: pass the number of connections to close"))?;
     let closed = nodes.shed(&name, count).await.map_err(|error| problem(&name, error))?;
-    Ok(HttpResponse::Ok().json(ShedAnswer { name, closed }))
+    Ok(HttpResponse::Ok().json(ShedBody { name, closed }))
 }
 
 fn problem(name: &str, error: ShedError) -> Problem {

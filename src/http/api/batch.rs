@@ -126,7 +126,7 @@ async fn process(api: &Api, merges: &Merges, request: &HttpRequest, payload: web
     let permit = api.limits.event_batches.enter()?;
     let caller = Caller::extract(request).await?;
     let encoding = Encoding::of(request)?;
-    let bound = body::Bound { max_bytes: BODY_MAX_BYTES, timeout: api.limits.bounds.body_timeout };
+    let bound = body::BodyLimits { max_bytes: BODY_MAX_BYTES, timeout: api.limits.bounds.body_timeout };
     let body = body::read_bytes(request, payload, bound).await?;
     let triggers = api.events.triggers().await.map_err(|error| targeting::event_problem(api, error))?;
     let named = Arc::clone(&triggers);
@@ -243,7 +243,7 @@ impl Runner<'_> {
             }
             Operation::Alias(previous) => match self.merges.merge(item.user, previous).await {
                 Ok(_) | Err(MergeError::Same) => Ok(()),
-                Err(error) => Err(merge::refused(self.api, error)),
+                Err(error) => Err(merge::to_problem(self.api, error)),
             },
         }
     }

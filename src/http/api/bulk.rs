@@ -5,7 +5,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use futures_util::StreamExt;
 use futures_util::stream;
 
-use crate::protocol::api::many::{Item, Many};
+use crate::protocol::api::bulk::{Item, BulkPublish};
 
 use super::publish::{Publisher, span_of};
 use super::responses::{ItemOutcome, ItemResult, Published, Results};
@@ -43,9 +43,9 @@ pub async fn publish_many(
     let _permit = api.limits.batches.enter()?;
     let run = Run::read(&request)?;
     let bounds = &api.limits.bounds;
-    let bound = body::Bound { max_bytes: bounds.batch_max_bytes, timeout: bounds.body_timeout };
+    let bound = body::BodyLimits { max_bytes: bounds.batch_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
-    let mut many = Many::read_with_schemes(&body, api.window_length, &api.link_schemes)?;
+    let mut many = BulkPublish::read_with_schemes(&body, api.window_length, &api.link_schemes)?;
     warnings::warn(&request, many.take_warnings().iter().map(ToString::to_string).collect());
     let publisher = &Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let results = stream::iter(many.items()).map(|item| publish_item(publisher, item)).buffered(IN_FLIGHT_MAX).collect().await;

@@ -14,13 +14,13 @@ use crate::ledger::outcomes::outcome::OutcomeKind;
 use crate::ports::ReadError;
 
 use super::answer_table::AnswerColumns;
-use super::campaigns::refused;
+use super::campaigns::to_problem;
 use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
 use crate::http::spec::openapi::schemas;
-use crate::http::spec::openapi::words;
+use crate::http::spec::openapi::enums;
 use crate::http::state::Api;
 
 /// One user's answers.
@@ -30,10 +30,10 @@ pub struct AnswerLine<'a> {
     pub user: &'a UserId,
     /// The highest completed step.
     pub step: u32,
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: State,
     /// The user's latest answers.
-    #[schema(schema_with = words::any_json)]
+    #[schema(schema_with = enums::any_json)]
     pub data: Option<Box<RawValue>>,
     pub at: u64,
 }
@@ -65,7 +65,7 @@ pub async fn answers(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
         Some("questions") => true,
         Some(_) => return Err(input::bad(COLUMNS, "must be fields or questions")),
     };
-    let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
+    let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
     let format = Format::of(&request);
     let columns = match format {
         Format::Ndjson => None,

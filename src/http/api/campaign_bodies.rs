@@ -20,25 +20,26 @@ use crate::protocol::api::publish::FOREVER;
 use crate::protocol::duration;
 
 use super::delivery_responses::raw_json;
-use crate::http::spec::openapi::words;
+use crate::http::spec::openapi::enums;
 
 /// A campaign and its progress.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct CampaignAnswer {
+#[schema(as = CampaignAnswer)]
+pub struct CampaignBody {
     pub id: String,
     pub name: Option<String>,
     /// The payload's `kind`, such as `survey`.
     pub kind: Option<String>,
-    #[schema(schema_with = words::campaign_state)]
+    #[schema(schema_with = enums::campaign_state)]
     pub state: CampaignState,
     /// Increases with each edit.
     pub revision: u64,
-    #[schema(schema_with = words::audience)]
-    pub audience: AudienceAnswer,
+    #[schema(schema_with = enums::audience)]
+    pub audience: AudienceBody,
     /// The share of users who can receive the campaign. `null` means all.
     #[schema(value_type = Option<f64>)]
     pub percent: Option<Number>,
-    pub trigger: Option<TriggerAnswer>,
+    pub trigger: Option<TriggerBody>,
     /// The stored attributes that are copied into each response.
     pub record: Vec<String>,
     pub draft: bool,
@@ -60,13 +61,13 @@ pub struct CampaignAnswer {
     pub blocked_by: Option<&'static str>,
     /// Number of stored responses. `null` until an upgrade from a version without the response store has finished.
     pub responses: Option<u64>,
-    pub totals: TotalsAnswer,
+    pub totals: TotalsBody,
 }
 
 /// A campaign's audience.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
-pub enum AudienceAnswer {
+pub enum AudienceBody {
     Word(&'static str),
     Tags { tags: BTreeMap<String, BTreeSet<String>> },
     Match { r#match: Box<RawValue> },
@@ -74,19 +75,20 @@ pub enum AudienceAnswer {
 
 /// A campaign's trigger, in a form that can be sent back unchanged in a PUT.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct TriggerAnswer {
+#[schema(as = TriggerAnswer)]
+pub struct TriggerBody {
     pub event: String,
     #[serde(rename = "match")]
-    #[schema(schema_with = words::condition_option)]
+    #[schema(schema_with = enums::condition_option)]
     pub condition: Option<Box<RawValue>>,
     pub count: u32,
     pub delay: String,
     pub expires: String,
 }
 
-impl From<&Trigger> for TriggerAnswer {
-    fn from(trigger: &Trigger) -> TriggerAnswer {
-        TriggerAnswer {
+impl From<&Trigger> for TriggerBody {
+    fn from(trigger: &Trigger) -> TriggerBody {
+        TriggerBody {
             event: trigger.event.to_string(),
             condition: trigger.condition.as_ref().map(condition_json),
             count: trigger.count,
@@ -112,12 +114,12 @@ fn kind_of(engagement: &Engagement) -> Option<String> {
 /// A campaign's engagement, in a form that can be sent back unchanged in a PUT.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct CampaignEngagement {
-    #[schema(schema_with = words::payload)]
+    #[schema(schema_with = enums::payload)]
     pub payload: Option<Box<RawValue>>,
     pub steps: u8,
-    #[schema(schema_with = words::settle_on)]
+    #[schema(schema_with = enums::settle_on)]
     pub settle_on: SettleOn,
-    #[schema(schema_with = words::targets)]
+    #[schema(schema_with = enums::targets)]
     pub targets: Targets,
     /// Lifetime of each user's delivery: a duration or `forever`.
     pub window: String,
@@ -131,14 +133,15 @@ pub struct CampaignEngagement {
     pub spacing: Option<String>,
     pub unseen_after: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::show_on_option)]
+    #[schema(schema_with = enums::show_on_option)]
     pub show_on: Option<Box<RawValue>>,
 }
 
 /// User counts. `waiting`, `open` and the settled states count each user once, by current delivery state. `offered`,
 /// `shown` and `steps` are cumulative.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct TotalsAnswer {
+#[schema(as = TotalsAnswer)]
+pub struct TotalsBody {
     /// Users added to a `listed` audience.
     pub listed: i64,
     /// Users whose delivery has not been offered yet.
@@ -158,23 +161,25 @@ pub struct TotalsAnswer {
     pub steps: Vec<i64>,
 }
 
-impl From<Totals> for TotalsAnswer {
-    fn from(totals: Totals) -> TotalsAnswer {
+impl From<Totals> for TotalsBody {
+    fn from(totals: Totals) -> TotalsBody {
         let Totals { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps } = totals;
-        TotalsAnswer { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps }
+        TotalsBody { listed, waiting, open, offered, shown, completed, dismissed, expired, withdrawn, dropped, steps }
     }
 }
 
 /// All campaigns.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct CampaignsAnswer {
-    pub campaigns: Vec<CampaignAnswer>,
-    pub storage: StorageAnswer,
+#[schema(as = CampaignsAnswer)]
+pub struct CampaignsBody {
+    pub campaigns: Vec<CampaignBody>,
+    pub storage: StorageBody,
 }
 
 /// The size of the response store.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-pub struct StorageAnswer {
+#[schema(as = StorageAnswer)]
+pub struct StorageBody {
     /// The size of all responses, on all shards together.
     pub bytes: u64,
     /// The configured limit.
@@ -183,18 +188,18 @@ pub struct StorageAnswer {
     pub full: bool,
 }
 
-impl CampaignsAnswer {
-    pub(super) fn new(views: Vec<CampaignView>, storage: &Storage) -> CampaignsAnswer {
-        CampaignsAnswer {
-            campaigns: views.into_iter().map(|view| answer(view, storage, Detail::Brief)).collect(),
-            storage: StorageAnswer { bytes: storage.bytes(), max_bytes: storage.max_bytes, full: storage.is_full() },
+impl CampaignsBody {
+    pub(super) fn new(views: Vec<CampaignView>, storage: &Storage) -> CampaignsBody {
+        CampaignsBody {
+            campaigns: views.into_iter().map(|view| to_body(view, storage, Detail::Brief)).collect(),
+            storage: StorageBody { bytes: storage.bytes(), max_bytes: storage.max_bytes, full: storage.is_full() },
         }
     }
 }
 
-impl CampaignAnswer {
-    pub(super) fn new(view: CampaignView, storage: &Storage) -> CampaignAnswer {
-        answer(view, storage, Detail::Whole)
+impl CampaignBody {
+    pub(super) fn new(view: CampaignView, storage: &Storage) -> CampaignBody {
+        to_body(view, storage, Detail::Whole)
     }
 }
 
@@ -204,7 +209,7 @@ enum Detail {
     Brief,
 }
 
-fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnswer {
+fn to_body(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignBody {
     let CampaignView { campaign, totals } = view;
     let (spec, now) = (&campaign.wanted, LedgerTime(clock::cluster_ms()));
     let state = campaign.state(now);
@@ -220,20 +225,20 @@ fn answer(view: CampaignView, storage: &Storage, detail: Detail) -> CampaignAnsw
         _ if storage.blocks(&campaign) => Some("storage"),
         _ => storage.ledger.blocks(&campaign).then_some("ledger"),
     };
-    CampaignAnswer {
+    CampaignBody {
         id: campaign.id().to_string(),
         name: spec.options.name.clone(),
         kind: kind_of(&spec.engagement),
         state,
         revision: campaign.revision,
         audience: match &spec.audience {
-            Audience::Everyone => AudienceAnswer::Word("everyone"),
-            Audience::Listed => AudienceAnswer::Word("listed"),
-            Audience::Tags(tags) => AudienceAnswer::Tags { tags: tags.clone() },
-            Audience::Match(condition) => AudienceAnswer::Match { r#match: condition_json(condition) },
+            Audience::Everyone => AudienceBody::Word("everyone"),
+            Audience::Listed => AudienceBody::Word("listed"),
+            Audience::Tags(tags) => AudienceBody::Tags { tags: tags.clone() },
+            Audience::Match(condition) => AudienceBody::Match { r#match: condition_json(condition) },
         },
         percent: spec.options.rollout.and_then(percent),
-        trigger: campaign.trigger().map(TriggerAnswer::from),
+        trigger: campaign.trigger().map(TriggerBody::from),
         record: spec.options.record.clone(),
         draft: spec.options.is_draft,
         engagement: (detail == Detail::Whole).then(|| CampaignEngagement::of(&spec.engagement)),

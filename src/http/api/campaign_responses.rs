@@ -19,12 +19,12 @@ use crate::ledger::responses::summary::ATTRIBUTES_MAX;
 use crate::ports::ReadError;
 
 use super::answer_table::ResponseColumns;
-use super::campaigns::refused;
+use super::campaigns::to_problem;
 use super::delivery_responses::raw_json;
 use crate::http::export::{self, Format, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
-use crate::http::spec::openapi::{schemas, words};
+use crate::http::spec::openapi::{schemas, enums};
 use crate::http::state::Api;
 
 const LIMIT_MAX: u64 = 1_000;
@@ -36,14 +36,14 @@ pub struct ResponseLine {
     pub user: UserId,
     /// The delivery's window. Each round has its own.
     pub window: String,
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: State,
     /// The highest completed step.
     pub step: u32,
     /// The user's answers.
-    #[schema(schema_with = words::any_json)]
+    #[schema(schema_with = enums::any_json)]
     pub data: Option<Box<RawValue>>,
-    #[schema(schema_with = words::attributes)]
+    #[schema(schema_with = enums::attributes)]
     pub attributes: Box<RawValue>,
     /// The campaign revision at which the answered engagement last changed. `null` if the response predates the
     /// response store and its revision is unknown.
@@ -103,10 +103,10 @@ pub async fn list(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request:
     let mut response = selection.format.response("responses");
     if let Some(limit) = query.number("limit", 1..=LIMIT_MAX)? {
         let limit = usize::try_from(limit).expect("LIMIT_MAX fits");
-        let body = export::scan(async { selection.newest(&campaigns, limit).await.map_err(|error| refused(&api, error)) }).await?;
+        let body = export::scan(async { selection.newest(&campaigns, limit).await.map_err(|error| to_problem(&api, error)) }).await?;
         return Ok(response.body(body));
     }
-    let (responses, columns) = export::scan(async { selection.open(&campaigns).await.map_err(|error| refused(&api, error)) }).await?;
+    let (responses, columns) = export::scan(async { selection.open(&campaigns).await.map_err(|error| to_problem(&api, error)) }).await?;
     let header = columns.as_ref().map(ResponseColumns::header);
     let pages =
         stream::try_unfold(

@@ -11,7 +11,7 @@ use crate::campaigns::{Campaigns, Summary, SummaryRequest};
 use crate::ledger::responses::questions::Question;
 use crate::ledger::responses::summary::{GroupKey, GroupTally, Interval, Progress, QuestionTally};
 
-use super::campaigns::refused;
+use super::campaigns::to_problem;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
@@ -23,7 +23,8 @@ const BY_MAX_BYTES: usize = 1_024;
 
 /// The counts and scores of a campaign's responses.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct SummaryAnswer {
+#[schema(as = SummaryAnswer)]
+pub struct SummaryBody {
     /// Sorted by period, then by value. Periods without responses are omitted. Without `interval` and `by`, there is
     /// exactly one group.
     pub groups: Vec<SummaryGroup>,
@@ -80,7 +81,7 @@ pub struct QuestionProgress {
     get, path = "/v1/campaigns/{id}/summary", tag = "campaigns", operation_id = "campaignSummary",
     params(schemas::CampaignPath, schemas::TimeRangeQuery, schemas::SummaryQuery),
     responses(
-        (status = 200, description = "The counts and scores.", body = SummaryAnswer),
+        (status = 200, description = "The counts and scores.", body = SummaryBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
@@ -89,10 +90,10 @@ pub async fn summary(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reque
     let id = input::campaign(&request)?;
     let options = read_options(&Query::read(&request, &["from", "to", "interval", "by"])?)?;
     let counted = export::scan(async {
-        let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
-        campaigns.summary(&view.campaign, options.clone()).await.map_err(|error| refused(&api, error))
+        let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
+        campaigns.summary(&view.campaign, options.clone()).await.map_err(|error| to_problem(&api, error))
     });
-    let body = json::line(&SummaryAnswer::new(counted.await?, &options));
+    let body = json::line(&SummaryBody::new(counted.await?, &options));
     Ok(HttpResponse::Ok().insert_header((CACHE_CONTROL, "no-store")).content_type("application/json").body(body))
 }
 
@@ -111,8 +112,8 @@ fn read_options(query: &Query) -> Result<SummaryRequest, Problem> {
     Ok(SummaryRequest { range: query.time_range()?, interval, by: by.map(str::to_owned) })
 }
 
-impl SummaryAnswer {
-    fn new(Summary { questions, mut tally }: Summary, options: &SummaryRequest) -> SummaryAnswer {
+impl SummaryBody {
+    fn new(Summary { questions, mut tally }: Summary, options: &SummaryRequest) -> SummaryBody {
         if options.interval.is_none() && options.by.is_none() {
             tally.groups.entry(GroupKey::default()).or_default();
         }
@@ -127,7 +128,7 @@ impl SummaryAnswer {
             (question.id.clone(), QuestionProgress { skipped, left, open })
         });
         let progress = progress.collect();
-        SummaryAnswer {
+        SummaryBody {
             groups: tally.groups.into_iter().map(group).collect(),
             attributes: tally.attributes.into_iter().collect(),
             progress,
@@ -158,7 +159,7 @@ mod tests {
     fn groups(tally: Tally, options: &SummaryRequest) -> Value {
         let survey = r#"{"kind":"survey","questions":[{"id":"hi","type":"info"},{"id":"nps","type":"rating","score":"nps"}]}"#;
         let questions = Question::all_of(&Payload(Bytes::from_static(survey.as_bytes())));
-        json!(SummaryAnswer::new(Summary { questions, tally }, options).groups)
+        json!(SummaryBody::new(Summary { questions, tally }, options).groups)
     }
 
     #[test]

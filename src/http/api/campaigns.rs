@@ -21,11 +21,11 @@ use crate::protocol::api::fields::BodyError;
 use crate::protocol::code::Code;
 use crate::protocol::kinds::{self, Fault};
 
-use super::campaign_bodies::{CampaignAnswer, CampaignsAnswer};
+use super::campaign_bodies::{CampaignBody, CampaignsBody};
 use crate::http::middleware::{audit, warnings};
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
-use crate::http::spec::openapi::{schemas, words};
+use crate::http::spec::openapi::{schemas, enums};
 use crate::http::state::Api;
 
 /// Limit on users that one request adds concurrently. Each occupies a slot in the queues of the user and the shard.
@@ -33,7 +33,8 @@ const IN_FLIGHT_MAX: usize = 512;
 
 /// Results of adding users to a campaign, in request order.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ListedAnswer {
+#[schema(as = ListedAnswer)]
+pub struct ListedBody {
     pub results: Vec<ListedResult>,
 }
 
@@ -44,10 +45,10 @@ pub struct ListedResult {
     #[schema(value_type = Option<String>)]
     pub user: Option<UserId>,
     /// `listed` if the user was added, `duplicate` if the user was already listed, or `error` (see `code`).
-    #[schema(schema_with = words::listed_status)]
+    #[schema(schema_with = enums::listed_status)]
     pub status: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::code_option)]
+    #[schema(schema_with = enums::code_option)]
     pub code: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
@@ -56,7 +57,7 @@ pub struct ListedResult {
     pub retry_after: Option<u64>,
 }
 
-pub(crate) fn refused(api: &Api, error: CampaignError) -> Problem {
+pub(crate) fn to_problem(api: &Api, error: CampaignError) -> Problem {
     let code = match error {
         CampaignError::NotFound => Code::NotFound,
         CampaignError::Ended => Code::CampaignEnded,
@@ -82,8 +83,8 @@ pub(crate) fn refused(api: &Api, error: CampaignError) -> Problem {
     params(schemas::CampaignPath),
     request_body(content = schemas::Campaign, example = json!({"audience": "everyone", "engagement": {"payload": {"title": "How do you like it?"}}})),
     responses(
-        (status = 201, description = "The campaign was created. Unless it is a draft, it starts immediately or at `starts_at`.", body = CampaignAnswer),
-        (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignAnswer),
+        (status = 201, description = "The campaign was created. Unless it is a draft, it starts immediately or at `starts_at`.", body = CampaignBody),
+        (status = 200, description = "The campaign was updated or already matched. Devices that are showing it receive the new payload.", body = CampaignBody),
         (status = 409, description = "`different_engagement`: `steps`, `settle_on` and `targets` cannot change after the first offer, nor can the campaign become a draft, and `field` names the one that differs. `too_many`: the limit on active or stored campaigns is reached. `campaign_ended`: the campaign was ended with PATCH and cannot be edited."),
     ),
 )]
@@ -106,11 +107,11 @@ pub async fn put(
             warnings.extend(edit_warnings(&before, &spec));
         }
         Err(CampaignError::NotFound) => {}
-        Err(error) => return Err(refused(&api, error)),
+        Err(error) => return Err(to_problem(&api, error)),
     }
     warnings::warn(&request, warnings.iter().map(ToString::to_string).collect());
-    let (was, view) = campaigns.change(&id, Change::Put(Box::new(spec))).await.map_err(|error| refused(&api, error))?;
-    let (status, action) = match was {
+    let (outcome, view) = campaigns.change(&id, Change::Put(Box::new(spec))).await.map_err(|error| to_problem(&api, error))?;
+    let (status, action) = match outcome {
         PutOutcome::Made => (StatusCode::CREATED, "campaign.create"),
         PutOutcome::There => (StatusCode::OK, if is_launch { "campaign.launch" } else { "campaign.update" }),
     };
@@ -120,7 +121,7 @@ pub async fn put(
 
 async fn respond(campaigns: &Campaigns, view: CampaignView, status: StatusCode) -> Result<HttpResponse, Problem> {
     let storage = campaigns.storage().await?;
-    Ok(HttpResponse::build(status).json(CampaignAnswer::new(view, &storage)))
+    Ok(HttpResponse::build(status).json(CampaignBody::new(view, &storage)))
 }
 
 /// Returns the warning for a PUT that replaces a deleted campaign.
@@ -151,13 +152,13 @@ fn edit_warnings(CampaignView { campaign, totals }: &CampaignView, spec: &Campai
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Size {
     One,
-    Many,
+    BulkPublish,
 }
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Size) -> Result<bytes::Bytes, Problem> {
     let bounds = &api.limits.bounds;
     let max_bytes = if size == Size::One { bounds.body_max_bytes } else { bounds.batch_max_bytes };
-    body::read_json(request, payload, body::Bound { max_bytes, timeout: bounds.body_timeout }).await
+    body::read_json(request, payload, body::BodyLimits { max_bytes, timeout: bounds.body_timeout }).await
 }
 
 /// Pause, resume or end a campaign
@@ -168,7 +169,7 @@ async fn read(api: &Api, request: &HttpRequest, payload: web::Payload, size: Siz
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignPause),
     responses(
-        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignAnswer),
+        (status = 200, description = "All shards have applied the change. A paused or ended campaign is not offered to any user.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
         (status = 409, description = "`campaign_ended`: the campaign has ended."),
     ),
@@ -188,7 +189,7 @@ pub async fn patch(
         _ => "campaign.end",
     };
     audit::set_action(&request, action);
-    let (_, view) = campaigns.change(&id, change).await.map_err(|error| refused(&api, error))?;
+    let (_, view) = campaigns.change(&id, change).await.map_err(|error| to_problem(&api, error))?;
     respond(&campaigns, view, StatusCode::OK).await
 }
 
@@ -200,12 +201,12 @@ pub async fn patch(
     delete, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "deleteCampaign",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "The deleted campaign and its totals.", body = CampaignAnswer),
+        (status = 200, description = "The deleted campaign and its totals.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| refused(&api, error))?;
+    let (_, view) = campaigns.change(&input::campaign(&request)?, Change::TakeBack).await.map_err(|error| to_problem(&api, error))?;
     respond(&campaigns, view, StatusCode::OK).await
 }
 
@@ -214,23 +215,23 @@ pub async fn delete(api: web::Data<Api>, campaigns: web::Data<Campaigns>, reques
     get, path = "/v1/campaigns/{id}", tag = "campaigns", operation_id = "getCampaign",
     params(schemas::CampaignPath),
     responses(
-        (status = 200, description = "The campaign and its totals.", body = CampaignAnswer),
+        (status = 200, description = "The campaign and its totals.", body = CampaignBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
     ),
 )]
 pub async fn get(api: web::Data<Api>, campaigns: web::Data<Campaigns>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let view = campaigns.get(&input::campaign(&request)?).await.map_err(|error| refused(&api, error))?;
+    let view = campaigns.get(&input::campaign(&request)?).await.map_err(|error| to_problem(&api, error))?;
     respond(&campaigns, view, StatusCode::OK).await
 }
 
 /// List campaigns
 #[utoipa::path(
     get, path = "/v1/campaigns", tag = "campaigns", operation_id = "listCampaigns",
-    responses((status = 200, description = "All campaigns, newest first, without their engagements.", body = CampaignsAnswer)),
+    responses((status = 200, description = "All campaigns, newest first, without their engagements.", body = CampaignsBody)),
 )]
 pub async fn list(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Problem> {
     let (all, storage) = try_join(campaigns.all(), campaigns.storage()).await?;
-    Ok(HttpResponse::Ok().json(CampaignsAnswer::new(all, &storage)))
+    Ok(HttpResponse::Ok().json(CampaignsBody::new(all, &storage)))
 }
 
 /// Add users to a campaign
@@ -241,7 +242,7 @@ pub async fn list(campaigns: web::Data<Campaigns>) -> Result<HttpResponse, Probl
     params(schemas::CampaignPath),
     request_body(content = schemas::CampaignUsers),
     responses(
-        (status = 200, description = "One result per user, in order.", body = ListedAnswer),
+        (status = 200, description = "One result per user, in order.", body = ListedBody),
         (status = 404, description = "`not_found`: the campaign does not exist."),
         (status = 409, description = "`campaign_ended`: the campaign has ended."),
     ),
@@ -254,11 +255,11 @@ pub async fn users(
 ) -> Result<HttpResponse, Problem> {
     let _permit = api.limits.batches.enter()?;
     let id = input::campaign(&request)?;
-    let body = read(&api, &request, payload, Size::Many).await?;
+    let body = read(&api, &request, payload, Size::BulkPublish).await?;
     let parsed_users = campaign::users(&body)?;
-    let view = campaigns.get(&id).await.map_err(|error| refused(&api, error))?;
+    let view = campaigns.get(&id).await.map_err(|error| to_problem(&api, error))?;
     if view.campaign.state(LedgerTime(clock::cluster_ms())) == CampaignState::Ended {
-        return Err(refused(&api, CampaignError::Ended));
+        return Err(to_problem(&api, CampaignError::Ended));
     }
     if view.campaign.wanted.audience != Audience::Listed {
         return Err(BodyError::bad(
@@ -271,20 +272,20 @@ pub async fn users(
     let name = |parsed: Result<UserId, BodyError>| async move {
         let user = match parsed {
             Ok(user) => user,
-            Err(error) => return ListedResult::refused(None, &error.into()),
+            Err(error) => return ListedResult::to_problem(None, &error.into()),
         };
         let problem = match campaigns.list(user.clone(), id).await {
             Ok(ListReply::Listed) => return ListedResult::done(user, "listed"),
             Ok(ListReply::Duplicate) => return ListedResult::done(user, "duplicate"),
-            Ok(ListReply::Unknown) => refused(api, CampaignError::NotFound),
-            Ok(ListReply::Ended | ListReply::NotByName) => refused(api, CampaignError::Ended),
+            Ok(ListReply::Unknown) => to_problem(api, CampaignError::NotFound),
+            Ok(ListReply::Ended | ListReply::NotByName) => to_problem(api, CampaignError::Ended),
             Ok(ListReply::Full) => Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit"),
             Err(error) => api.unavailable(error),
         };
-        ListedResult::refused(Some(user), &problem)
+        ListedResult::to_problem(Some(user), &problem)
     };
     let results = stream::iter(parsed_users).map(name).buffered(IN_FLIGHT_MAX).collect().await;
-    Ok(HttpResponse::Ok().json(ListedAnswer { results }))
+    Ok(HttpResponse::Ok().json(ListedBody { results }))
 }
 
 impl ListedResult {
@@ -292,7 +293,7 @@ impl ListedResult {
         ListedResult { user: Some(user), status, code: None, detail: None, retry_after: None }
     }
 
-    fn refused(user: Option<UserId>, problem: &Problem) -> ListedResult {
+    fn to_problem(user: Option<UserId>, problem: &Problem) -> ListedResult {
         let (code, detail) = (Some(problem.code().name()), Some(problem.detail().to_owned()));
         ListedResult { user, status: "error", code, detail, retry_after: problem.retry_after_seconds() }
     }

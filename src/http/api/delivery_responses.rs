@@ -10,11 +10,12 @@ use crate::ledger::model::reply::State;
 use crate::ledger::model::view::{DeliveryView, Waits};
 use crate::ledger::outcomes::outcome::{Outcome, Reason};
 
-use crate::http::spec::openapi::words;
+use crate::http::spec::openapi::enums;
 
 /// A delivery. Fields that are unknown or no longer retained are omitted.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct DeliveryAnswer {
+#[schema(as = DeliveryAnswer)]
+pub struct DeliveryBody {
     #[schema(value_type = String)]
     pub id: EngagementId,
     pub window: String,
@@ -22,15 +23,15 @@ pub struct DeliveryAnswer {
     /// is the device on which it ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub device: Option<String>,
-    #[schema(schema_with = words::scope)]
+    #[schema(schema_with = enums::scope)]
     pub scope: Scope,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::targets)]
+    #[schema(schema_with = enums::targets)]
     pub targets: Option<Targets>,
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: State,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::reason)]
+    #[schema(schema_with = enums::reason)]
     pub reason: Option<Reason>,
     /// The highest confirmed step.
     pub step: u32,
@@ -38,7 +39,7 @@ pub struct DeliveryAnswer {
     pub steps: u8,
     /// The most recently confirmed data.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::any_json)]
+    #[schema(schema_with = enums::any_json)]
     pub data: Option<Box<RawValue>>,
     /// Number of times the delivery was offered.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,25 +58,26 @@ pub struct DeliveryAnswer {
     pub waits_until: Option<u64>,
     /// Why the delivery is held back, even if a device is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub waits: Option<WaitsAnswer>,
+    pub waits: Option<WaitsBody>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settled_at: Option<u64>,
 }
 
 /// Why a delivery is held back.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-pub struct WaitsAnswer {
+#[schema(as = WaitsAnswer)]
+pub struct WaitsBody {
     /// `not_before` or `snooze`: the delivery is not due yet. `spacing`: another engagement of its group was shown too
     /// recently. `group`: another engagement of its group is on screen. `app`: a device has deferred the delivery
     /// until its page opens or the app is ready.
-    #[schema(schema_with = words::waits_for)]
+    #[schema(schema_with = enums::waits_for)]
     pub r#for: &'static str,
     /// End of the wait, or `null` if unknown.
     pub until: Option<u64>,
 }
 
-impl From<Waits> for WaitsAnswer {
-    fn from(waits: Waits) -> WaitsAnswer {
+impl From<Waits> for WaitsBody {
+    fn from(waits: Waits) -> WaitsBody {
         let (r#for, until) = match waits {
             Waits::NotBefore(at) => ("not_before", Some(at.0)),
             Waits::Snooze(at) => ("snooze", Some(at.0)),
@@ -83,14 +85,14 @@ impl From<Waits> for WaitsAnswer {
             Waits::Group => ("group", None),
             Waits::App => ("app", None),
         };
-        WaitsAnswer { r#for, until }
+        WaitsBody { r#for, until }
     }
 }
 
-impl From<&DeliveryView> for DeliveryAnswer {
-    fn from(view: &DeliveryView) -> DeliveryAnswer {
+impl From<&DeliveryView> for DeliveryBody {
+    fn from(view: &DeliveryView) -> DeliveryBody {
         let open = view.open.as_ref();
-        DeliveryAnswer {
+        DeliveryBody {
             id: view.id.clone(),
             window: view.window.to_string(),
             device: view.device.as_ref().map(ToString::to_string),
@@ -107,7 +109,7 @@ impl From<&DeliveryView> for DeliveryAnswer {
             published_at: open.map(|open| open.published_at.0),
             expires_at: open.map(|open| open.expires_at.0),
             waits_until: open.and_then(|open| open.waits_until).map(|at| at.0),
-            waits: view.waits.map(WaitsAnswer::from),
+            waits: view.waits.map(WaitsBody::from),
             settled_at: view.settled_at.map(|at| at.0),
         }
     }
@@ -122,19 +124,20 @@ pub(crate) fn raw_json(payload: &Payload) -> Option<Box<RawValue>> {
 /// A page of deliveries.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Deliveries {
-    pub deliveries: Vec<DeliveryAnswer>,
+    pub deliveries: Vec<DeliveryBody>,
     /// Pass this as `after` to get the next page. `null` on the last page.
     pub cursor: Option<String>,
 }
 
 /// A user's engagement: its newest delivery and its timeline.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct EngagementAnswer {
+#[schema(as = EngagementAnswer)]
+pub struct EngagementBody {
     #[serde(flatten)]
-    pub newest: DeliveryAnswer,
+    pub newest: DeliveryBody,
     /// All deliveries of the engagement, one per device or window. Present only if there can be several.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub deliveries: Option<Vec<DeliveryAnswer>>,
+    pub deliveries: Option<Vec<DeliveryBody>>,
     /// Retained events, oldest first.
     pub timeline: Vec<Event>,
 }
@@ -143,11 +146,11 @@ pub struct EngagementAnswer {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Event {
     pub at: u64,
-    #[schema(schema_with = words::outcome)]
+    #[schema(schema_with = enums::outcome)]
     pub outcome: &'static str,
     pub device: Option<String>,
     pub step: u32,
-    #[schema(schema_with = words::reason)]
+    #[schema(schema_with = enums::reason)]
     pub reason: Option<Reason>,
 }
 
@@ -169,7 +172,7 @@ pub struct OutcomeLine<'a> {
     /// Cursor to resume from. The part before the dot uniquely identifies this outcome.
     pub cursor: String,
     pub at: u64,
-    #[schema(schema_with = words::outcome)]
+    #[schema(schema_with = enums::outcome)]
     pub outcome: &'static str,
     /// `null` if the user was erased.
     #[schema(value_type = Option<String>)]
@@ -180,10 +183,10 @@ pub struct OutcomeLine<'a> {
     /// `null` for a notice.
     pub window: Option<String>,
     pub step: u32,
-    #[schema(schema_with = words::reason)]
+    #[schema(schema_with = enums::reason)]
     pub reason: Option<Reason>,
     /// The user's answers so far, or `null` if there are none.
-    #[schema(schema_with = words::any_json)]
+    #[schema(schema_with = enums::any_json)]
     pub data: Option<Box<RawValue>>,
 }
 
@@ -205,3 +208,11 @@ impl<'a> OutcomeLine<'a> {
         }
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DeliveryBody as DeliveryAnswer;
+#[doc(hidden)]
+pub use self::EngagementBody as EngagementAnswer;
+#[doc(hidden)]
+pub use self::WaitsBody as WaitsAnswer;

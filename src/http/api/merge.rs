@@ -34,18 +34,18 @@ pub async fn merge(
 ) -> Result<HttpResponse, Problem> {
     let user = input::publishes_to(&request)?;
     let bounds = &api.limits.bounds;
-    let body = body::read_json(&request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body = body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
     let from = Fields::read(&body, &["from"])?.id("from", UserId::parse)?;
     new_id(from.as_str(), UserId::parse).map_err(|must| BodyError::bad("from", must))?;
     if from == user {
         return Err(BodyError::bad("from", "must differ from the user in the path; hint: set it to the user's previous ID").into());
     }
-    let user = merges.merge(user, from.clone()).await.map_err(|error| refused(&api, error))?;
+    let user = merges.merge(user, from.clone()).await.map_err(|error| to_problem(&api, error))?;
     Ok(HttpResponse::Ok().json(WasMerged { user, from, status: "merged" }))
 }
 
 /// Converts the error from a merge, or from erasing a user with several IDs, to a problem.
-pub(crate) fn refused(api: &Api, error: MergeError) -> Problem {
+pub(crate) fn to_problem(api: &Api, error: MergeError) -> Problem {
     match error {
         MergeError::Same => Problem::new(Code::Merged, "this user was merged into the other user; hint: use that user's ID"),
         MergeError::Elsewhere(into) => Problem::new(Code::Merged, format!("the other ID was already merged into {into:?}")),

@@ -9,7 +9,7 @@ pub(super) mod merge;
 pub mod users;
 pub mod user_search;
 pub(super) mod user_export;
-pub(super) mod past;
+pub(super) mod engagement_history;
 pub mod responses;
 pub mod delivery_responses;
 pub(super) mod campaigns;

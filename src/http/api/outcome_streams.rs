@@ -60,11 +60,11 @@ pub(crate) fn events(reading: ServedReader) -> HttpResponse {
     let cursor = last_sent.to_string();
     let live = Live { reading, stage: Stage::Start, sent_at: clock::monotonic(), last_sent };
     let chunks = stream::unfold(live, |mut live| async move { live.next().await.map(|chunk| (Ok::<Bytes, Infallible>(chunk), live)) });
-    let mut answer = HttpResponse::Ok();
-    answer.content_type("text/event-stream").insert_header((CACHE_CONTROL, EVENTS_CACHE)).insert_header(("X-Accel-Buffering", "no"));
+    let mut response = HttpResponse::Ok();
+    response.content_type("text/event-stream").insert_header((CACHE_CONTROL, EVENTS_CACHE)).insert_header(("X-Accel-Buffering", "no"));
     // Compression would buffer each event until more arrive.
-    answer.insert_header((CONTENT_ENCODING, ContentEncoding::Identity));
-    answer.insert_header((CURSOR_HEADER, cursor)).streaming(Box::pin(chunks))
+    response.insert_header((CONTENT_ENCODING, ContentEncoding::Identity));
+    response.insert_header((CURSOR_HEADER, cursor)).streaming(Box::pin(chunks))
 }
 
 impl Live {
@@ -75,28 +75,28 @@ impl Live {
             self.stage = Stage::Behind;
             Some(Bytes::from_static(b"retry: 1000\n\n"))
         } else {
-            self.read_on().await
+            self.read_more().await
         };
         self.sent_at = clock::monotonic();
         chunk
     }
 
-    async fn read_on(&mut self) -> Option<Bytes> {
-        let ServedReader { feed, filter, news, limit, .. } = &mut self.reading;
-        while self.stage != Stage::Ended && !news.is_closing() {
+    async fn read_more(&mut self) -> Option<Bytes> {
+        let ServedReader { feed, filter, watcher, limit, .. } = &mut self.reading;
+        while self.stage != Stage::Ended && !watcher.is_closing() {
             let silent = clock::monotonic().saturating_duration_since(self.sent_at);
             let left = KEEP_ALIVE.saturating_sub(silent);
             if left.is_zero() {
                 return Some(keep_alive(&mut self.last_sent, feed.cursor()));
             }
             if self.stage == Stage::CaughtUp {
-                match news.wait(left).await {
+                match watcher.wait(left).await {
                     WakeReason::News => {}
                     WakeReason::TimeUp => continue,
                     WakeReason::Closing => return None,
                 }
             }
-            news.outcomes.mark_unchanged();
+            watcher.outcomes.mark_unchanged();
             match feed.page(*limit, filter).await {
                 Ok(page) => {
                     self.stage = if page.has_more { Stage::Behind } else { Stage::CaughtUp };
@@ -147,7 +147,7 @@ pub(crate) fn table(mut reading: ServedReader, newest: &Cursor) -> HttpResponse 
     let cursor = end.to_string();
     reading.feed.end_at(end);
     let chunks = stream::try_unfold((reading, Begin::Table, true), |(mut reading, begin, has_more)| async move {
-        if !has_more || (begin == Begin::Rows && reading.news.is_closing()) {
+        if !has_more || (begin == Begin::Rows && reading.watcher.is_closing()) {
             // The reader will resume from the end cursor, so an incomplete export must fail.
             return if reading.feed.has_ended() { Ok(None) } else { Err(FeedError::Read(ReadError)) };
         }
@@ -192,11 +192,11 @@ fn row(cursor: &Cursor, outcome: &Outcome) -> [Cell; COLUMNS.len()] {
         Cell::text(id.as_str()),
         Cell::text(&window.map_or_else(String::new, |window| window.to_string())),
         Cell::number(*step),
-        Cell::text(&reason.map_or_else(String::new, word_of)),
+        Cell::text(&reason.map_or_else(String::new, reason_name)),
         data.as_ref().map_or_else(Cell::default, |Payload(data)| Cell::json(data)),
     ]
 }
 
-fn word_of(reason: Reason) -> String {
+fn reason_name(reason: Reason) -> String {
     serde_json::to_value(reason).ok().and_then(|word| word.as_str().map(ToOwned::to_owned)).unwrap_or_default()
 }

@@ -83,13 +83,13 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     let form = form(&request);
     let last_event = request.headers().get("Last-Event-ID").filter(|_| form == FeedForm::Events).and_then(|value| value.to_str().ok());
     // Subscribe before the first read, so that no outcome is missed in between.
-    let news = FeedWatcher { outcomes: api.read.outcomes_changed(), open: api.feeds_open() };
+    let watcher = FeedWatcher { outcomes: api.read.outcomes_changed(), open: api.feeds_open() };
     // A browser reconnects to the original URL, so `Last-Event-ID` must override the query.
     let feed = match last_event {
         Some(last) => open(&api, Some(last), None).await?,
         None => open(&api, query.text("after"), query.text("reader")).await?,
     };
-    let mut reading = ServedReader { feed, filter, news, limit: limit.unwrap_or(LIMIT), _permit: permit };
+    let mut reading = ServedReader { feed, filter, watcher, limit: limit.unwrap_or(LIMIT), _permit: permit };
     match form {
         FeedForm::Events => return Ok(events(reading)),
         FeedForm::Table if limit.is_none() => {
@@ -100,18 +100,18 @@ pub async fn outcomes(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
     }
     let page = reading.page(wait).await?;
     let cursor = reading.feed.cursor().to_string();
-    let mut answer = HttpResponse::Ok();
-    answer.insert_header((CACHE_CONTROL, "no-store")).insert_header((CURSOR_HEADER, cursor.as_str()));
+    let mut response = HttpResponse::Ok();
+    response.insert_header((CACHE_CONTROL, "no-store")).insert_header((CURSOR_HEADER, cursor.as_str()));
     if page.has_more {
-        answer.insert_header((MORE_HEADER, "true"));
+        response.insert_header((MORE_HEADER, "true"));
     }
     Ok(match form {
         FeedForm::Page => {
             let outcomes = page.outcomes.iter().map(|(cursor, outcome)| OutcomeLine::new(cursor.to_string(), outcome)).collect();
-            answer.content_type("application/json").body(json::line(&OutcomePage { outcomes, cursor, more: page.has_more }))
+            response.content_type("application/json").body(json::line(&OutcomePage { outcomes, cursor, more: page.has_more }))
         }
-        FeedForm::Table => answer.content_type(export::table::CONTENT_TYPE).body(rows(&page.outcomes, Begin::Table)),
-        FeedForm::Lines | FeedForm::Events => answer.content_type("application/x-ndjson").body(lines(&page.outcomes)),
+        FeedForm::Table => response.content_type(export::table::CONTENT_TYPE).body(rows(&page.outcomes, Begin::Table)),
+        FeedForm::Lines | FeedForm::Events => response.content_type("application/x-ndjson").body(lines(&page.outcomes)),
     })
 }
 
@@ -158,12 +158,12 @@ impl From<FeedError> for Problem {
 
 fn filter(query: &Query) -> Result<Filter, Problem> {
     let outcome = |text: &str| OutcomeKind::ALL.iter().find(|what| what.as_str() == text).copied().ok_or_else(|| unknown_outcome(text));
-    let ids = |name: &str| words(query, name, |text| EngagementId::parse(text).map_err(|error| format!("is not an id: {error}")));
+    let ids = |name: &str| parse_list(query, name, |text| EngagementId::parse(text).map_err(|error| format!("is not an id: {error}")));
     Ok(Filter {
         ids: ids("id")?,
         campaigns: ids("campaign")?,
-        users: words(query, "user", |text| UserId::parse(text).map_err(|error| format!("is not an id: {error}")))?,
-        outcomes: words(query, "outcome", outcome)?,
+        users: parse_list(query, "user", |text| UserId::parse(text).map_err(|error| format!("is not an id: {error}")))?,
+        outcomes: parse_list(query, "outcome", outcome)?,
     })
 }
 
@@ -173,7 +173,7 @@ pub(crate) fn unknown_outcome(text: &str) -> String {
     format!("contains the unknown outcome {text:?}; hint: use one of {}", known.join(", "))
 }
 
-fn words<T>(query: &Query, name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, Problem> {
+fn parse_list<T>(query: &Query, name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, Problem> {
     let bad = |must: String| Problem::new(Code::BadRequest, format!("the parameter `{name}` {must}")).field(name);
     let Some(text) = query.text(name) else { return Ok(Vec::new()) };
     if text.split(',').count() > FILTER_MAX {
@@ -254,7 +254,7 @@ impl FeedWatcher {
 pub(crate) struct ServedReader {
     pub feed: Feed,
     pub filter: Filter,
-    pub news: FeedWatcher,
+    pub watcher: FeedWatcher,
     pub limit: usize,
     _permit: crate::http::middleware::limits::Permit,
 }
@@ -264,7 +264,7 @@ impl ServedReader {
     async fn page(&mut self, wait: Duration) -> Result<Page, Problem> {
         let started = clock::monotonic();
         loop {
-            self.news.outcomes.mark_unchanged();
+            self.watcher.outcomes.mark_unchanged();
             let page = self.feed.page(self.limit, &self.filter).await?;
             let passed = clock::monotonic().saturating_duration_since(started);
             let left = wait.saturating_sub(passed);
@@ -272,7 +272,7 @@ impl ServedReader {
                 && if page.has_more {
                     passed < SEARCH_MAX.max(wait)
                 } else {
-                    !left.is_zero() && self.news.wait(left).await == WakeReason::News
+                    !left.is_zero() && self.watcher.wait(left).await == WakeReason::News
                 };
             if !should_continue {
                 return Ok(page);

@@ -18,11 +18,11 @@ use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 use crate::ledger::model::engagement::{Engagement, Targets};
 use crate::ledger::model::ids::{EngagementId, UserId};
-use crate::ledger::model::reply::{Bound, PublishReply, Reply, State};
+use crate::ledger::model::reply::{ExceededLimit, PublishReply, Reply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::{Applied, Command};
 use crate::protocol::api::fields::BodyError;
-use crate::protocol::api::publish::{Notice, Publish, WINDOW, in_other_words};
+use crate::protocol::api::publish::{Notice, Publish, WINDOW, equivalent_form};
 use crate::protocol::code::Code;
 use crate::protocol::duration::{self, DAY};
 use crate::telemetry::names::{PUBLISH_SECONDS, PUBLISHES_TOTAL};
@@ -50,7 +50,7 @@ use crate::traces::RequestSpan;
 pub async fn publish(api: web::Data<Api>, caller: Caller, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (user, run) = (input::publishes_to(&request)?, Run::read(&request)?);
     let bounds = &api.limits.bounds;
-    let bound = body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
+    let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     let body = body::read_json(&request, payload, bound).await?;
     let publisher = Publisher { api: &api, caller: &caller, run, span: span_of(&request) };
     let publish = Publish::read_with_schemes(&body, api.window_length, &api.link_schemes);
@@ -148,7 +148,7 @@ impl Publisher<'_> {
     /// "immediately" but have different fingerprints. If the ledger cannot be read, the original reply is kept.
     async fn resolve_equivalent(&self, user: &UserId, engagement: &Engagement, reply: PublishReply) -> PublishReply {
         let PublishReply::Different { .. } = reply else { return reply };
-        let Some(other) = in_other_words(engagement).map(Arc::new) else { return reply };
+        let Some(other) = equivalent_form(engagement).map(Arc::new) else { return reply };
         let Ok(current_id) = self.api.now_known_as(user).await else { return reply };
         match self.api.read.try_publish(&current_id, &other).await {
             Ok(duplicate @ PublishReply::Duplicate { .. }) => duplicate,
@@ -232,12 +232,12 @@ fn different(user: &UserId, id: &EngagementId, window: &str, state: State) -> Pr
         .with("state", state)
 }
 
-fn full(user: &UserId, bound: Bound) -> Problem {
+fn full(user: &UserId, bound: ExceededLimit) -> Problem {
     let (what, key) = match bound {
-        Bound::BufferDeliveries => (format!("user {user:?} has too many unsettled deliveries"), "buffer.max_deliveries"),
-        Bound::BufferBytes => (format!("the unsettled deliveries of user {user:?} have reached the size limit"), "buffer.max_bytes"),
-        Bound::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
-        Bound::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
+        ExceededLimit::BufferDeliveries => (format!("user {user:?} has too many unsettled deliveries"), "buffer.max_deliveries"),
+        ExceededLimit::BufferBytes => (format!("the unsettled deliveries of user {user:?} have reached the size limit"), "buffer.max_bytes"),
+        ExceededLimit::Records => (format!("user {user:?} has too many deliveries in open windows"), "limits.records_per_user"),
+        ExceededLimit::Ledger => ("the ledger of this user's shard is full".to_owned(), "limits.ledger_bytes_per_shard"),
     };
     Problem::new(Code::BufferFull, format!("{what}; hint: the limit is {key}")).with("bound", key)
 }

@@ -20,11 +20,11 @@ use crate::http::spec::openapi::schemas;
 use crate::http::state::Api;
 
 /// Appears only in the reader names that webhooks use internally.
-const OF_WEBHOOKS: char = '/';
+const WEBHOOK_PREFIX: char = '/';
 
 /// Parses a caller-supplied reader name. The error text is meant to follow the field name.
 pub(crate) fn reader_name(text: &str) -> Result<ReaderName, String> {
-    if text.contains(OF_WEBHOOKS) {
+    if text.contains(WEBHOOK_PREFIX) {
         return Err("must not contain `/`, which is reserved for webhooks".to_owned());
     }
     new_id(text, ReaderName::parse)
@@ -32,7 +32,8 @@ pub(crate) fn reader_name(text: &str) -> Result<ReaderName, String> {
 
 /// A named reader.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ReaderAnswer {
+#[schema(as = ReaderAnswer)]
+pub struct ReaderBody {
     pub name: String,
     /// The reader's position. In a list, only the part after the dot is significant. The part before it can differ from
     /// the cursor that was saved.
@@ -47,10 +48,10 @@ pub struct ReaderAnswer {
     pub at_risk: bool,
 }
 
-impl ReaderAnswer {
-    fn new(name: String, status: &ReaderStatus) -> ReaderAnswer {
+impl ReaderBody {
+    fn new(name: String, status: &ReaderStatus) -> ReaderBody {
         let ReaderStatus { cursor, behind, said_at, held_percent } = status;
-        ReaderAnswer {
+        ReaderBody {
             name,
             cursor: cursor.to_string(),
             behind: *behind,
@@ -63,20 +64,21 @@ impl ReaderAnswer {
 
 /// All named readers.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct ReadersAnswer {
-    pub readers: Vec<ReaderAnswer>,
+#[schema(as = ReadersAnswer)]
+pub struct ReadersBody {
+    pub readers: Vec<ReaderBody>,
 }
 
 /// List named readers
 #[utoipa::path(
     get, path = "/v1/outcomes/readers", tag = "outcomes", operation_id = "listReaders",
-    responses((status = 200, description = "All named readers, ordered by name.", body = ReadersAnswer)),
+    responses((status = 200, description = "All named readers, ordered by name.", body = ReadersBody)),
 )]
 pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
     let readers = readers::all(api.read.as_ref()).await?;
-    let own = readers.iter().filter(|(name, _)| !name.as_str().contains(OF_WEBHOOKS));
-    let readers = own.map(|(name, status)| ReaderAnswer::new(name.to_string(), status)).collect();
-    Ok(HttpResponse::Ok().json(ReadersAnswer { readers }))
+    let own = readers.iter().filter(|(name, _)| !name.as_str().contains(WEBHOOK_PREFIX));
+    let readers = own.map(|(name, status)| ReaderBody::new(name.to_string(), status)).collect();
+    Ok(HttpResponse::Ok().json(ReadersBody { readers }))
 }
 
 /// Save a reader's cursor
@@ -87,7 +89,7 @@ pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
     params(schemas::ReaderPath),
     request_body(content = schemas::ReadTo),
     responses(
-        (status = 200, description = "The cursor is committed.", body = ReaderAnswer),
+        (status = 200, description = "The cursor is committed.", body = ReaderBody),
         (status = 409, description = "`too_many`: the combined limit on readers and webhooks is reached."),
         (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
@@ -95,7 +97,7 @@ pub async fn list(api: web::Data<Api>) -> Result<HttpResponse, Problem> {
 pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let name = input::reader(&request)?;
     let bounds = &api.limits.bounds;
-    let body = body::read_json(&request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
+    let body = body::read_json(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await?;
     let fields = Fields::read(&body, &["cursor"])?;
     let bad = |problem: Problem| problem.field("cursor");
     let text = fields.text("cursor")?.ok_or_else(|| bad(Problem::new(Code::BadRequest, "`cursor` is required")))?;
@@ -105,11 +107,11 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     if !api.read.feed_state(ShardId(0)).await?.readers.iter().any(|(existing, _)| *existing == name) {
         audit::set_action(&request, "reader.create");
     }
-    readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| refused(&api, error))?;
+    readers::note(api.users.as_ref(), &name, &cursor).await.map_err(|error| to_problem(&api, error))?;
     let all = readers::all(api.read.as_ref()).await?;
     let status = all.get(&name).ok_or_else(|| Problem::new(Code::Unavailable, "the reader was deleted by a concurrent request"))?;
     // Echo the caller's cursor, because one position has several encodings.
-    Ok(HttpResponse::Ok().json(ReaderAnswer { cursor: text.to_string(), ..ReaderAnswer::new(name.to_string(), status) }))
+    Ok(HttpResponse::Ok().json(ReaderBody { cursor: text.to_string(), ..ReaderBody::new(name.to_string(), status) }))
 }
 
 /// Delete a reader
@@ -119,11 +121,11 @@ pub async fn note(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
     responses((status = 204, description = "Outcomes are no longer retained for the reader.")),
 )]
 pub async fn end(api: web::Data<Api>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    readers::end(api.users.as_ref(), &input::reader(&request)?, api.read.shard_count()).await.map_err(|error| refused(&api, error))?;
+    readers::end(api.users.as_ref(), &input::reader(&request)?, api.read.shard_count()).await.map_err(|error| to_problem(&api, error))?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub(crate) fn refused(api: &Api, error: NoteError) -> Problem {
+pub(crate) fn to_problem(api: &Api, error: NoteError) -> Problem {
     match error {
         NoteError::Full => Problem::new(Code::TooMany, error.to_string()),
         NoteError::Call(error) => api.unavailable(error),

@@ -9,7 +9,7 @@ use crate::ledger::model::reply::{EndState, State};
 use crate::ledger::model::window::Window;
 use crate::ledger::outcomes::outcome::Reason;
 
-use crate::http::spec::openapi::words;
+use crate::http::spec::openapi::enums;
 
 /// Result of a publish.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, ToSchema)]
@@ -23,12 +23,12 @@ pub struct Published {
     pub id: Option<EngagementId>,
     /// `queued`: committed. `duplicate`: already published, nothing changed. `updated`: the payload was replaced.
     /// `sent`: passed to the connected devices. `error`: see `code`.
-    #[schema(schema_with = words::publish_status)]
+    #[schema(schema_with = enums::publish_status)]
     pub status: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: Option<State>,
     /// The highest confirmed step of the existing delivery.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -127,9 +127,9 @@ pub struct WasMerged {
 /// Final state of a delivery after a withdraw request.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct Withdrawn {
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: State,
-    #[schema(schema_with = words::reason)]
+    #[schema(schema_with = enums::reason)]
     pub reason: Option<Reason>,
     pub step: u32,
 }
@@ -142,15 +142,16 @@ impl From<EndState> for Withdrawn {
 
 /// A session window.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct WindowAnswer {
+#[schema(as = WindowAnswer)]
+pub struct WindowBody {
     pub id: String,
     pub opened_at: u64,
     pub closes_at: u64,
 }
 
-impl From<Window> for WindowAnswer {
-    fn from(window: Window) -> WindowAnswer {
-        WindowAnswer { id: window.id.to_string(), opened_at: window.opened_at.0, closes_at: window.closes_at.0 }
+impl From<Window> for WindowBody {
+    fn from(window: Window) -> WindowBody {
+        WindowBody { id: window.id.to_string(), opened_at: window.opened_at.0, closes_at: window.closes_at.0 }
     }
 }
 
@@ -165,15 +166,16 @@ pub struct FoundUsers {
 
 /// A user's state in the ledger.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct UserAnswer {
+#[schema(as = UserAnswer)]
+pub struct UserBody {
     #[schema(value_type = String)]
     pub user: UserId,
     pub shard: u16,
     /// The node that owns the user, if known.
     pub owner: Option<String>,
     /// The open session window, if any.
-    pub window: Option<WindowAnswer>,
-    pub devices: Vec<DeviceAnswer>,
+    pub window: Option<WindowBody>,
+    pub devices: Vec<DeviceBody>,
     pub buffered: Buffered,
     /// The ID that this user was merged into.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -183,7 +185,8 @@ pub struct UserAnswer {
 
 /// A device that is connected, or that recently lost its connection and still has a lease.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct DeviceAnswer {
+#[schema(as = DeviceAnswer)]
+pub struct DeviceBody {
     pub device: String,
     /// The node that the device is connected to.
     pub node: Option<String>,
@@ -200,3 +203,11 @@ pub struct Buffered {
     pub deliveries: u64,
     pub bytes: u64,
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::DeviceBody as DeviceAnswer;
+#[doc(hidden)]
+pub use self::UserBody as UserAnswer;
+#[doc(hidden)]
+pub use self::WindowBody as WindowAnswer;

@@ -6,13 +6,13 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use super::campaigns::refused;
+use super::campaigns::to_problem;
 use crate::campaigns::CampaignError;
 use crate::events::EventError;
 use crate::http::middleware::auth::Caller;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
-use crate::http::spec::openapi::{schemas, words};
+use crate::http::spec::openapi::{schemas, enums};
 use crate::http::state::{Api, CallError};
 use crate::ledger::campaign::explain::{Cause, Explanation};
 use crate::ledger::model::ids::UserId;
@@ -28,7 +28,7 @@ use crate::protocol::code::Code;
 #[derive(Serialize, ToSchema)]
 pub struct UserAttributes {
     pub user: String,
-    #[schema(schema_with = words::stored_attributes)]
+    #[schema(schema_with = enums::stored_attributes)]
     pub attributes: Map<String, Value>,
 }
 
@@ -45,7 +45,7 @@ pub struct StartedTest {
     pub user: String,
     pub id: String,
     /// `offered`, or `queued` if no device can take it now.
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     pub state: State,
 }
 
@@ -61,7 +61,7 @@ pub struct ExplainedCampaigns {
 pub struct ExplainedCampaign {
     pub id: String,
     pub name: Option<String>,
-    #[schema(schema_with = words::explain_reason)]
+    #[schema(schema_with = enums::explain_reason)]
     pub reason: Cause,
     /// A sentence for support staff. Its wording may change.
     pub detail: String,
@@ -183,7 +183,7 @@ pub async fn test(api: web::Data<Api>, request: HttpRequest, payload: web::Paylo
         Reply::Test(TestReply::Started(state)) => {
             Ok(HttpResponse::Ok().json(StartedTest { user: user.to_string(), id: id.to_string(), state }))
         }
-        Reply::Test(TestReply::Unknown) => Err(refused(&api, CampaignError::NotFound)),
+        Reply::Test(TestReply::Unknown) => Err(to_problem(&api, CampaignError::NotFound)),
         Reply::Test(TestReply::Full(_)) => Err(Problem::new(Code::BufferFull, "the user or the shard has reached a storage limit")),
         _ => Err(Problem::new(Code::Internal, "unexpected ledger reply to a test")),
     }
@@ -197,5 +197,5 @@ async fn query(api: &Api, user: &UserId, about: fn(UserId) -> TargetingQuery) ->
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<Bytes, Problem> {
     let bounds = &api.limits.bounds;
-    body::read_json(request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
+    body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
 }

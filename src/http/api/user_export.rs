@@ -27,14 +27,14 @@ use crate::protocol::api::cursor::Cursor;
 use crate::protocol::code::Code;
 
 use super::campaign_responses::{ResponseLine, empty_object};
-use super::delivery_responses::{DeliveryAnswer, OutcomeLine, raw_json};
+use super::delivery_responses::{DeliveryBody, OutcomeLine, raw_json};
 use super::outcomes::json_line;
-use super::responses::DeviceAnswer;
-use super::users::device_answer;
+use super::responses::DeviceBody;
+use super::users::device_body;
 use crate::http::export::{self, json};
 use crate::http::problem::Problem;
 use crate::http::request::input;
-use crate::http::spec::openapi::{schemas, words};
+use crate::http::spec::openapi::{schemas, enums};
 use crate::http::state::{Api, CallError};
 
 /// Everything held about one user.
@@ -50,9 +50,9 @@ pub struct UserExport<'a> {
     /// The IDs that were merged into this user. Their responses and outcomes are included.
     #[schema(value_type = Vec<String>)]
     pub merged_ids: Vec<UserId>,
-    #[schema(schema_with = words::attributes)]
+    #[schema(schema_with = enums::attributes)]
     pub tags: Box<RawValue>,
-    #[schema(schema_with = words::stored_attributes)]
+    #[schema(schema_with = enums::stored_attributes)]
     pub attributes: Map<String, Value>,
     pub triggers: Vec<TriggerCount>,
     /// Tokens issued before this time are rejected.
@@ -62,7 +62,7 @@ pub struct UserExport<'a> {
     pub listed_in: Vec<EngagementId>,
     /// The engagements of each group that the user saw last.
     pub shown: Vec<ShownInGroup>,
-    pub devices: Vec<DeviceAnswer>,
+    pub devices: Vec<DeviceBody>,
     pub deliveries: Vec<ExportedDelivery>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
@@ -96,10 +96,10 @@ pub struct ShownInGroup {
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct ExportedDelivery {
     #[serde(flatten)]
-    pub delivery: DeliveryAnswer,
+    pub delivery: DeliveryBody,
     /// Present while the delivery is open, unless it belongs to a campaign.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = words::any_json)]
+    #[schema(schema_with = enums::any_json)]
     pub payload: Option<Box<RawValue>>,
 }
 
@@ -167,7 +167,7 @@ impl<'a> UserExport<'a> {
         } = state;
         let delivery = |view: &DeliveryView| {
             let payload = payloads.iter().find(|(id, _)| *id == view.id && !view.state.is_settled());
-            ExportedDelivery { delivery: DeliveryAnswer::from(view), payload: payload.and_then(|(_, payload)| raw_json(payload)) }
+            ExportedDelivery { delivery: DeliveryBody::from(view), payload: payload.and_then(|(_, payload)| raw_json(payload)) }
         };
         UserExport {
             user,
@@ -183,7 +183,7 @@ impl<'a> UserExport<'a> {
                 .into_iter()
                 .map(|(group, id, at)| ShownInGroup { group: group.to_string(), id: id.to_string(), at: at.0 })
                 .collect(),
-            devices: devices.into_iter().map(|device| device_answer(api, device)).collect(),
+            devices: devices.into_iter().map(|device| device_body(api, device)).collect(),
             deliveries: deliveries.iter().map(delivery).collect(),
             responses: Vec::new(),
             unanswered: Vec::new(),

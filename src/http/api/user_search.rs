@@ -12,8 +12,8 @@ use crate::ledger::search;
 use crate::protocol::code::Code;
 
 /// Default and maximum number of results.
-const FOUND: u64 = 20;
-const FOUND_MAX: u64 = 100;
+const LIMIT: u64 = 20;
+const LIMIT_MAX: u64 = 100;
 
 /// Search for users
 ///
@@ -34,7 +34,7 @@ pub async fn find(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRespo
     if part.is_empty() || part.len() > UserId::MAX_BYTES {
         return Err(bad("must be 1 to 128 bytes long"));
     }
-    let limit = usize::try_from(query.number("limit", 1..=FOUND_MAX)?.unwrap_or(FOUND)).expect("FOUND_MAX fits");
+    let limit = usize::try_from(query.number("limit", 1..=LIMIT_MAX)?.unwrap_or(LIMIT)).expect("FOUND_MAX fits");
     let part = &part.to_lowercase();
     // Fetch one extra result to find out whether there are more.
     let shards = (0..api.read.shard_count()).map(|shard| api.read.users_with(ShardId(shard), part, limit + 1));

@@ -17,10 +17,10 @@ use crate::merges::Merges;
 use crate::protocol::api::fields::{BodyError, Fields};
 use crate::protocol::code::Code;
 
-use super::delivery_responses::{Deliveries, DeliveryAnswer, EngagementAnswer, Event};
+use super::delivery_responses::{Deliveries, DeliveryBody, EngagementBody, Event};
 use super::merge;
-use super::past;
-use super::responses::{Buffered, DeviceAnswer, UserAnswer, WindowAnswer, Withdrawn};
+use super::engagement_history;
+use super::responses::{Buffered, DeviceBody, UserBody, WindowBody, Withdrawn};
 use crate::http::middleware::warnings;
 use crate::http::problem::Problem;
 use crate::http::request::input::{self, Query};
@@ -40,7 +40,7 @@ const SECONDS_MAX: u64 = 100_000_000_000;
     get, path = "/v1/users/{user}", tag = "users", operation_id = "getUser",
     params(schemas::UserPath),
     responses(
-        (status = 200, description = "The user's state.", body = UserAnswer),
+        (status = 200, description = "The user's state.", body = UserBody),
         (status = 404, description = "`not_found`: the user is not in the ledger and has no connected device."),
     ),
 )]
@@ -50,27 +50,27 @@ pub async fn user(api: web::Data<Api>, request: HttpRequest) -> Result<HttpRespo
         Some(view) => {
             let is_bare = view.window.is_none() && view.devices.is_empty();
             let merged_into = if is_bare { api.read.merged_into(&user).await? } else { None };
-            Ok(HttpResponse::Ok().json(UserAnswer { merged_into, ..user_answer(&api, user, view) }))
+            Ok(HttpResponse::Ok().json(UserBody { merged_into, ..user_body(&api, user, view) }))
         }
         None => Err(Problem::new(Code::NotFound, format!("user {user:?} was not found"))),
     }
 }
 
-fn user_answer(api: &Api, user: UserId, view: UserView) -> UserAnswer {
+fn user_body(api: &Api, user: UserId, view: UserView) -> UserBody {
     let shard = api.read.shard_of(&user);
-    UserAnswer {
+    UserBody {
         user,
         shard: shard.0,
         owner: api.owners.owner_of(shard).and_then(|owner| api.owners.name_of(owner.node)),
-        window: view.window.map(WindowAnswer::from),
-        devices: view.devices.into_iter().map(|device| device_answer(api, device)).collect(),
+        window: view.window.map(WindowBody::from),
+        devices: view.devices.into_iter().map(|device| device_body(api, device)).collect(),
         buffered: Buffered { deliveries: view.buffered_count, bytes: view.buffered_bytes },
         merged_into: None,
     }
 }
 
-pub(super) fn device_answer(api: &Api, device: DeviceView) -> DeviceAnswer {
-    DeviceAnswer {
+pub(super) fn device_body(api: &Api, device: DeviceView) -> DeviceBody {
+    DeviceBody {
         device: device.device.to_string(),
         node: api.owners.name_of_edge(device.connection.edge),
         visible: device.visible,
@@ -93,7 +93,7 @@ pub async fn forget(api: web::Data<Api>, merges: web::Data<Merges>, request: Htt
     let user = input::user(&request)?;
     // This comes first, because the erasure removes the pointer to the target.
     let target = api.now_known_as(&user).await?;
-    merges.forget(&user).await.map_err(|error| merge::refused(&api, error))?;
+    merges.forget(&user).await.map_err(|error| merge::to_problem(&api, error))?;
     if target != user {
         let warning =
             format!("this ID was merged into user `{target}`, who was not erased; hint: erase that user to remove all of their data");
@@ -133,7 +133,7 @@ pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
         }
         _ => None,
     };
-    Ok(HttpResponse::Ok().json(Deliveries { deliveries: views.iter().map(DeliveryAnswer::from).collect(), cursor }))
+    Ok(HttpResponse::Ok().json(Deliveries { deliveries: views.iter().map(DeliveryBody::from).collect(), cursor }))
 }
 
 /// Get a user's engagement and its timeline
@@ -143,7 +143,7 @@ pub async fn deliveries(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     get, path = "/v1/users/{user}/engagements/{id}", tag = "users", operation_id = "getEngagement",
     params(schemas::EngagementPath),
     responses(
-        (status = 200, description = "The newest delivery and the timeline.", body = EngagementAnswer),
+        (status = 200, description = "The newest delivery and the timeline.", body = EngagementBody),
         (status = 404, description = "`not_found`: the delivery does not exist or is no longer retained."),
     ),
 )]
@@ -156,31 +156,31 @@ pub async fn engagement(api: web::Data<Api>, request: HttpRequest) -> Result<Htt
     if current_id != user {
         remembered = api.read.engagement(&current_id, &id).await?;
     }
-    let view = past::completed(&api, (&current_id, &id), remembered).await?;
-    match view.as_ref().and_then(engagement_answer) {
-        Some(answer) => Ok(HttpResponse::Ok().json(answer)),
+    let view = engagement_history::fill_from_outcomes(&api, (&current_id, &id), remembered).await?;
+    match view.as_ref().and_then(engagement_body) {
+        Some(response) => Ok(HttpResponse::Ok().json(response)),
         None => Err(no_delivery(&user, id.as_str())),
     }
 }
 
-fn engagement_answer(view: &EngagementView) -> Option<EngagementAnswer> {
+fn engagement_body(view: &EngagementView) -> Option<EngagementBody> {
     let newest = view.deliveries.last()?;
     let are_several = |views: &[DeliveryView]| newest.scope == Scope::Device || views.len() > 1;
-    Some(EngagementAnswer {
-        newest: answered(newest, &view.timeline),
-        deliveries: are_several(&view.deliveries).then(|| view.deliveries.iter().map(|one| answered(one, &view.timeline)).collect()),
+    Some(EngagementBody {
+        newest: delivery_body(newest, &view.timeline),
+        deliveries: are_several(&view.deliveries).then(|| view.deliveries.iter().map(|one| delivery_body(one, &view.timeline)).collect()),
         timeline: view.timeline.iter().map(Event::from).collect(),
     })
 }
 
 /// Builds a delivery response that includes the user's data. For a settled delivery, the data comes from the retained
 /// outcomes.
-fn answered(delivery: &DeliveryView, timeline: &[Outcome]) -> DeliveryAnswer {
-    let is_of_it =
+fn delivery_body(delivery: &DeliveryView, timeline: &[Outcome]) -> DeliveryBody {
+    let is_of_delivery =
         |outcome: &&Outcome| outcome.window == Some(delivery.window) && (delivery.device.is_none() || outcome.device == delivery.device);
-    let last = timeline.iter().rev().filter(is_of_it).find_map(|outcome| outcome.data.as_ref());
-    let answer = DeliveryAnswer::from(delivery);
-    DeliveryAnswer { data: answer.data.or_else(|| last.and_then(raw_json)), ..answer }
+    let last = timeline.iter().rev().filter(is_of_delivery).find_map(|outcome| outcome.data.as_ref());
+    let response = DeliveryBody::from(delivery);
+    DeliveryBody { data: response.data.or_else(|| last.and_then(raw_json)), ..response }
 }
 
 /// Withdraw an engagement
@@ -217,7 +217,7 @@ pub async fn withdraw(api: web::Data<Api>, request: HttpRequest) -> Result<HttpR
 pub async fn reset(api: web::Data<Api>, request: HttpRequest, payload: web::Payload) -> Result<HttpResponse, Problem> {
     let (user, id) = (input::user(&request)?, input::engagement(&request)?);
     let bounds = &api.limits.bounds;
-    let bound = body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
+    let bound = body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout };
     // This route has no fields. Reject any that are sent, because the caller expects them to have an effect.
     Fields::read(&body::read_json_or_nothing(&request, payload, bound).await?, &[])?;
     match api.call(Command::Reset { user: user.clone(), id: id.clone() }).await?.reply {
@@ -240,7 +240,7 @@ pub async fn sign_out(api: web::Data<Api>, request: HttpRequest, payload: web::P
     let user = input::publishes_to(&request)?;
     let bounds = &api.limits.bounds;
     let body =
-        body::read_json_or_nothing(&request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout })
+        body::read_json_or_nothing(&request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout })
             .await?;
     let fields = Fields::read(&body, &["before"])?;
     let now = clock::cluster_ms();

@@ -12,7 +12,7 @@ use crate::protocol::api::fields::{BodyError, Fields, new_id};
 use crate::protocol::code::Code;
 
 use super::outcomes::{cursor, unknown_outcome};
-use super::readers::refused;
+use super::readers::to_problem;
 use crate::http::problem::Problem;
 use crate::http::request::{body, input};
 use crate::http::spec::openapi::schemas;
@@ -25,7 +25,8 @@ const CAMPAIGNS_MAX: usize = 100;
 
 /// A webhook and its delivery status.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct WebhookAnswer {
+#[schema(as = WebhookAnswer)]
+pub struct WebhookBody {
     pub name: String,
     pub url: String,
     /// Outcome types to send. Empty means all.
@@ -64,8 +65,8 @@ impl Serialize for NewSecret {
     }
 }
 
-impl WebhookAnswer {
-    fn new(status: HookStatus, secret: Option<Secret>) -> WebhookAnswer {
+impl WebhookBody {
+    fn new(status: HookStatus, secret: Option<Secret>) -> WebhookBody {
         let HookStatus { name, hook, behind } = status;
         let state = match (hook.is_ended, &hook.failure) {
             (true, _) => "ended",
@@ -73,7 +74,7 @@ impl WebhookAnswer {
             (false, None) => "active",
         };
         let failure = hook.failure.as_ref();
-        WebhookAnswer {
+        WebhookBody {
             name,
             url: hook.url,
             outcomes: hook.outcomes,
@@ -95,13 +96,15 @@ impl WebhookAnswer {
 
 /// All webhooks.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct WebhooksAnswer {
-    pub webhooks: Vec<WebhookAnswer>,
+#[schema(as = WebhooksAnswer)]
+pub struct WebhooksBody {
+    pub webhooks: Vec<WebhookBody>,
 }
 
 /// Result of a webhook test.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct TestAnswer {
+#[schema(as = TestAnswer)]
+pub struct TestBody {
     pub delivered: bool,
     /// HTTP status of the receiver's response, if there was one.
     pub status: Option<u16>,
@@ -111,7 +114,8 @@ pub struct TestAnswer {
 
 /// A webhook's new signing secret.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct RotateAnswer {
+#[schema(as = RotateAnswer)]
+pub struct RotateBody {
     #[schema(value_type = String)]
     pub secret: NewSecret,
     /// Until this time, messages are also signed with the previous secret.
@@ -122,7 +126,7 @@ fn problem(api: &Api, error: HookError) -> Problem {
     match error {
         HookError::NotFound => Problem::new(Code::NotFound, error.to_string()),
         HookError::Bad { field, .. } => Problem::new(Code::BadRequest, error.to_string()).field(field),
-        HookError::Note(error) => refused(api, error),
+        HookError::Note(error) => to_problem(api, error),
         HookError::Feed(error) => error.into(),
     }
 }
@@ -130,12 +134,12 @@ fn problem(api: &Api, error: HookError) -> Problem {
 /// List webhooks
 #[utoipa::path(
     get, path = "/v1/webhooks", tag = "webhooks", operation_id = "listWebhooks",
-    responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksAnswer)),
+    responses((status = 200, description = "All webhooks, ordered by name.", body = WebhooksBody)),
 )]
 pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>) -> Result<HttpResponse, Problem> {
     let all = hooks.all().await.map_err(|error| problem(&api, error))?;
-    let webhooks = all.into_iter().map(|status| WebhookAnswer::new(status, None)).collect();
-    Ok(HttpResponse::Ok().json(WebhooksAnswer { webhooks }))
+    let webhooks = all.into_iter().map(|status| WebhookBody::new(status, None)).collect();
+    Ok(HttpResponse::Ok().json(WebhooksBody { webhooks }))
 }
 
 /// Get a webhook
@@ -143,13 +147,13 @@ pub async fn list(api: web::Data<Api>, hooks: web::Data<Hooks>) -> Result<HttpRe
     get, path = "/v1/webhooks/{name}", tag = "webhooks", operation_id = "getWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "The webhook and its delivery status.", body = WebhookAnswer),
+        (status = 200, description = "The webhook and its delivery status.", body = WebhookBody),
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let status = hooks.get(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, None)))
+    Ok(HttpResponse::Ok().json(WebhookBody::new(status, None)))
 }
 
 /// Create or update a webhook
@@ -161,7 +165,7 @@ pub async fn get(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequ
     params(schemas::WebhookPath),
     request_body(content = schemas::Webhook),
     responses(
-        (status = 200, description = "The webhook is committed.", body = WebhookAnswer),
+        (status = 200, description = "The webhook is committed.", body = WebhookBody),
         (status = 409, description = "`too_many`: the combined limit on readers and webhooks is reached."),
     ),
 )]
@@ -174,12 +178,12 @@ pub async fn put(
     let name = input::webhook(&request)?;
     let spec = parse_spec(&read(&api, &request, payload).await?)?;
     let (status, secret) = hooks.put(&name, spec).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, secret)))
+    Ok(HttpResponse::Ok().json(WebhookBody::new(status, secret)))
 }
 
 async fn read(api: &Api, request: &HttpRequest, payload: web::Payload) -> Result<bytes::Bytes, Problem> {
     let bounds = &api.limits.bounds;
-    body::read_json(request, payload, body::Bound { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
+    body::read_json(request, payload, body::BodyLimits { max_bytes: bounds.body_max_bytes, timeout: bounds.body_timeout }).await
 }
 
 /// Fields accepted in a webhook request body.
@@ -191,14 +195,14 @@ fn parse_spec(body: &[u8]) -> Result<WebhookSpec, BodyError> {
     let batch = fields.integer("batch", 1..=BATCH_MAX)?.unwrap_or(BATCH);
     Ok(WebhookSpec {
         url: fields.text("url")?.ok_or_else(|| BodyError::bad("url", "is required"))?.trim().to_owned(),
-        outcomes: words(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
-        campaigns: words(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
+        outcomes: parse_list(&fields, "outcomes", OutcomeKind::ALL.len(), what)?,
+        campaigns: parse_list(&fields, "campaigns", CAMPAIGNS_MAX, |text| new_id(text, EngagementId::parse))?,
         batch: u16::try_from(batch).expect("BATCH_MAX fits"),
         secret: fields.text("secret")?.map(Secret::new),
     })
 }
 
-fn words<T>(fields: &Fields<'_>, name: &str, max_count: usize, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, BodyError> {
+fn parse_list<T>(fields: &Fields<'_>, name: &str, max_count: usize, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, BodyError> {
     let list = fields.list(name, max_count)?.unwrap_or_default();
     let word = |value: &&serde_json::value::RawValue| {
         serde_json::from_str::<String>(value.get()).map_err(|_| "must contain only strings".to_owned())
@@ -227,14 +231,14 @@ pub async fn delete(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpR
     post, path = "/v1/webhooks/{name}/test", tag = "webhooks", operation_id = "testWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "The result of the attempt.", body = TestAnswer),
+        (status = 200, description = "The result of the attempt.", body = TestBody),
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let tried = hooks.test(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
     let took_ms = u64::try_from(tried.took.as_millis()).unwrap_or(u64::MAX);
-    Ok(HttpResponse::Ok().json(TestAnswer { delivered: tried.error.is_none(), status: tried.status, error: tried.error, took_ms }))
+    Ok(HttpResponse::Ok().json(TestBody { delivered: tried.error.is_none(), status: tried.status, error: tried.error, took_ms }))
 }
 
 /// Resend the outcomes after a cursor
@@ -243,7 +247,7 @@ pub async fn test(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpReq
     params(schemas::WebhookPath),
     request_body(content = schemas::ReplayFrom),
     responses(
-        (status = 200, description = "Delivery restarts at the cursor.", body = WebhookAnswer),
+        (status = 200, description = "Delivery restarts at the cursor.", body = WebhookBody),
         (status = 404, description = "`not_found`: the webhook does not exist."),
         (status = 410, description = "`cursor_expired`: outcomes after this cursor are no longer retained."),
     ),
@@ -260,7 +264,7 @@ pub async fn replay(
     let text = fields.text("after")?.ok_or_else(|| BodyError::bad("after", "is required"))?;
     let after = cursor(&text).map_err(|problem| problem.field("after"))?;
     let status = hooks.replay(&name, &after).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(WebhookAnswer::new(status, None)))
+    Ok(HttpResponse::Ok().json(WebhookBody::new(status, None)))
 }
 
 /// Rotate a webhook's secret
@@ -270,11 +274,11 @@ pub async fn replay(
     post, path = "/v1/webhooks/{name}/rotate", tag = "webhooks", operation_id = "rotateWebhook",
     params(schemas::WebhookPath),
     responses(
-        (status = 200, description = "The new secret. It is returned only once.", body = RotateAnswer),
+        (status = 200, description = "The new secret. It is returned only once.", body = RotateBody),
         (status = 404, description = "`not_found`: the webhook does not exist."),
     ),
 )]
 pub async fn rotate(api: web::Data<Api>, hooks: web::Data<Hooks>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let (secret, both_sign_until) = hooks.rotate(&input::webhook(&request)?).await.map_err(|error| problem(&api, error))?;
-    Ok(HttpResponse::Ok().json(RotateAnswer { secret: NewSecret(secret), both_sign_until }))
+    Ok(HttpResponse::Ok().json(RotateBody { secret: NewSecret(secret), both_sign_until }))
 }

@@ -18,7 +18,7 @@ use crate::http::problem::{self, Problem};
 use crate::http::request::body;
 use crate::ports::calls::Users;
 use crate::protocol::code::Code;
-use crate::protocol::refusal::Refusal;
+use crate::protocol::rejection::Rejection;
 use crate::protocol::token::{Claims, TokenError};
 use crate::telemetry::names;
 
@@ -49,13 +49,13 @@ impl ClientEdge {
             Some((_, token)) => self.verify(token.trim()).await,
             None => Err(TokenError::Malformed),
         };
-        claims.map(Some).map_err(|error| refuse(admission::refusal(error)))
+        claims.map(Some).map_err(|error| reject(admission::refusal(error)))
     }
 
     /// Verifies a token. If its signing key is unknown, this first waits for the key set to refresh.
     pub(crate) async fn verify(&self, token: &str) -> Result<Claims, TokenError> {
-        if let Some(answered) = self.edge.keys.until_known(token) {
-            answered.await;
+        if let Some(refreshed) = self.edge.keys.until_known(token) {
+            refreshed.await;
         }
         self.edge.keys.verify(token, clock::cluster_ms())
     }
@@ -72,14 +72,14 @@ impl ClientEdge {
 }
 
 /// Counts a rejected token and converts the rejection to a problem.
-pub(crate) fn refuse(refusal: Refusal) -> Problem {
+pub(crate) fn reject(rejection: Rejection) -> Problem {
     counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "token").increment(1);
-    refusal.into()
+    rejection.into()
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Problem {
-        Problem::new(refusal.code, refusal.message)
+impl From<Rejection> for Problem {
+    fn from(rejection: Rejection) -> Problem {
+        Problem::new(rejection.code, rejection.message)
     }
 }
 

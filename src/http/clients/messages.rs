@@ -11,7 +11,7 @@ use std::task::Poll;
 use std::time::Instant;
 use tokio::task::JoinHandle;
 
-use super::edge::{ClientEdge, refuse};
+use super::edge::{ClientEdge, reject};
 use crate::clock;
 use crate::edge::admission;
 use crate::edge::rate::Verdict;
@@ -30,104 +30,104 @@ use crate::protocol::batch::Batch;
 use crate::protocol::client_message::{ClientMessage, Token};
 use crate::protocol::code::Code;
 use crate::protocol::post::{self, Post};
-use crate::protocol::refusal::Refusal;
-use crate::protocol::server_message::{Answer, ServerMessage};
+use crate::protocol::rejection::Rejection;
+use crate::protocol::server_message::{AckResponse, ServerMessage};
 use crate::telemetry::names;
 
 pub(crate) async fn messages(request: HttpRequest, payload: web::Payload, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let origin = origin::check(&request, &edge.allowed_origins)?;
-    let answers = match take(&request, payload, &edge).await {
-        Ok(answers) => answers,
+    let responses = match handle(&request, payload, &edge).await {
+        Ok(responses) => responses,
         Err(problem) => return Ok(origin.allow_error(&problem)),
     };
-    let mut answer = HttpResponse::Ok();
-    origin.allow(&mut answer);
-    Ok(answer.content_type("application/json").body(answers.into_list().into_bytes()))
+    let mut response = HttpResponse::Ok();
+    origin.allow(&mut response);
+    Ok(response.content_type("application/json").body(responses.into_list().into_bytes()))
 }
 
-async fn take(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Batch, Problem> {
+async fn handle(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Batch, Problem> {
     Run::refuse_dry(request)?;
     let bearer = edge.bearer(request).await?;
     let Post { token, device, messages } = post::parse(&edge.body(payload).await?)?;
     let claims = match (token, bearer) {
-        (Some(token), _) => edge.verify(&token.0).await.map_err(|error| refuse(admission::refusal(error)))?,
+        (Some(token), _) => edge.verify(&token.0).await.map_err(|error| reject(admission::refusal(error)))?,
         (None, Some(claims)) => claims,
         (None, None) => {
-            return Err(refuse(Refusal::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body")));
+            return Err(reject(Rejection::new(Code::Unauthorized, "the token is missing; hint: send it in the `token` field of the body")));
         }
     };
     if claims.device.as_ref().is_some_and(|allowed| *allowed != device) {
-        return Err(refuse(Refusal::new(Code::Forbidden, "the token is for another device")));
+        return Err(reject(Rejection::new(Code::Forbidden, "the token is for another device")));
     }
     // A token without `iat` gets 1, which is earlier than any sign-out time.
     let poster = Poster { edge, user: claims.user, device, issued_at: claims.issued_at.max(1) };
     // Submit every message before awaiting any response. The user's actor processes them in this order.
-    let mut slots = Vec::with_capacity(messages.len());
+    let mut pending_responses = Vec::with_capacity(messages.len());
     for message in messages {
-        slots.push(poster.post(message).await);
+        pending_responses.push(poster.post(message).await);
     }
-    let mut answers = Batch::default();
-    for slot in slots {
-        slot.finish(&mut answers).await;
+    let mut responses = Batch::default();
+    for pending in pending_responses {
+        pending.finish(&mut responses).await;
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// The pending response to one message.
-enum Slot<'a> {
+enum PendingResponse<'a> {
     /// The message needs no response.
     Done,
-    Refused(Refusal),
+    Rejected(Rejection),
     Pong {
         reference: Option<i64>,
     },
-    Asked {
+    Ack {
         key: Key,
         reference: Option<i64>,
-        taken_at: Instant,
-        answered: Asked<'a>,
+        received_at: Instant,
+        reply: ReplyFuture<'a>,
     },
     Tracked(JoinHandle<Batch>),
 }
 
-type Asked<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
+type ReplyFuture<'a> = Pin<Box<dyn Future<Output = Result<Applied, CallError>> + Send + 'a>>;
 
-impl Slot<'_> {
-    async fn finish(self, answers: &mut Batch) {
+impl PendingResponse<'_> {
+    async fn finish(self, responses: &mut Batch) {
         match self {
-            Slot::Done => {}
-            Slot::Refused(refusal) => answers.push(&ServerMessage::Error(&refusal)),
-            Slot::Pong { reference } => answers.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
-            Slot::Tracked(task) => match task.await {
-                Ok(response) => answers.append(&response),
-                Err(_) => answers.push(&ServerMessage::Error(&Refusal::new(Code::Internal, "internal server error"))),
+            PendingResponse::Done => {}
+            PendingResponse::Rejected(rejection) => responses.push(&ServerMessage::Error(&rejection)),
+            PendingResponse::Pong { reference } => responses.push(&ServerMessage::Pong { reference, server_time: LedgerTime(clock::cluster_ms()) }),
+            PendingResponse::Tracked(task) => match task.await {
+                Ok(response) => responses.append(&response),
+                Err(_) => responses.push(&ServerMessage::Error(&Rejection::new(Code::Internal, "internal server error"))),
             },
-            Slot::Asked { key, reference, taken_at, answered } => {
-                let answer = to_answer(answered.await, &key, reference);
-                let result = if let Answer::Error(refusal) = &answer { refusal.code.name() } else { "confirm" };
+            PendingResponse::Ack { key, reference, received_at, reply } => {
+                let ack_response = to_ack_response(reply.await, &key, reference);
+                let result = if let AckResponse::Error(rejection) = &ack_response { rejection.code.name() } else { "confirm" };
                 counter!(names::ACKS_TOTAL, "result" => result).increment(1);
-                histogram!(names::ACK_SECONDS).record(clock::monotonic().saturating_duration_since(taken_at).as_secs_f64());
-                answers.push(&answer.message(reference));
+                histogram!(names::ACK_SECONDS).record(clock::monotonic().saturating_duration_since(received_at).as_secs_f64());
+                responses.push(&ack_response.message(reference));
             }
         }
     }
 }
 
-fn to_answer(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> Answer {
-    let not_taken =
-        |code, message: &'static str| Answer::Error(Refusal::new(code, message).with_reference(reference).with_key(&key.id, key.window));
+fn to_ack_response(result: Result<Applied, CallError>, key: &Key, reference: Option<i64>) -> AckResponse {
+    let rejected =
+        |code, message: &'static str| AckResponse::Error(Rejection::new(code, message).with_reference(reference).with_key(&key.id, key.window));
     match result {
         Ok(Applied { reply: Reply::Ack(reply), .. }) => with_reference(reply.into(), reference),
-        Ok(_) => not_taken(Code::Internal, "internal server error"),
-        Err(CallError::Overloaded) => not_taken(Code::RateLimited, "too many requests are queued for this user"),
-        Err(_) => not_taken(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again"),
+        Ok(_) => rejected(Code::Internal, "internal server error"),
+        Err(CallError::Overloaded) => rejected(Code::RateLimited, "too many requests are queued for this user"),
+        Err(_) => rejected(Code::Unavailable, "the user's shard did not respond; hint: keep the ack and send it again"),
     }
 }
 
-fn with_reference(answer: Answer, reference: Option<i64>) -> Answer {
-    match answer {
-        Answer::Error(refusal) => Answer::Error(refusal.with_reference(reference)),
-        confirm @ Answer::Confirm(_) => confirm,
+fn with_reference(response: AckResponse, reference: Option<i64>) -> AckResponse {
+    match response {
+        AckResponse::Error(rejection) => AckResponse::Error(rejection.with_reference(reference)),
+        confirm @ AckResponse::Confirm(_) => confirm,
     }
 }
 
@@ -141,11 +141,11 @@ struct Poster<'a> {
 }
 
 impl<'a> Poster<'a> {
-    async fn post(&self, message: Result<ClientMessage, Refusal>) -> Slot<'a> {
+    async fn post(&self, message: Result<ClientMessage, Rejection>) -> PendingResponse<'a> {
         if self.edge.posts.take(&self.user, clock::monotonic_ms()) != Verdict::Taken {
             counter!(names::LIMITED_TOTAL, "limit" => "messages_per_second").increment(1);
-            let named = message.map_or_else(|refusal| refusal, |message| message.refuse(Code::RateLimited, ""));
-            return Slot::Refused(Refusal {
+            let named = message.map_or_else(|rejection| rejection, |message| message.refuse(Code::RateLimited, ""));
+            return PendingResponse::Rejected(Rejection {
                 code: Code::RateLimited,
                 message: "too many messages; hint: retry in a second".into(),
                 ..named
@@ -153,28 +153,28 @@ impl<'a> Poster<'a> {
         }
         let message = match message {
             Ok(message) => message,
-            Err(refusal) => return Slot::Refused(refusal),
+            Err(rejection) => return PendingResponse::Rejected(rejection),
         };
         counter!(names::MESSAGES_RECEIVED_TOTAL, "type" => message.kind()).increment(1);
         let (user, device) = (self.user.clone(), self.device.clone());
         match message {
             ClientMessage::Ack { ack, reference } => {
                 let key = ack.key();
-                self.ask(Command::Ack { user, by: self.by(device), ack }, key, reference).await
+                self.submit_ack(Command::Ack { user, by: self.by(device), ack }, key, reference).await
             }
-            ClientMessage::Visible(visibility) => self.say(DeviceMessage::Visible(visibility)),
-            ClientMessage::Defer(defer) => self.say(DeviceMessage::Defer(defer)),
-            ClientMessage::Seen(id) => self.say(DeviceMessage::Seen(id)),
+            ClientMessage::Visible(visibility) => self.send_device_message(DeviceMessage::Visible(visibility)),
+            ClientMessage::Defer(defer) => self.send_device_message(DeviceMessage::Defer(defer)),
+            ClientMessage::Seen(id) => self.send_device_message(DeviceMessage::Seen(id)),
             ClientMessage::Token(token) => self.renew(&token).await,
             ClientMessage::Track { event, reference } => {
                 let (events, event) =
                     (Arc::clone(&self.edge.edge.events), ClientEvent { user, event: *event, issued_at: self.issued_at, reference });
                 // A task of its own, because the page that sent a beacon does not wait for the response.
-                Slot::Tracked(tokio::spawn(async move { event.submit(&events).await }))
+                PendingResponse::Tracked(tokio::spawn(async move { event.submit(&events).await }))
             }
-            ClientMessage::Ping { reference } => Slot::Pong { reference },
+            ClientMessage::Ping { reference } => PendingResponse::Pong { reference },
             ClientMessage::Hello(_) => {
-                Slot::Refused(Refusal::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream"))
+                PendingResponse::Rejected(Rejection::new(Code::BadMessage, "a hello is not accepted on this route; hint: send it to /v1/stream"))
             }
         }
     }
@@ -183,38 +183,38 @@ impl<'a> Poster<'a> {
         By { issued_at: self.issued_at, ..By::posted(device) }
     }
 
-    async fn ask(&self, command: Command, key: Key, reference: Option<i64>) -> Slot<'a> {
-        let taken_at = clock::monotonic();
-        let mut answered = self.edge.users.call(command);
+    async fn submit_ack(&self, command: Command, key: Key, reference: Option<i64>) -> PendingResponse<'a> {
+        let received_at = clock::monotonic();
+        let mut reply = self.edge.users.call(command);
         // Poll once to submit the command now. The result is awaited later.
-        if let Poll::Ready(result) = poll!(&mut answered) {
-            answered = Box::pin(std::future::ready(result));
+        if let Poll::Ready(result) = poll!(&mut reply) {
+            reply = Box::pin(std::future::ready(result));
         }
-        Slot::Asked { key, reference, taken_at, answered }
+        PendingResponse::Ack { key, reference, received_at, reply }
     }
 
-    fn say(&self, said: DeviceMessage) -> Slot<'a> {
+    fn send_device_message(&self, message: DeviceMessage) -> PendingResponse<'a> {
         let (user, device) = (self.user.clone(), self.device.clone());
-        self.tell(ToOwner::Posted { user, device, said: vec![said] })
+        self.send_to_owner(ToOwner::Posted { user, device, said: vec![message] })
     }
 
-    fn tell(&self, message: ToOwner) -> Slot<'a> {
+    fn send_to_owner(&self, message: ToOwner) -> PendingResponse<'a> {
         match self.edge.edge.sessions.post(message) {
-            Ok(()) => Slot::Done,
-            Err(_) => Slot::Refused(Refusal::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second")),
+            Ok(()) => PendingResponse::Done,
+            Err(_) => PendingResponse::Rejected(Rejection::new(Code::Unavailable, "the user's shard is unreachable; hint: send it again in a second")),
         }
     }
 
-    async fn renew(&self, token: &Token) -> Slot<'a> {
+    async fn renew(&self, token: &Token) -> PendingResponse<'a> {
         let claims = match self.edge.verify(&token.0).await {
             Ok(claims) => claims,
-            Err(error) => return Slot::Refused(admission::refusal(error)),
+            Err(error) => return PendingResponse::Rejected(admission::refusal(error)),
         };
         let is_same_device = claims.device.as_ref().is_none_or(|device| *device == self.device);
         if claims.user != self.user || !is_same_device {
-            return Slot::Refused(Refusal::new(Code::Forbidden, "the token is for another user or device"));
+            return PendingResponse::Rejected(Rejection::new(Code::Forbidden, "the token is for another user or device"));
         }
         let token = NewToken { expires_at_ms: claims.expires_at_ms, tags: claims.tags, issued_at: claims.issued_at };
-        self.tell(ToOwner::NewToken { user: claims.user, device: self.device.clone(), token })
+        self.send_to_owner(ToOwner::NewToken { user: claims.user, device: self.device.clone(), token })
     }
 }

@@ -4,7 +4,7 @@ use actix_web::http::header;
 use actix_web::{HttpRequest, HttpResponse, web};
 use std::sync::Arc;
 
-use super::edge::{ClientEdge, refuse};
+use super::edge::{ClientEdge, reject};
 use crate::clock;
 use crate::edge::admission::{self, HelloOrigin};
 use crate::edge::client_queue::Kind;
@@ -26,12 +26,12 @@ pub(crate) async fn stream(request: HttpRequest, payload: web::Payload, edge: we
         Ok(events) => events,
         Err(problem) => return Ok(origin.allow_error(&problem)),
     };
-    let mut answer = HttpResponse::Ok();
-    origin.allow(&mut answer);
-    answer.content_type("text/event-stream").insert_header((header::CACHE_CONTROL, EVENTS_CACHE));
+    let mut response = HttpResponse::Ok();
+    origin.allow(&mut response);
+    response.content_type("text/event-stream").insert_header((header::CACHE_CONTROL, EVENTS_CACHE));
     // Stop proxies from buffering events.
-    answer.insert_header(("X-Accel-Buffering", "no"));
-    Ok(answer.streaming(events))
+    response.insert_header(("X-Accel-Buffering", "no"));
+    Ok(response.streaming(events))
 }
 
 async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -> Result<Events, Problem> {
@@ -44,12 +44,12 @@ async fn open(request: &HttpRequest, payload: web::Payload, edge: &ClientEdge) -
         return Ok(Events::closed(open));
     }
     let arrival = HelloOrigin { connection: open.queue.id, bearer: bearer.as_ref(), wall_ms: clock::cluster_ms() };
-    if let Some(answered) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
+    if let Some(refreshed) = hello.token.as_ref().and_then(|token| edge.edge.keys.until_known(&token.0)) {
         // The hello has arrived, so the hello timeout must not fire while the keys are refreshed.
         open.queue.greeted();
-        answered.await;
+        refreshed.await;
     }
-    let admitted = admission::admit(&edge.edge.keys.now(), hello, &arrival).map_err(refuse)?;
+    let admitted = admission::admit(&edge.edge.keys.now(), hello, &arrival).map_err(reject)?;
     let attached = OpenSession::attach(&edge.edge.sessions, &open.queue, admitted);
     Ok(Events::new(open, attached))
 }
@@ -59,7 +59,7 @@ fn read_hello(body: &[u8]) -> Result<Hello, Problem> {
     let text = std::str::from_utf8(body).map_err(|_| bad("the body is not UTF-8"))?;
     match client_message::parse(text) {
         Ok(Ok(ClientMessage::Hello(hello))) => Ok(*hello),
-        Ok(Err(refusal)) if !frame::begins_without_hello(text) => Err(refusal.into()),
+        Ok(Err(rejection)) if !frame::begins_without_hello(text) => Err(rejection.into()),
         Ok(_) => Err(bad("the body must be a hello")),
         Err(_) => Err(bad("the body is not JSON")),
     }

@@ -38,13 +38,13 @@ pub fn routes(app: &mut web::ServiceConfig) {
 }
 
 async fn page(request: HttpRequest) -> HttpResponse {
-    answer(&PAGE, request.headers())
+    respond(&PAGE, request.headers())
 }
 
 async fn part(request: HttpRequest) -> Result<HttpResponse, Problem> {
     let asset = PARTS.iter().find(|asset| Some(asset.name()) == request.match_info().get("part"));
     match asset {
-        Some(asset) => Ok(answer(asset, request.headers())),
+        Some(asset) => Ok(respond(asset, request.headers())),
         None => problem::no_route(request).await,
     }
 }
@@ -55,8 +55,8 @@ async fn to_page() -> Result<HttpResponse, Problem> {
     Ok(HttpResponse::PermanentRedirect().insert_header((LOCATION, "../console")).finish())
 }
 
-fn answer(asset: &Asset, headers: &HeaderMap) -> HttpResponse {
-    asset::answer(asset, headers, HEADERS)
+fn respond(asset: &Asset, headers: &HeaderMap) -> HttpResponse {
+    asset::respond(asset, headers, HEADERS)
 }
 
 #[cfg(test)]

@@ -16,17 +16,17 @@ async fn send(request: TestRequest) -> ServiceResponse {
     call_service(&init_service(app).await, request.to_request()).await.map_into_boxed_body()
 }
 
-fn header<'a>(answer: &'a ServiceResponse, name: &str) -> &'a str {
-    answer.headers().get(name).unwrap_or_else(|| panic!("missing header {name}")).to_str().unwrap()
+fn header<'a>(response: &'a ServiceResponse, name: &str) -> &'a str {
+    response.headers().get(name).unwrap_or_else(|| panic!("missing header {name}")).to_str().unwrap()
 }
 
 #[actix_web::test]
 async fn assets_have_content_type_and_strict_policy() {
     let parts = PARTS.iter().map(|asset| format!("/console/{}", asset.name()));
     for path in parts.chain(["/console".to_owned()]) {
-        let answer = send(TestRequest::with_uri(&path)).await;
-        assert_eq!(answer.status(), 200, "{path}");
-        let policy = header(&answer, "content-security-policy");
+        let response = send(TestRequest::with_uri(&path)).await;
+        assert_eq!(response.status(), 200, "{path}");
+        let policy = header(&response, "content-security-policy");
         for rule in [
             "default-src 'none';",
             "script-src 'self';",
@@ -40,15 +40,15 @@ async fn assets_have_content_type_and_strict_policy() {
             assert!(policy.contains(rule), "{path}: {policy}");
         }
         assert!(!policy.contains("unsafe"), "{policy}");
-        assert_eq!(header(&answer, "x-content-type-options"), "nosniff");
-        assert_eq!(header(&answer, "referrer-policy"), "no-referrer");
-        assert_eq!(header(&answer, "cache-control"), "no-cache");
-        let kind = header(&answer, "content-type");
+        assert_eq!(header(&response, "x-content-type-options"), "nosniff");
+        assert_eq!(header(&response, "referrer-policy"), "no-referrer");
+        assert_eq!(header(&response, "cache-control"), "no-cache");
+        let kind = header(&response, "content-type");
         assert!(
             ["text/html", "text/css", "text/javascript", "image/svg+xml"].iter().any(|known| kind.starts_with(known)),
             "{path}: {kind}"
         );
-        assert!(!to_bytes(answer.into_body()).await.unwrap().is_empty(), "{path}");
+        assert!(!to_bytes(response.into_body()).await.unwrap().is_empty(), "{path}");
     }
 }
 
@@ -68,8 +68,8 @@ async fn matching_etag_returns_304() {
 #[actix_web::test]
 async fn only_embedded_files_are_served() {
     for path in ["/console/package.json", "/console/../Cargo.toml", "/console/%2e%2e/main.rs", "/console/main.js/", "/consoles"] {
-        let answer = send(TestRequest::with_uri(path)).await;
-        assert_eq!((answer.status().as_u16(), header(&answer, "content-type")), (404, "application/problem+json"), "{path}");
+        let response = send(TestRequest::with_uri(path)).await;
+        assert_eq!((response.status().as_u16(), header(&response, "content-type")), (404, "application/problem+json"), "{path}");
     }
     let posted = send(TestRequest::post().uri("/console")).await;
     assert_eq!((posted.status().as_u16(), header(&posted, "allow")), (405, "GET, HEAD"));

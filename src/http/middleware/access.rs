@@ -24,7 +24,7 @@ const STRAY_PART_MAX_BYTES: usize = 15;
 const STRAY_PARTS_MAX: usize = 16;
 
 /// Request details captured on arrival.
-pub struct Note {
+pub struct RequestInfo {
     id: RequestId,
     client: Option<IpAddr>,
     method: Method,
@@ -33,13 +33,13 @@ pub struct Note {
     began: Instant,
 }
 
-impl Note {
+impl RequestInfo {
     /// Captures the details of `request`.
-    pub fn new(request: &ServiceRequest, id: &RequestId, sender: Sender) -> Note {
+    pub fn new(request: &ServiceRequest, id: &RequestId, sender: Sender) -> RequestInfo {
         let agent = request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         let path = request.uri().path();
         let path = if request.match_pattern().is_some() { Sanitized(path).to_string() } else { stray(path) };
-        Note {
+        RequestInfo {
             id: id.clone(),
             client: sender.address,
             method: request.method().clone(),
@@ -50,14 +50,14 @@ impl Note {
     }
 
     /// Returns the log line, or `None` if responses with this status are not logged.
-    pub fn of_answer(self, log: AccessLog, status: StatusCode) -> Option<Line> {
-        let is_wanted = match log {
+    pub fn into_line(self, log: AccessLog, status: StatusCode) -> Option<Line> {
+        let is_logged = match log {
             AccessLog::Off => false,
             AccessLog::Errors => status.as_u16() >= 400,
             AccessLog::All => true,
         };
         // Dropping a `Line` logs it, so only construct one when needed.
-        is_wanted.then(|| Line { note: self, status, bytes: 0 })
+        is_logged.then(|| Line { request_info: self, status, bytes: 0 })
     }
 }
 
@@ -69,7 +69,7 @@ fn stray(path: &str) -> String {
 
 /// An access log line, written on drop.
 pub struct Line {
-    note: Note,
+    request_info: RequestInfo,
     status: StatusCode,
     /// Body bytes sent so far.
     bytes: u64,
@@ -84,7 +84,7 @@ impl Line {
 
 impl Drop for Line {
     fn drop(&mut self) {
-        let Note { id, client, method, path, agent, began } = &self.note;
+        let RequestInfo { id, client, method, path, agent, began } = &self.request_info;
         let ms = u64::try_from(clock::monotonic().saturating_duration_since(*began).as_millis()).unwrap_or(u64::MAX);
         let client = client.map_or_else(|| "unknown".to_owned(), |client| client.to_string());
         let (status, bytes) = (self.status.as_u16(), self.bytes);

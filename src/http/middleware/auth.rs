@@ -80,11 +80,11 @@ impl ApiKeys {
         let (keys, digest) = (self.0.keys.load(), <[u8; 32]>::from(Sha256::digest(presented)));
         let mut found = u32::MAX;
         for (index, key) in (0u32..).zip(keys.iter()) {
-            let is_it = match key.digest() {
+            let is_match = match key.digest() {
                 Some(known) => known.ct_eq(&digest),
                 None => key.key.expose().as_bytes().ct_eq(presented),
             };
-            found.conditional_assign(&index, is_it);
+            found.conditional_assign(&index, is_match);
         }
         let index = usize::try_from(found).ok()?;
         let key = keys.get(index).filter(|key| !key.key.expose().is_empty())?;

@@ -51,7 +51,7 @@ pub async fn bound_body<B: MessageBody + 'static>(
 /// A handshake has no body. A request that declares one is not treated as a handshake, so the deadline applies.
 fn is_websocket(head: &RequestHead) -> bool {
     let has_body = head.headers.contains_key(TRANSFER_ENCODING) || head.headers.contains_key(CONTENT_LENGTH);
-    upgrade::is_asked(head) && head.method == Method::GET && !has_body
+    upgrade::is_requested(head) && head.method == Method::GET && !has_body
 }
 
 /// The unread part of a request body.

@@ -14,7 +14,7 @@ use actix_web::{Error, HttpMessage as _};
 use bytes::Bytes;
 use tracing::error;
 
-use super::access::Note;
+use super::access::RequestInfo;
 use super::request_id::{self, RequestId};
 use super::sender::Sender;
 use super::{unchunked, warnings};
@@ -54,9 +54,9 @@ pub async fn exchange<B: MessageBody + 'static>(
 ) -> Result<ServiceResponse<BoxBody>, Error> {
     let id = RequestId::of(request.headers());
     let sender = Sender::of(request.head(), &settings.trusted_proxies);
-    let note = (settings.access_log != AccessLog::Off).then(|| Note::new(&request, &id, sender));
+    let request_info = (settings.access_log != AccessLog::Off).then(|| RequestInfo::new(&request, &id, sender));
     // Routes only handle GET, so HEAD is rewritten. Handshakes are not, because a handshake must really use GET.
-    let is_handshake = upgrade::is_asked(request.head());
+    let is_handshake = upgrade::is_requested(request.head());
     let is_head = request.method() == Method::HEAD && !is_handshake;
     // The connection closes after any response to an upgrade request. Announce that, or the client would reuse it.
     let is_last = request.head().upgrade() && !is_handshake;
@@ -85,8 +85,8 @@ pub async fn exchange<B: MessageBody + 'static>(
             head.set_connection_type(ConnectionType::Close);
         }
         let body = if is_head { BoxBody::new(Unsent(size)) } else { body };
-        match note.and_then(|note| note.of_answer(settings.access_log, head.status)) {
-            Some(note) => BoxBody::new(note.with(body)),
+        match request_info.and_then(|request_info| request_info.into_line(settings.access_log, head.status)) {
+            Some(request_info) => BoxBody::new(request_info.with(body)),
             None => body,
         }
     }))
@@ -107,6 +107,6 @@ impl MessageBody for Unsent {
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::ExchangeSettings as Manners;

@@ -23,13 +23,13 @@ const NO_ROUTE: &str = "none";
 pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> Result<ServiceResponse<B>, Error> {
     let started = clock::monotonic();
     let route = request.match_pattern().unwrap_or_else(|| NO_ROUTE.to_owned());
-    let method = word(request.method());
+    let method = method_label(request.method());
     let span = span_of(&route, method, request.headers());
     if let Some(span) = &span {
         request.extensions_mut().insert(Arc::clone(span));
     }
-    let answer = next.call(request).await;
-    let status = match &answer {
+    let result = next.call(request).await;
+    let status = match &result {
         Ok(response) => response.status(),
         Err(error) => error.as_response_error().status_code(),
     };
@@ -38,7 +38,7 @@ pub async fn measure<B: MessageBody>(request: ServiceRequest, next: Next<B>) -> 
     }
     histogram!(names::HTTP_REQUEST_SECONDS, "route" => route.clone()).record(clock::monotonic().saturating_duration_since(started));
     counter!(names::HTTP_REQUESTS_TOTAL, "route" => route, "method" => method, "status" => digits(status)).increment(1);
-    answer
+    result
 }
 
 /// Starts a span for every publish, and for any other API request that has a `traceparent`.
@@ -53,7 +53,7 @@ fn span_of(route: &str, method: &str, headers: &HeaderMap) -> Option<Arc<Request
 }
 
 /// Returns the label for a method. Other methods share one label, because clients can invent any number of them.
-fn word(method: &Method) -> &'static str {
+fn method_label(method: &Method) -> &'static str {
     match *method {
         Method::GET => "GET",
         Method::POST => "POST",

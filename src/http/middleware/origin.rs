@@ -45,7 +45,7 @@ impl Allowed {
     }
 
     /// Rejects an origin and logs the setting that would allow it.
-    fn refuse(&self, origin: &str, request: &HttpRequest) -> Problem {
+    fn reject(&self, origin: &str, request: &HttpRequest) -> Problem {
         counter!(names::REFUSED_CREDENTIALS_TOTAL, "kind" => "origin").increment(1);
         let line = self.lines.lock().unwrap_or_else(PoisonError::into_inner).take(clock::monotonic_ms());
         if line == Verdict::Taken {
@@ -90,28 +90,28 @@ pub fn check(request: &HttpRequest, allowed: &Allowed) -> Result<Origin, Problem
     if allowed.lists(origin) || is_own(origin, request) {
         return Ok(Origin(Some(value.clone())));
     }
-    Err(allowed.refuse(origin, request))
+    Err(allowed.reject(origin, request))
 }
 
 impl Origin {
     /// Adds the CORS headers that let the page read the response.
-    pub fn allow(&self, answer: &mut HttpResponseBuilder) {
-        answer.insert_header((header::VARY, "Origin"));
+    pub fn allow(&self, response: &mut HttpResponseBuilder) {
+        response.insert_header((header::VARY, "Origin"));
         if let Some(origin) = &self.0 {
-            answer.insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone()));
+            response.insert_header((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone()));
         }
     }
 
     /// Builds an error response with the same CORS headers.
     pub fn allow_error(&self, problem: &Problem) -> HttpResponse {
         use actix_web::ResponseError as _;
-        let mut answer = problem.error_response();
-        let headers = answer.headers_mut();
+        let mut response = problem.error_response();
+        let headers = response.headers_mut();
         headers.insert(header::VARY, HeaderValue::from_static("Origin"));
         if let Some(origin) = &self.0 {
             headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
         }
-        answer
+        response
     }
 }
 
@@ -121,10 +121,10 @@ impl Origin {
 /// [`Code::Forbidden`].
 pub async fn preflight(request: HttpRequest, edge: web::Data<ClientEdge>) -> Result<HttpResponse, Problem> {
     let origin = check(&request, &edge.allowed_origins)?;
-    let mut answer = HttpResponse::NoContent();
-    origin.allow(&mut answer);
-    answer.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST"));
-    answer.insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type"));
-    answer.insert_header((header::ACCESS_CONTROL_MAX_AGE, "600"));
-    Ok(answer.finish())
+    let mut response = HttpResponse::NoContent();
+    origin.allow(&mut response);
+    response.insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST"));
+    response.insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, "authorization, content-type"));
+    response.insert_header((header::ACCESS_CONTROL_MAX_AGE, "600"));
+    Ok(response.finish())
 }

@@ -21,7 +21,7 @@ impl RequestId {
     #[must_use]
     pub fn of(headers: &HeaderMap) -> RequestId {
         let given = headers.get(&HEADER).filter(|id| (1..=MAX_BYTES).contains(&id.len()) && id.as_bytes().iter().all(u8::is_ascii_graphic));
-        RequestId(given.cloned().unwrap_or_else(made))
+        RequestId(given.cloned().unwrap_or_else(generate))
     }
 
     /// Returns the value for the response header.
@@ -31,7 +31,7 @@ impl RequestId {
     }
 }
 
-fn made() -> HeaderValue {
+fn generate() -> HeaderValue {
     let id = format!("{:016x}", rng().random::<u64>());
     HeaderValue::try_from(id).expect("hex digits are a valid header value")
 }
@@ -58,8 +58,8 @@ mod tests {
             assert_eq!(id_of(id), id);
         }
         for id in ["", "two words", "tab\tin it", &"x".repeat(129)] {
-            let made = id_of(id);
-            assert!(made.len() == 16 && made != id, "{made}");
+            let generate = id_of(id);
+            assert!(generate.len() == 16 && generate != id, "{generate}");
         }
         assert_ne!(id_of(""), id_of(""));
     }

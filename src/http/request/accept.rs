@@ -29,8 +29,8 @@ fn preference(headers: &HeaderMap, name: &str) -> Preference {
     let values = headers.get_all(ACCEPT).filter_map(|value| value.to_str().ok());
     let ranges = values.flat_map(|value| value.split(',')).filter_map(Range::read);
     // The most specific matching range takes precedence.
-    let said = ranges.filter_map(|range| Some((range.exactness(name)?, range.weight))).max_by_key(|(exactness, _)| *exactness);
-    said.map_or((0, 0), |(exactness, weight)| (weight, exactness))
+    let best_match = ranges.filter_map(|range| Some((range.exactness(name)?, range.weight))).max_by_key(|(exactness, _)| *exactness);
+    best_match.map_or((0, 0), |(exactness, weight)| (weight, exactness))
 }
 
 /// A media range in an `Accept` header.

@@ -18,7 +18,7 @@ const FIRST_BUFFER_BYTES: usize = 64 * 1024;
 
 /// Size limit and timeout for a body.
 #[derive(Clone, Copy, Debug)]
-pub struct Bound {
+pub struct BodyLimits {
     pub max_bytes: usize,
     pub timeout: Duration,
 }
@@ -27,9 +27,9 @@ pub struct Bound {
 ///
 /// # Errors
 /// [`Code::UnsupportedMediaType`], [`Code::TooLarge`], or [`Code::BadRequest`] if the body is truncated or times out.
-pub async fn read_json(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
+pub async fn read_json(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
     check_type(request)?;
-    let body = without_mark(read_bytes(request, payload, bound).await?);
+    let body = without_mark(read_bytes(request, payload, limits).await?);
     if body.starts_with(b"\xff\xfe") || body.starts_with(b"\xfe\xff") {
         return Err(Problem::new(Code::BadRequest, "the body is UTF-16; hint: send JSON as UTF-8"));
     }
@@ -37,48 +37,48 @@ pub async fn read_json(request: &HttpRequest, payload: web::Payload, bound: Boun
 }
 
 /// Reads a body as it was sent, without checking its content type or encoding.
-pub(crate) async fn read_bytes(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
-    let told = content_length(request);
-    if told.is_some_and(|bytes| bytes > bound.max_bytes) {
-        return Err(too_large(bound));
+pub(crate) async fn read_bytes(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
+    let declared_bytes = content_length(request);
+    if declared_bytes.is_some_and(|bytes| bytes > limits.max_bytes) {
+        return Err(too_large(limits));
     }
-    let buffer = BytesMut::with_capacity(told.unwrap_or(FIRST_BUFFER_BYTES).min(FIRST_BUFFER_BYTES));
-    match tokio::time::timeout(bound.timeout, collect(payload, buffer, bound)).await {
+    let buffer = BytesMut::with_capacity(declared_bytes.unwrap_or(FIRST_BUFFER_BYTES).min(FIRST_BUFFER_BYTES));
+    match tokio::time::timeout(limits.timeout, collect(payload, buffer, limits)).await {
         Ok(body) => body,
-        Err(_) => Err(Problem::new(Code::BadRequest, format!("the body was not received within {:?}", bound.timeout))),
+        Err(_) => Err(Problem::new(Code::BadRequest, format!("the body was not received within {:?}", limits.timeout))),
     }
 }
 
 /// Like [`read_json`], but treats a missing or empty body as `{}`.
-pub async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, bound: Bound) -> Result<Bytes, Problem> {
+pub async fn read_json_or_nothing(request: &HttpRequest, payload: web::Payload, limits: BodyLimits) -> Result<Bytes, Problem> {
     let has_body = request.headers().contains_key(TRANSFER_ENCODING) || content_length(request).is_some_and(|bytes| bytes > 0);
-    let body = if has_body { read_json(request, payload, bound).await? } else { Bytes::new() };
+    let body = if has_body { read_json(request, payload, limits).await? } else { Bytes::new() };
     // A chunked body is only known to be empty after it has been read.
     Ok(if body.is_empty() { Bytes::from_static(b"{}") } else { body })
 }
 
 /// Strips the UTF-8 byte order mark, which some editors and shells add and which is not valid JSON.
 pub fn without_mark(body: Bytes) -> Bytes {
-    const MARK: &[u8] = "\u{feff}".as_bytes();
-    if body.starts_with(MARK) { body.slice(MARK.len()..) } else { body }
+    const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+    if body.starts_with(BYTE_ORDER_MARK) { body.slice(BYTE_ORDER_MARK.len()..) } else { body }
 }
 
-async fn collect(mut payload: web::Payload, mut buffer: BytesMut, bound: Bound) -> Result<Bytes, Problem> {
+async fn collect(mut payload: web::Payload, mut buffer: BytesMut, limits: BodyLimits) -> Result<Bytes, Problem> {
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| match error {
-            PayloadError::Overflow => too_large(bound),
+            PayloadError::Overflow => too_large(limits),
             _ => Problem::new(Code::BadRequest, format!("cannot read the body: {error}")),
         })?;
-        if buffer.len() + chunk.len() > bound.max_bytes {
-            return Err(too_large(bound));
+        if buffer.len() + chunk.len() > limits.max_bytes {
+            return Err(too_large(limits));
         }
         buffer.extend_from_slice(&chunk);
     }
     Ok(buffer.freeze())
 }
 
-fn too_large(bound: Bound) -> Problem {
-    Problem::new(Code::TooLarge, format!("the body is larger than {} bytes", bound.max_bytes))
+fn too_large(limits: BodyLimits) -> Problem {
+    Problem::new(Code::TooLarge, format!("the body is larger than {} bytes", limits.max_bytes))
 }
 
 fn content_length(request: &HttpRequest) -> Option<usize> {
@@ -87,18 +87,22 @@ fn content_length(request: &HttpRequest) -> Option<usize> {
 
 /// Rejects encoded bodies and content types other than JSON. A body without a content type is treated as JSON.
 fn check_type(request: &HttpRequest) -> Result<(), Problem> {
-    let refuse = |detail: String| Err(Problem::new(Code::UnsupportedMediaType, detail));
+    let reject = |detail: String| Err(Problem::new(Code::UnsupportedMediaType, detail));
     if let Some(encoding) = request.headers().get(CONTENT_ENCODING)
         && !encoding.as_bytes().eq_ignore_ascii_case(b"identity")
     {
-        return refuse("encoded bodies are not supported; hint: send the body without Content-Encoding".to_owned());
+        return reject("encoded bodies are not supported; hint: send the body without Content-Encoding".to_owned());
     }
     let Some(value) = request.headers().get(CONTENT_TYPE) else { return Ok(()) };
     let essence = value.to_str().unwrap_or_default().split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     // curl and similar tools send this type by default for any body.
-    let is_unsaid = essence == "application/x-www-form-urlencoded";
-    if is_unsaid || essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json")) {
+    let is_curl_default = essence == "application/x-www-form-urlencoded";
+    if is_curl_default || essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json")) {
         return Ok(());
     }
-    refuse("unsupported content type; hint: send `Content-Type: application/json`".to_owned())
+    reject("unsupported content type; hint: send `Content-Type: application/json`".to_owned())
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::BodyLimits as Bound;

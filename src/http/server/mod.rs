@@ -215,12 +215,12 @@ where
     // This setting is process-wide and only counts handshakes in progress.
     max_concurrent_tls_connect(HANDSHAKES_MAX);
     let (body_timeout, header_timeout, keep_alive) = (settings.body_timeout, settings.header_timeout, settings.keep_alive);
-    let manners = Arc::new(settings.manners);
+    let exchange_settings = Arc::new(settings.manners);
     let app = move || {
-        let manners = Arc::clone(&manners);
+        let exchange_settings = Arc::clone(&exchange_settings);
         let exchange = from_fn(move |request, next| {
-            let manners = Arc::clone(&manners);
-            async move { exchange(&manners, request, next).await }
+            let exchange_settings = Arc::clone(&exchange_settings);
+            async move { exchange(&exchange_settings, request, next).await }
         });
         let bound_body = from_fn(move |request, next| bound_body(body_timeout, request, next));
         // The last middleware added runs first.

@@ -141,8 +141,8 @@ mod tests {
 
     fn echo(received: Received) -> Sent {
         Box::pin(received.map(|chunk| chunk.map_err(actix_web::Error::from)).take_while(|chunk| {
-            let goes_on = chunk.as_ref().is_ok_and(|chunk| chunk.as_ref() != b"end");
-            async move { goes_on }
+            let continues = chunk.as_ref().is_ok_and(|chunk| chunk.as_ref() != b"end");
+            async move { continues }
         }))
     }
 
@@ -152,9 +152,9 @@ mod tests {
         let pump = Pump::new(near, (Bytes::from_static(b"101 "), Bytes::from_static(b"rest ")), Box::new(echo));
         let client = async move {
             far.write_all(b"more").await.unwrap();
-            let mut heard = [0; 13];
-            far.read_exact(&mut heard).await.unwrap();
-            assert_eq!(&heard, b"101 rest more");
+            let mut received = [0; 13];
+            far.read_exact(&mut received).await.unwrap();
+            assert_eq!(&received, b"101 rest more");
             far.write_all(b"end").await.unwrap();
             let mut rest = Vec::new();
             far.read_to_end(&mut rest).await.unwrap();
@@ -169,13 +169,13 @@ mod tests {
         let (near, mut far) = tokio::io::duplex(8);
         let endless = |_: Received| -> Sent { Box::pin(futures_util::stream::repeat_with(|| Ok(Bytes::from_static(b"0123456789")))) };
         let mut pump = Box::pin(Pump::new(near, (Bytes::new(), Bytes::new()), Box::new(endless)));
-        let mut heard = [0; 30];
+        let mut received = [0; 30];
         assert!(futures_util::poll!(&mut pump).is_pending());
         tokio::select! {
             _ = &mut pump => panic!("the stream is endless"),
-            read = far.read_exact(&mut heard) => drop(read.unwrap()),
+            read = far.read_exact(&mut received) => drop(read.unwrap()),
         }
-        assert_eq!(&heard, b"012345678901234567890123456789");
+        assert_eq!(&received, b"012345678901234567890123456789");
         drop(far);
         assert!(pump.await.is_err());
     }

@@ -53,9 +53,9 @@ fn exchange(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
     stream.write_all(request.as_bytes()).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    response
 }
 
 fn get(address: SocketAddr, path: &str) -> String {
@@ -88,17 +88,17 @@ async fn metrics_use_route_pattern_not_path() {
 #[actix_web::test]
 async fn non_websocket_upgrade_gets_normal_response() {
     let server = start(settings()).await;
-    let ask = |method: &str, more: &str| {
+    let request = |method: &str, more: &str| {
         exchange(server.address(), &format!("{method} /users/u1 HTTP/1.1\r\nHost: engage\r\nConnection: upgrade\r\n{more}\r\n"))
     };
     // Some proxies send this with every request, and so do clients that offer HTTP/2.
     for more in ["", "Upgrade: h2c\r\n"] {
-        let (get, head) = (ask("GET", more), ask("HEAD", more));
+        let (get, head) = (request("GET", more), request("HEAD", more));
         assert!(get.starts_with("HTTP/1.1 200") && get.ends_with("\r\n\r\nhere"), "{get}");
         assert!(head.starts_with("HTTP/1.1 200") && head.contains("content-length: 4") && head.ends_with("\r\n\r\n"), "{head}");
         assert!(get.contains("connection: close") && head.contains("connection: close"), "the response announces the close: {get}");
     }
-    let handshake = ask("HEAD", "Upgrade: websocket\r\n");
+    let handshake = request("HEAD", "Upgrade: websocket\r\n");
     assert!(handshake.starts_with("HTTP/1.1 4"), "{handshake}");
     server.stop().await;
 }
@@ -152,8 +152,8 @@ async fn http_1_0_stream_is_rejected_if_it_cannot_be_reset() {
 #[actix_web::test]
 async fn incomplete_headers_time_out() {
     let server = start(Settings { header_timeout: Duration::from_millis(200), ..settings() }).await;
-    let answer = exchange(server.address(), "GET / HTTP/1.1\r\nHost: eng");
-    assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
+    let response = exchange(server.address(), "GET / HTTP/1.1\r\nHost: eng");
+    assert!(response.starts_with("HTTP/1.1 408"), "{response}");
     server.stop().await;
 }
 

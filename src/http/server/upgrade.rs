@@ -29,12 +29,12 @@ use crate::http::problem::Problem;
 use crate::protocol::code::Code;
 
 /// Size and time limits for a response other than 101. Streaming responses are not supported on upgrade requests.
-const ANSWER_MAX_BYTES: usize = 256 * 1024;
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_MAX_BYTES: usize = 256 * 1024;
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns whether the request asks for a WebSocket. `Connection: upgrade` alone is not enough: some proxies send it
 /// with every request, and so do clients that offer HTTP/2.
-pub(crate) fn is_asked(head: &RequestHead) -> bool {
+pub(crate) fn is_requested(head: &RequestHead) -> bool {
     let mut protocols = head.headers.get_all(UPGRADE).filter_map(|value| value.to_str().ok());
     head.upgrade() && protocols.any(|protocols| protocols.to_ascii_lowercase().contains("websocket"))
 }
@@ -42,18 +42,18 @@ pub(crate) fn is_asked(head: &RequestHead) -> bool {
 /// An app factory that builds one service per worker, shared by normal and upgrade requests.
 pub(crate) struct Shared<F: ServiceFactory<Request>> {
     factory: Rc<F>,
-    made: Rc<OnceCell<Rc<F::Service>>>,
+    service: Rc<OnceCell<Rc<F::Service>>>,
 }
 
 impl<F: ServiceFactory<Request>> Shared<F> {
     pub(crate) fn new(factory: F) -> Self {
-        Shared { factory: Rc::new(factory), made: Rc::default() }
+        Shared { factory: Rc::new(factory), service: Rc::default() }
     }
 }
 
 impl<F: ServiceFactory<Request>> Clone for Shared<F> {
     fn clone(&self) -> Self {
-        Shared { factory: Rc::clone(&self.factory), made: Rc::clone(&self.made) }
+        Shared { factory: Rc::clone(&self.factory), service: Rc::clone(&self.service) }
     }
 }
 
@@ -70,7 +70,7 @@ where
 
     fn new_service(&self, (): ()) -> Self::Future {
         let shared = self.clone();
-        Box::pin(async move { shared.made.get_or_try_init(async || shared.factory.new_service(()).await.map(Rc::new)).await.cloned() })
+        Box::pin(async move { shared.service.get_or_try_init(async || shared.factory.new_service(()).await.map(Rc::new)).await.cloned() })
     }
 }
 
@@ -145,9 +145,9 @@ where
     actix_service::always_ready!();
 
     fn call(&self, (request, framed): (Request, Framed<T, Codec>)) -> Self::Future {
-        let answer = self.app.call(request);
+        let pending = self.app.call(request);
         Box::pin(async move {
-            let response = match answer.await {
+            let response = match pending.await {
                 Ok(response) => response.into().map_body(|_, body| BoxBody::new(body)),
                 Err(error) => error.into(),
             };
@@ -156,7 +156,7 @@ where
             let Some(taker) = taker else {
                 let response = buffered(response).await;
                 // Ignore failures, which mean that the client is gone.
-                let _ = timeout(ANSWER_TIMEOUT, answer_and_close(response, parts)).await;
+                let _ = timeout(RESPONSE_TIMEOUT, respond_and_close(response, parts)).await;
                 return Ok(());
             };
             let (socket, first, rest) = head(response, parts);
@@ -182,7 +182,7 @@ fn head<T>(response: Response<BoxBody>, parts: FramedParts<T, Codec>) -> (T, Byt
 /// Reads a response's whole body. If that fails, returns a problem, so that a cut response cannot look complete.
 async fn buffered(response: Response<BoxBody>) -> Response<Bytes> {
     let (head, body) = response.into_parts();
-    let problem = match timeout(ANSWER_TIMEOUT, to_bytes_limited(body, ANSWER_MAX_BYTES)).await {
+    let problem = match timeout(RESPONSE_TIMEOUT, to_bytes_limited(body, RESPONSE_MAX_BYTES)).await {
         Ok(Ok(Ok(body))) => return head.set_body(body),
         Ok(Ok(Err(error))) => Problem::new(Code::Unavailable, format!("the response could not be completed: {error}")),
         Ok(Err(_)) | Err(_) => Problem::new(
@@ -197,7 +197,7 @@ async fn buffered(response: Response<BoxBody>) -> Response<Bytes> {
     failure
 }
 
-async fn answer_and_close<T: AsyncWrite + Unpin>(response: Response<Bytes>, parts: FramedParts<T, Codec>) -> std::io::Result<()> {
+async fn respond_and_close<T: AsyncWrite + Unpin>(response: Response<Bytes>, parts: FramedParts<T, Codec>) -> std::io::Result<()> {
     let FramedParts { mut io, mut codec, .. } = parts;
     let (mut head, body) = response.into_parts();
     head.head_mut().set_connection_type(ConnectionType::Close);

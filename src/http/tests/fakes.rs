@@ -26,19 +26,19 @@ use crate::http::middleware::auth::ApiKeys;
 use crate::http::middleware::limits::Bounds;
 use crate::http::state::{Api, ApiParts, CallError, Users};
 
-use super::members::FakeMembers;
+use super::fake_members::FakeMembers;
 
 /// Number of fake shards. A user's shard is the length of the ID modulo this count.
 pub const SHARD_COUNT: u16 = 3;
 
 /// Computes the reply for a user.
-type AnswerEach = fn(&UserId) -> Result<Reply, CallError>;
+type ReplyFn = fn(&UserId) -> Result<Reply, CallError>;
 
 /// Fake user actors that return scripted replies and record the commands they receive.
 #[derive(Default)]
 pub struct FakeUsers {
-    answers: Mutex<VecDeque<Result<Reply, CallError>>>,
-    pub asked: Mutex<Vec<Command>>,
+    replies: Mutex<VecDeque<Result<Reply, CallError>>>,
+    pub received: Mutex<Vec<Command>>,
     /// Ledgers to which shard-level commands are applied.
     shards: Mutex<BTreeMap<ShardId, Ledger>>,
     /// Saved reader positions. They are kept separately because the ledgers above have no outcomes and would not accept
@@ -48,24 +48,24 @@ pub struct FakeUsers {
     /// Shards that have no leader and reject shard-level commands.
     pub leaderless: Mutex<BTreeSet<ShardId>>,
     /// Fallback for when the scripted replies run out.
-    by_user: Mutex<Option<AnswerEach>>,
+    by_user: Mutex<Option<ReplyFn>>,
 }
 
 impl FakeUsers {
     /// Queues the reply to the next call.
-    pub fn will_answer(&self, answer: Result<Reply, CallError>) {
-        self.answers.lock().unwrap().push_back(answer);
+    pub fn will_reply(&self, reply: Result<Reply, CallError>) {
+        self.replies.lock().unwrap().push_back(reply);
     }
 
     /// Sets the fallback for calls without a queued reply.
-    pub fn will_answer_each(&self, answer: AnswerEach) {
-        *self.by_user.lock().unwrap() = Some(answer);
+    pub fn will_reply_with(&self, reply: ReplyFn) {
+        *self.by_user.lock().unwrap() = Some(reply);
     }
 
-    fn answer(&self, user: &UserId) -> Result<Reply, CallError> {
-        let listed = self.answers.lock().unwrap().pop_front();
+    fn reply(&self, user: &UserId) -> Result<Reply, CallError> {
+        let listed = self.replies.lock().unwrap().pop_front();
         let by_user = *self.by_user.lock().unwrap();
-        listed.or_else(|| by_user.map(|answer| answer(user))).unwrap_or(Err(CallError::Unavailable))
+        listed.or_else(|| by_user.map(|reply| reply(user))).unwrap_or(Err(CallError::Unavailable))
     }
 }
 
@@ -73,8 +73,8 @@ impl FakeUsers {
 impl Users for FakeUsers {
     async fn call(&self, command: Command) -> Result<Applied, CallError> {
         let user = command.user().expect("the command belongs to a user").clone();
-        self.asked.lock().unwrap().push(command);
-        let reply = self.answer(&user)?;
+        self.received.lock().unwrap().push(command);
+        let reply = self.reply(&user)?;
         Ok(Applied { at: LedgerTime(1), reply, effects: Vec::new() })
     }
 
@@ -92,7 +92,7 @@ impl Users for FakeUsers {
     }
 
     async fn notice(&self, user: UserId, id: EngagementId, payload: Payload, targets: Targets) -> Result<u32, CallError> {
-        self.answer(&user)?;
+        self.reply(&user)?;
         self.notices.lock().unwrap().push((user, id, payload, targets));
         Ok(2)
     }
@@ -103,7 +103,7 @@ impl Users for FakeUsers {
 pub struct Log {
     /// Number of outcomes dropped from the start of the log.
     pub dropped: u64,
-    pub kept: Vec<Outcome>,
+    pub retained: Vec<Outcome>,
 }
 
 /// The data in the fake ledger.
@@ -148,7 +148,7 @@ impl FakeRead {
         let (device, id) = (DeviceId::parse("d1").ok(), EngagementId::parse(id).unwrap());
         let (what, at) = (OutcomeKind::Offered, LedgerTime(at));
         let outcome = Outcome { at, what, user, device, id, window: None, step: 0, reason: None, data: None, is_anonymous: false };
-        self.change(|facts| facts.logs[shard].kept.push(outcome));
+        self.change(|facts| facts.logs[shard].retained.push(outcome));
     }
 
     /// Returns the number of outcome reads so far.
@@ -198,13 +198,13 @@ impl Read for FakeRead {
         let facts = self.facts()?;
         let deliveries: Vec<_> = facts.deliveries.get(user).into_iter().flatten().filter(|view| view.id == *id).cloned().collect();
         let timeline =
-            facts.logs.iter().flat_map(|log| &log.kept).filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect();
+            facts.logs.iter().flat_map(|log| &log.retained).filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect();
         Ok((!deliveries.is_empty()).then_some(EngagementView { deliveries, timeline }))
     }
 
     async fn past(&self, user: &UserId, id: &EngagementId) -> Result<PastView, ReadError> {
         let facts = self.facts()?;
-        let outcomes = facts.logs.iter().flat_map(|log| &log.kept);
+        let outcomes = facts.logs.iter().flat_map(|log| &log.retained);
         let timeline = outcomes.filter(|outcome| outcome.user == *user && outcome.id == *id).cloned().collect();
         Ok(PastView { timeline, ..facts.ledger.past(user).0 })
     }
@@ -220,7 +220,7 @@ impl Read for FakeRead {
         if after < log.dropped {
             return Ok(Err(CursorExpired { oldest: log.dropped }));
         }
-        let numbered = (log.dropped + 1..).zip(&log.kept).filter(|(sequence, _)| *sequence > after);
+        let numbered = (log.dropped + 1..).zip(&log.retained).filter(|(sequence, _)| *sequence > after);
         Ok(Ok(numbered.take(limit).map(|(sequence, outcome)| (sequence, outcome.clone())).collect()))
     }
 
@@ -237,18 +237,18 @@ impl Read for FakeRead {
         }
         Ok(FeedState {
             before_oldest: log.dropped,
-            last: log.dropped + log.kept.len() as u64,
-            ever: log.dropped + log.kept.len() as u64,
+            last: log.dropped + log.retained.len() as u64,
+            ever: log.dropped + log.retained.len() as u64,
             bytes_max: 1,
             ..own
         })
     }
 
     async fn campaigns(&self, shard: ShardId, which: &CampaignFilter) -> Result<Vec<CampaignView>, ReadError> {
-        let told = self.facts()?.after_next_read.take();
+        let pending = self.facts()?.after_next_read.take();
         let mut shards = self.users.shards.lock().unwrap();
         let found = shards.get(&shard).map(|ledger| ledger.campaigns(which)).unwrap_or_default();
-        if let Some(command) = told {
+        if let Some(command) = pending {
             for shard in 0..SHARD_COUNT {
                 shards.entry(ShardId(shard)).or_default().apply(command.clone(), LedgerTime(1));
             }

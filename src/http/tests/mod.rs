@@ -1,15 +1,15 @@
 //! Tests of the HTTP API routes, with fakes for the rest of the node.
 
 mod fakes;
-mod members;
-mod publishing;
-mod reading;
-mod feeding;
-mod hooking;
-mod refusing;
-mod clustering;
-mod campaigning;
-mod merging;
+mod fake_members;
+mod publish;
+mod users;
+mod outcome_feed;
+mod webhooks;
+mod rejections;
+mod cluster;
+mod campaign_consistency;
+mod merges;
 
 use actix_web::body::to_bytes;
 use actix_web::dev::ServiceResponse;
@@ -24,19 +24,19 @@ use std::sync::Arc;
 use self::fakes::FakeNode;
 use super::admin::health;
 use super::clients::edge;
-use super::{console, kit, problem, routes};
+use super::{console, views, problem, routes};
 use crate::campaigns::{self, Campaigns};
 use crate::ledger::model::time::Millis;
 use crate::merges::Merges;
 
 /// A fully read response.
-struct Answer {
+struct TestResponse {
     status: StatusCode,
     headers: HeaderMap,
     body: Bytes,
 }
 
-impl Answer {
+impl TestResponse {
     fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap_or_else(|error| panic!("{error}: {:?}", self.body))
     }
@@ -82,7 +82,7 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
         .configure(health::routes)
         .configure(edge::routes)
         .configure(console::routes)
-        .configure(kit::routes);
+        .configure(views::routes);
     let app = app.default_service(web::to(problem::no_route));
     let app = test::init_service(app).await;
     match test::try_call_service(&app, request.to_request()).await {
@@ -95,9 +95,9 @@ async fn start(node: &FakeNode, request: TestRequest) -> ServiceResponse {
 }
 
 /// Sends a request and reads the whole response.
-async fn send(node: &FakeNode, request: TestRequest) -> Answer {
+async fn send(node: &FakeNode, request: TestRequest) -> TestResponse {
     let response = start(node, request).await;
     let (status, headers) = (response.status(), response.headers().clone());
     let body = to_bytes(response.into_body()).await.unwrap_or_else(|error| panic!("{error}"));
-    Answer { status, headers, body }
+    TestResponse { status, headers, body }
 }

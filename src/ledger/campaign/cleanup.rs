@@ -75,17 +75,17 @@ impl User {
     fn has_leftovers(&self, campaigns: &Campaigns) -> bool {
         let mut counts = self.targeting().into_iter().flat_map(|targeting| &targeting.progress);
         let mut listings = self.profile.iter().flat_map(|profile| &profile.listed);
-        counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.number))
-            || listings.any(|listing| campaigns.is_gone(&listing.id, listing.number))
+        counts.any(|progress| campaigns.is_gone(&progress.campaign, progress.campaign_number))
+            || listings.any(|listing| campaigns.is_gone(&listing.id, listing.campaign_number))
             || self.settled.iter().any(|record| is_leftover(&record, campaigns))
     }
 
     /// Frees the user's leftovers. The records of offered deliveries stay, because they confirm late acks.
     pub(crate) fn free_leftovers(&mut self, context: &mut Context<'_>) {
         if let Some(profile) = &mut self.profile {
-            profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.number));
+            profile.listed.retain(|listing| !context.campaigns.is_gone(&listing.id, listing.campaign_number));
             if let Some(targeting) = &mut profile.targeting {
-                targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.number));
+                targeting.progress.retain(|progress| !context.campaigns.is_gone(&progress.campaign, progress.campaign_number));
             }
         }
         let records: Vec<Settled> = self.settled.iter().filter(|record| is_leftover(record, context.campaigns)).collect();
@@ -94,5 +94,5 @@ impl User {
 }
 
 fn is_leftover(record: &Settled, campaigns: &Campaigns) -> bool {
-    record.turn.is_some_and(|turn| !turn.was_offered && !turn.was_seen && campaigns.is_gone(&record.id, turn.campaign))
+    record.turn.is_some_and(|turn| !turn.was_offered && !turn.was_seen && campaigns.is_gone(&record.id, turn.campaign_number))
 }

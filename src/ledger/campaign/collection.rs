@@ -34,11 +34,11 @@ impl Campaigns {
             return None;
         }
         let collector = self.by_id.get(&content.id())?.collector();
-        content.campaign().is_none_or(|own| own == collector.number).then_some(collector)
+        content.campaign().is_none_or(|own| own == collector.campaign_number).then_some(collector)
     }
 
     /// Records that a campaign has stored a response.
-    pub fn note_response(&mut self, campaign: u64) {
+    pub fn record_response(&mut self, campaign: u64) {
         self.collection.answered.insert(campaign);
     }
 
@@ -50,22 +50,22 @@ impl Campaigns {
     }
 
     /// Returns whether a full store keeps the campaign from reaching more users.
-    pub(super) fn is_blocked(&self, kept: &StoredCampaign) -> bool {
-        self.collection.is_full && self.collects(kept)
+    pub(super) fn is_blocked(&self, stored: &StoredCampaign) -> bool {
+        self.collection.is_full && self.collects(stored)
     }
 
-    fn collects(&self, kept: &StoredCampaign) -> bool {
-        kept.asks_for_responses || self.collection.answered.contains(&kept.snapshot.campaign.number)
+    fn collects(&self, stored: &StoredCampaign) -> bool {
+        stored.asks_for_responses || self.collection.answered.contains(&stored.snapshot.campaign.number)
     }
 
     /// Returns each campaign's number, and whether it collects responses.
     pub fn collecting(&self) -> impl Iterator<Item = (u64, bool)> {
-        self.by_id.values().map(|kept| (kept.snapshot.campaign.number, self.collects(kept)))
+        self.by_id.values().map(|stored| (stored.snapshot.campaign.number, self.collects(stored)))
     }
 
     /// Describes all campaigns for an import.
     pub fn collectors(&self) -> BTreeMap<EngagementId, Collector> {
-        self.by_id.iter().map(|(id, kept)| (id.clone(), kept.collector())).collect()
+        self.by_id.iter().map(|(id, stored)| (id.clone(), stored.collector())).collect()
     }
 }
 
@@ -73,7 +73,7 @@ impl StoredCampaign {
     fn collector(&self) -> Collector {
         let campaign = &self.snapshot.campaign;
         Collector {
-            number: campaign.number,
+            campaign_number: campaign.number,
             created_at: campaign.created_at,
             asks_for_responses: self.asks_for_responses,
             only_revision: u64::from(campaign.content_revision == 1),

@@ -8,7 +8,7 @@ use super::selection::Subject;
 use crate::ledger::model::effect::Action;
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::limits::Settings;
-use crate::ledger::model::reply::{Bound, ListReply, State};
+use crate::ledger::model::reply::{ExceededLimit, ListReply, State};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
 use crate::ledger::outcomes::outcome::{OutcomeKind, Reason};
@@ -25,11 +25,11 @@ const LISTINGS_MAX: usize = 256;
 
 impl User {
     /// Applies campaign edits and withdrawals to the user's listings and open deliveries.
-    pub fn follow_campaigns(&mut self, context: &mut Context<'_>) {
+    pub fn apply_campaign_changes(&mut self, context: &mut Context<'_>) {
         if self.evaluated_change != context.campaigns.changes()
             && let Some(profile) = &mut self.profile
         {
-            profile.listed.retain(|listing| context.campaigns.has_number(&listing.id, listing.number));
+            profile.listed.retain(|listing| context.campaigns.is_current(&listing.id, listing.campaign_number));
         }
         let mut index = 0;
         while self.replay.copies_count() > 0 && index < self.replay.len() {
@@ -39,7 +39,7 @@ impl User {
                 Some(due) if delivery.state > State::Queued && !has_same_flow(&delivery.content, &due.content) => {
                     self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
                 }
-                Some(due) if delivery.is_of_campaign() && !is_as(delivery, &due, context.settings.window_length) => {
+                Some(due) if delivery.is_of_campaign() && !is_up_to_date(delivery, &due, context.settings.window_length) => {
                     let mut delivery = self.replay.remove(index);
                     let has_new_content = delivery.content.revision() != due.content.revision();
                     let unseen_after = delivery.content.unseen_after();
@@ -49,7 +49,7 @@ impl User {
                         delivery.reschedule_unseen(unseen_after, context.at);
                     }
                     if has_new_content {
-                        self.tell_update(context, &mut delivery);
+                        self.send_update(context, &mut delivery);
                     }
                     self.replay.insert(delivery);
                     // A new priority may have reordered the buffer.
@@ -64,17 +64,17 @@ impl User {
     /// Returns whether a campaign change may affect the user and has not been applied yet.
     pub fn is_behind_campaigns(&self, campaigns: &Campaigns, settings: &Settings, at: LedgerTime) -> bool {
         let may_get_more = self.evaluated_change != campaigns.changes()
-            && (self.devices.attached_count() > 0 || self.has_news_by_name(campaigns, (at, settings.version)));
+            && (self.devices.attached_count() > 0 || self.has_pending_listing(campaigns, (at, settings.version)));
         may_get_more || self.has_outdated_copies(campaigns, settings.window_length)
     }
 
     /// Returns whether a listing needs work while the user is offline: its campaign is due for delivery, or is gone and
     /// the listing can be removed.
-    fn has_news_by_name(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
+    fn has_pending_listing(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version)) -> bool {
         let mut listed = self.profile.iter().flat_map(|profile| &profile.listed);
-        listed.any(|Listing { id, number, .. }| {
-            let runs = || campaigns.runs_by_name(id, at) && !self.has_had(campaigns, (at, version), id);
-            !version.sweep_checks_listings() || !campaigns.has_number(id, *number) || runs()
+        listed.any(|Listing { id, campaign_number, .. }| {
+            let runs = || campaigns.is_running_with_list(id, at) && !self.has_received(campaigns, (at, version), id);
+            !version.sweep_checks_listings() || !campaigns.is_current(id, *campaign_number) || runs()
         })
     }
 
@@ -84,12 +84,12 @@ impl User {
     }
 
     /// Returns the campaign change count at the user's last visit, whether or not every delivery could be created.
-    pub fn looked_at(&self) -> u64 {
+    pub fn visited_change(&self) -> u64 {
         self.evaluated_change.min(!self.evaluated_change)
     }
 
     /// Marks a connected user as visited even if a delivery has to wait, so that the sweep moves on to other users.
-    pub fn note_look(&mut self, context: &Context<'_>) {
+    pub fn mark_visited(&mut self, context: &Context<'_>) {
         let changes = context.campaigns.changes();
         if context.settings.version.sweep_visits_connected_first() && !self.devices.is_empty() && self.evaluated_change != changes {
             self.evaluated_change = !changes;
@@ -99,7 +99,7 @@ impl User {
     /// Returns whether any campaign delivery differs from the current state of its campaign.
     pub fn has_outdated_copies(&self, campaigns: &Campaigns, window_length: Millis) -> bool {
         let is_outdated = |delivery: &Delivery| {
-            delivery.is_of_campaign() && campaigns.due_of(&delivery.content).is_none_or(|due| !is_as(delivery, &due, window_length))
+            delivery.is_of_campaign() && campaigns.due_of(&delivery.content).is_none_or(|due| !is_up_to_date(delivery, &due, window_length))
         };
         self.replay.copies_count() > 0 && self.replay.iter().any(is_outdated)
     }
@@ -115,68 +115,68 @@ impl User {
             return;
         }
         // Wait for a merge in progress, because the old ID may already have settled these campaigns.
-        if self.takes_in_until(context.settings).is_some_and(|until| until > context.at) {
+        if self.merge_wait_until(context.settings).is_some_and(|until| until > context.at) {
             return;
         }
         for id in context.campaigns.for_user(&Subject::of(context.user, self, context.at)) {
-            if self.has_had(context.campaigns, (context.at, context.settings.version), &id) {
+            if self.has_received(context.campaigns, (context.at, context.settings.version), &id) {
                 continue;
             }
             // Every attach repeats this evaluation. A listed user's delivery waits for a matching device instead.
-            let is_listed = context.campaigns.runs_by_name(&id, context.at);
+            let is_listed = context.campaigns.is_running_with_list(&id, context.at);
             if !is_listed && !context.campaigns.device_filter(&id, context.at).accepts_any(&self.devices) {
                 continue;
             }
             // Retry on the next command, when there may be room.
-            if self.make_room_for_copy(context).is_err() {
+            if self.reserve_campaign_delivery(context).is_err() {
                 return;
             }
-            self.get_copy(context, &id);
+            self.create_campaign_delivery(context, &id);
         }
         self.evaluated_change = context.campaigns.changes();
     }
 
     /// Returns whether a delivery may still be offered. An edit to the campaign's audience or start time can exclude a
     /// delivery that the user has not seen yet.
-    pub fn is_still_meant(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        let is_beyond_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
-        is_beyond_edits
+    pub fn is_still_targeted(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
+        let ignores_edits = !context.settings.version.campaign_edit_affects_unseen() || delivery.is_seen() || !delivery.is_of_campaign();
+        ignores_edits
             || mutant!(EditNotHeeded)
-            || context.campaigns.is_meant(&delivery.content, &Subject::of(context.user, self, context.at))
+            || context.campaigns.targets_user(&delivery.content, &Subject::of(context.user, self, context.at))
     }
 
     /// Returns whether an open delivery or a record of this ID blocks the campaign.
-    pub(crate) fn has_had(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
+    pub(crate) fn has_received(&self, campaigns: &Campaigns, (at, version): (LedgerTime, Version), id: &EngagementId) -> bool {
         // A delivery that expired unseen before a postponed start does not count.
-        let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.is_from_before(id, record, version);
+        let is_void = |record: &Settled| version.postponed_campaign_redelivers() && campaigns.expired_prematurely(id, record, version);
         // A campaign delivery has its own window, so no carry applies.
         let is_over = |record: &Settled| {
             let until = |turn: Turn| if turn.was_seen { campaigns.counts_until(record, version) } else { record.times.closes_at };
             record.turn.is_some_and(|turn| until(turn) <= at)
         };
-        let is_heeded =
+        let is_blocking_campaign =
             |record: &Settled| campaigns.is_blocked_by(id, record) && !is_void(record) && !is_over(record) && !mutant!(CampaignAsksAgain);
         self.spreads.iter().any(|spread| spread.is_of(id))
             || self.replay.of(id).next().is_some()
-            || self.settled.of(id).any(|record| is_heeded(&record))
+            || self.settled.of(id).any(|record| is_blocking_campaign(&record))
     }
 
     /// Removes the record of a delivery that expired before the user's turn. Returns whether that delivery had been
     /// offered, or `None` if there is no such record.
-    fn take_back_end(&mut self, context: &Context<'_>, due: &Due) -> Option<bool> {
+    fn remove_premature_record(&mut self, context: &Context<'_>, due: &Due) -> Option<bool> {
         let (id, version) = (due.content.id(), context.settings.version);
         let is_early = |record: &Settled| {
-            record.turn.is_some_and(|turn| due.content.campaign() == Some(turn.campaign))
-                && context.campaigns.is_from_before(&id, record, version)
+            record.turn.is_some_and(|turn| due.content.campaign() == Some(turn.campaign_number))
+                && context.campaigns.expired_prematurely(&id, record, version)
         };
         let early = self.settled.of(&id).find(is_early)?;
         self.remove_record(context, &early);
         early.turn.map(|turn| turn.was_offered)
     }
 
-    fn get_copy(&mut self, context: &mut Context<'_>, id: &EngagementId) {
+    fn create_campaign_delivery(&mut self, context: &mut Context<'_>, id: &EngagementId) {
         let Some(due) = context.campaigns.due(id) else { return };
-        let ended_early = self.take_back_end(context, &due);
+        let ended_early = self.remove_premature_record(context, &due);
         self.last_sequence += 1;
         let window = context.next_window();
         let (closes_at, expires_at) = ends(&due, context.at, context.settings.window_length);
@@ -191,10 +191,10 @@ impl User {
             content: due.content.clone(),
         };
         self.replay.insert(spread.into_delivery());
-        self.note_delivered(due.content.campaign());
+        self.mark_delivered(due.content.campaign());
         context.report(OutcomeKind::Published, OutcomeSubject::engagement(id.clone(), Some(window)));
         let listing = self.profile.as_mut().and_then(|profile| {
-            profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.number) && listing.is_waiting)
+            profile.listed.iter_mut().find(|listing| due.content.campaign() == Some(listing.campaign_number) && listing.is_waiting)
         });
         match listing {
             // The user has counted as waiting since being listed.
@@ -218,22 +218,22 @@ impl User {
 
     /// Adds the user to a campaign's list.
     pub fn list(&mut self, context: &mut Context<'_>, id: &EngagementId) -> ListReply {
-        let number = match context.campaigns.listing(id, context.at) {
-            Listable::Number(number) => number,
+        let campaign_number = match context.campaigns.listing(id, context.at) {
+            Listable::Number(campaign_number) => campaign_number,
             Listable::Unknown => return ListReply::Unknown,
             Listable::Ended => return ListReply::Ended,
             Listable::NotByName => return ListReply::NotByName,
         };
-        let is_waiting = !self.has_had(context.campaigns, (context.at, context.settings.version), id);
+        let is_waiting = !self.has_received(context.campaigns, (context.at, context.settings.version), id);
         let profile = self.profile.get_or_insert_default();
-        if profile.is_listed(number) {
+        if profile.is_listed(campaign_number) {
             return ListReply::Duplicate;
         }
         if profile.listed.len() >= LISTINGS_MAX {
             return ListReply::Full;
         }
-        profile.listed.push(Listing { id: id.clone(), number, is_waiting });
-        context.campaigns.count_of(id, number, |totals| {
+        profile.listed.push(Listing { id: id.clone(), campaign_number, is_waiting });
+        context.campaigns.count_of(id, campaign_number, |totals| {
             totals.listed += 1;
             totals.waiting += i64::from(is_waiting);
         });
@@ -242,42 +242,42 @@ impl User {
     }
 
     /// Takes over a listing from a merged ID.
-    pub fn take_listing(&mut self, context: &mut Context<'_>, Listing { id, number, is_waiting }: Listing) {
-        let has_had = self.has_had(context.campaigns, (context.at, context.settings.version), &id);
+    pub fn receive_listing(&mut self, context: &mut Context<'_>, Listing { id, campaign_number, is_waiting }: Listing) {
+        let has_received = self.has_received(context.campaigns, (context.at, context.settings.version), &id);
         let profile = self.profile.get_or_insert_default();
-        let is_new = !profile.is_listed(number) && profile.listed.len() < LISTINGS_MAX;
-        let still_waits = is_waiting && is_new && !has_had;
+        let is_new = !profile.is_listed(campaign_number) && profile.listed.len() < LISTINGS_MAX;
+        let still_waits = is_waiting && is_new && !has_received;
         if is_waiting && !still_waits {
-            context.campaigns.count_of(&id, number, |totals| totals.moved(State::Queued, State::Withdrawn));
+            context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Withdrawn));
         }
         if is_new {
-            profile.listed.push(Listing { id, number, is_waiting: still_waits });
+            profile.listed.push(Listing { id, campaign_number, is_waiting: still_waits });
         }
     }
 
     /// Removes an erased user from all lists, and counts waiting listings as dropped.
     pub fn leave_lists(&mut self, context: &mut Context<'_>) {
         let listed = self.profile.as_mut().map(|profile| std::mem::take(&mut profile.listed));
-        for Listing { id, number, is_waiting } in listed.into_iter().flatten() {
+        for Listing { id, campaign_number, is_waiting } in listed.into_iter().flatten() {
             if is_waiting {
-                context.campaigns.count_of(&id, number, |totals| totals.moved(State::Queued, State::Dropped));
+                context.campaigns.count_of(&id, campaign_number, |totals| totals.moved(State::Queued, State::Dropped));
             }
         }
     }
 
     /// Sends the delivery's current payload to its holders.
-    pub fn tell_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
+    pub fn send_update(&self, context: &mut Context<'_>, delivery: &mut Delivery) {
         let connections: Vec<_> = delivery.holders().iter().filter_map(|holder| self.devices.connection_of(&holder.device)).collect();
         for connection in connections.into_iter().filter(|_| !mutant!(UpdateNotTold)) {
-            context.tell(connection, update_of(delivery));
+            context.send(connection, update_of(delivery));
             delivery.mark_content_sent();
         }
     }
 
     /// Checks the record and memory limits for a campaign delivery. The replay buffer's limits do not apply.
-    pub(crate) fn make_room_for_copy(&mut self, context: &Context<'_>) -> Result<(), Bound> {
-        self.make_record_room(context)?;
-        if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(Bound::Ledger) } else { Ok(()) }
+    pub(crate) fn reserve_campaign_delivery(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
+        self.reserve_record(context)?;
+        if context.bytes_left < crate::ledger::user::state::DELIVERY_BYTES { Err(ExceededLimit::Ledger) } else { Ok(()) }
     }
 }
 
@@ -301,6 +301,6 @@ fn has_same_flow(one: &Content, other: &Content) -> bool {
 }
 
 /// Returns whether a delivery matches its campaign's current content and end time.
-fn is_as(delivery: &Delivery, due: &Due, window_length: Millis) -> bool {
+fn is_up_to_date(delivery: &Delivery, due: &Due, window_length: Millis) -> bool {
     delivery.content.revision() == due.content.revision() && delivery.closes_at == ends(due, delivery.published_at, window_length).0
 }

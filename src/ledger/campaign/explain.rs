@@ -78,12 +78,12 @@ struct Inquiry<'a> {
 impl Ledger {
     /// Explains every campaign that is not deleted, newest first.
     pub(crate) fn explain(&self, id: &UserId, at: LedgerTime) -> Vec<Explanation> {
-        let user = self.seen(id).unwrap_or_default();
+        let user = self.user_with_campaign_changes(id).unwrap_or_default();
         let inquiry = Inquiry { ledger: self, user: &user, subject: Subject::of(id, &user, at) };
-        let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|kept| !kept.snapshot.campaign.is_taken_back()).collect();
-        all.sort_by_key(|kept| Reverse(kept.snapshot.campaign.number));
-        let explain = |kept: &StoredCampaign| {
-            let (campaign, (cause, detail)) = (&kept.snapshot.campaign, inquiry.find(kept));
+        let mut all: Vec<&StoredCampaign> = self.campaigns.by_id.values().filter(|stored| !stored.snapshot.campaign.is_taken_back()).collect();
+        all.sort_by_key(|stored| Reverse(stored.snapshot.campaign.number));
+        let explain = |stored: &StoredCampaign| {
+            let (campaign, (cause, detail)) = (&stored.snapshot.campaign, inquiry.find(stored));
             Explanation { id: campaign.id().clone(), name: campaign.wanted.options.name.clone(), cause, detail: detail.into_owned() }
         };
         all.into_iter().map(explain).collect()
@@ -91,9 +91,9 @@ impl Ledger {
 }
 
 impl Inquiry<'_> {
-    fn find(&self, kept: &StoredCampaign) -> Finding {
-        let campaign = &kept.snapshot.campaign;
-        let storage = || self.ledger.campaigns.is_blocked(kept).then_some(STORE_FULL);
+    fn find(&self, stored: &StoredCampaign) -> Finding {
+        let campaign = &stored.snapshot.campaign;
+        let storage = || self.ledger.campaigns.is_blocked(stored).then_some(STORE_FULL);
         if let Some(finding) = self.not_running(campaign) {
             return finding;
         }
@@ -151,7 +151,7 @@ impl Inquiry<'_> {
 
     fn settled(&self, campaign: &Campaign) -> Option<Finding> {
         let (campaigns, at, version) = (&self.ledger.campaigns, self.subject.at, self.ledger.settings.version);
-        if !self.user.has_had(campaigns, (at, version), campaign.id()) {
+        if !self.user.has_received(campaigns, (at, version), campaign.id()) {
             return None;
         }
         let Some(record) = self.user.settled.of(campaign.id()).max_by_key(|record| record.times.settled_at) else {

@@ -57,7 +57,7 @@ impl CampaignSpec {
     }
 
     /// Returns whether two specs are equivalent, comparing engagements by fingerprint.
-    fn is_like(&self, other: &CampaignSpec) -> bool {
+    fn is_equivalent(&self, other: &CampaignSpec) -> bool {
         let CampaignSpec { engagement, audience, starts_at, ends_at, stop_after, again, options } = self;
         engagement.fingerprint == other.engagement.fingerprint
             && (audience, starts_at, ends_at, stop_after) == (&other.audience, &other.starts_at, &other.ends_at, &other.stop_after)
@@ -94,14 +94,30 @@ impl Reached {
 }
 
 /// A campaign's settings and lifecycle state, identical on all shards.
+///
+/// # Counters
+///
+/// `number` identifies the campaign. The other four counters track changes to it.
+///
+/// | Field | Starts at | Changes when | Used to |
+/// |---|---|---|---|
+/// | `number` | The next unused number | Never | Distinguish campaigns that reuse an ID |
+/// | `edition` | 1 | Anything changes, including a pause, an end or a deletion | Find the newest copy among the shards |
+/// | `revision` | 1 | The publisher edits the spec | Report edits in the API, and ignore a stale [`Change::Reached`] |
+/// | `content_revision` | 1 | An edit changes the engagement. It takes the new `revision` | Update open deliveries |
+/// | `round` | 0 | An edit sets `again` | Deliver again to users who settled an earlier round |
+///
+/// A delivery stores `number` in [`Engagement::campaign`] and `content_revision` in [`Engagement::revision`]. The
+/// `revision` of an offer or a response is therefore the campaign's `content_revision`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Campaign {
+    /// The publisher's settings.
     pub wanted: CampaignSpec,
-    /// Unique within the cluster and never reused.
+    /// The internal identity, unique within the cluster and never reused.
     pub number: u64,
-    /// Incremented by every change. The highest edition wins.
+    /// The version of the whole campaign. The copy with the highest edition wins.
     pub edition: u64,
-    /// Incremented by every edit of the spec, starting at 1.
+    /// The version of the spec.
     pub revision: u64,
     /// The revision at which the engagement last changed.
     pub content_revision: u64,
@@ -181,7 +197,7 @@ impl Campaign {
         self.wanted.version().max(if is_stopped { Version::RESPONSE_STORE } else { Version::RELEASED })
     }
 
-    fn has_reached_enough(&self) -> bool {
+    fn has_reached_goal(&self) -> bool {
         matches!(self.ended, Some(CampaignEnd::Reached(_)))
     }
 
@@ -289,13 +305,13 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     let at = moment.at;
     let live = before.filter(|before| !before.is_taken_back());
     let keeps_fixed = !matches!(change, Change::Replace(_));
-    let is_late = |wanted: &CampaignSpec| !wanted.options.is_draft && wanted.ends_at.is_some_and(|ends_at| ends_at <= at);
+    let is_late = |spec: &CampaignSpec| !spec.options.is_draft && spec.ends_at.is_some_and(|ends_at| ends_at <= at);
     let (before, change) = match (live, change) {
         (Some(before), change) => (before, change),
-        (None, Change::Put(wanted) | Change::Replace(wanted)) if is_late(&wanted) => return CampaignReply::Late,
-        (None, Change::Put(wanted) | Change::Replace(wanted)) => {
+        (None, Change::Put(spec) | Change::Replace(spec)) if is_late(&spec) => return CampaignReply::Late,
+        (None, Change::Put(spec) | Change::Replace(spec)) => {
             return CampaignReply::Made(Arc::new(Campaign {
-                wanted: *wanted,
+                wanted: *spec,
                 number: next_number,
                 edition: 1,
                 revision: 1,
@@ -306,36 +322,36 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
                 created_at: at,
             }));
         }
-        (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |gone| CampaignReply::Same(Arc::clone(gone))),
+        (None, Change::TakeBack) => return before.map_or(CampaignReply::Unknown, |deleted| CampaignReply::Same(Arc::clone(deleted))),
         (None, Change::Pause(_) | Change::Reached { .. } | Change::End) => {
             return if before.is_some() { CampaignReply::Ended } else { CampaignReply::Unknown };
         }
     };
     let next = Campaign { edition: before.edition + 1, ..before.as_ref().clone() };
     let next = match change {
-        Change::Put(wanted) | Change::Replace(wanted) if wanted.is_like(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
+        Change::Put(spec) | Change::Replace(spec) if spec.is_equivalent(&before.wanted) => return CampaignReply::Same(Arc::clone(before)),
         Change::Put(_) | Change::Replace(_) if before.is_withdrawn() => return CampaignReply::Ended,
-        Change::Put(wanted) | Change::Replace(wanted) if before.wanted.options.is_draft && is_late(&wanted) => return CampaignReply::Late,
-        Change::Put(wanted) | Change::Replace(wanted) => {
-            if let Some(fixed) = Fixed::of(&before.wanted, &wanted).filter(|_| keeps_fixed) {
+        Change::Put(spec) | Change::Replace(spec) if before.wanted.options.is_draft && is_late(&spec) => return CampaignReply::Late,
+        Change::Put(spec) | Change::Replace(spec) => {
+            if let Some(fixed) = Fixed::of(&before.wanted, &spec).filter(|_| keeps_fixed) {
                 return CampaignReply::Fixed(fixed);
             }
             let revision = before.revision + 1;
-            let has_new_content = wanted.engagement.fingerprint != before.wanted.engagement.fingerprint;
+            let has_new_content = spec.engagement.fingerprint != before.wanted.engagement.fingerprint;
             // Keep the existing text of an equivalent payload, because devices already show it.
-            let engagement = if has_new_content { wanted.engagement.clone() } else { before.wanted.engagement.clone() };
+            let engagement = if has_new_content { spec.engagement.clone() } else { before.wanted.engagement.clone() };
             Campaign {
                 revision,
                 content_revision: if has_new_content { revision } else { before.content_revision },
-                round: before.round + u32::from(wanted.again),
+                round: before.round + u32::from(spec.again),
                 // A changed `stop_after` may not have been reached yet, so the campaign reopens.
-                ended: before.ended.filter(|_| wanted.stop_after == before.wanted.stop_after),
-                wanted: CampaignSpec { engagement, ..*wanted },
+                ended: before.ended.filter(|_| spec.stop_after == before.wanted.stop_after),
+                wanted: CampaignSpec { engagement, ..*spec },
                 ..next
             }
         }
         // Allow resuming a campaign that reached its count while paused, so that open deliveries can finish.
-        Change::Pause(false) if before.is_paused && before.has_reached_enough() && moment.version.resumes_stopped_campaign() => {
+        Change::Pause(false) if before.is_paused && before.has_reached_goal() && moment.version.resumes_stopped_campaign() => {
             Campaign { is_paused: false, ..next }
         }
         Change::Pause(_) if before.state(at) == CampaignState::Ended => return CampaignReply::Ended,
@@ -354,6 +370,6 @@ pub(super) fn changed(before: Option<&Arc<Campaign>>, change: Change, (moment, n
     CampaignReply::Changed(Arc::new(next))
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::CampaignSpec as Wanted;

@@ -26,9 +26,9 @@ use crate::ledger::user::settled::Settled;
 /// Maximum number of campaigns that have not ended.
 pub const RUNNING_MAX: usize = 256;
 /// The interval between sweep steps under rule versions in which the owner does not set the pace.
-const SWEEP_EVERY: Millis = Millis(60);
+const SWEEP_INTERVAL: Millis = Millis(60);
 /// The maximum assumed clock skew between two shards.
-const CLOCKS_APART: Millis = Millis(3_600_000);
+const CLOCK_SKEW_MAX: Millis = Millis(3_600_000);
 /// Maximum number of stored campaigns, including ended and deleted ones.
 pub const KNOWN_MAX: usize = 1_024;
 /// Maximum sum of `CampaignSpec::targeting_bytes` over the stored campaigns, so that their list fits into one message.
@@ -55,7 +55,7 @@ pub(crate) struct Campaigns {
 pub(crate) struct CampaignsMeta {
     /// Counts the changes that can affect users. A user evaluated at a lower count may be out of date.
     changes: u64,
-    last_number: u64,
+    last_campaign_number: u64,
     sweep: Option<Sweep>,
 }
 
@@ -89,7 +89,7 @@ pub(super) struct StoredCampaign {
 pub(crate) struct CampaignSnapshot {
     pub(super) campaign: Arc<Campaign>,
     /// Windows up to this ID belong to an earlier round, or to an earlier campaign with the same ID.
-    asks_since: WindowId,
+    round_boundary: WindowId,
     totals: Totals,
     /// Whether the start time has passed and triggered a sweep.
     has_started: bool,
@@ -130,9 +130,9 @@ impl Campaigns {
     /// Decides and applies a change on the deciding shard. Other shards receive the result through `bring`.
     pub fn change(&mut self, id: &EngagementId, change: Change, moment: Moment) -> CampaignReply {
         let at = moment.at;
-        let before = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
+        let before = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
         let has_ended = before.is_some_and(|before| before.state(at) == CampaignState::Ended) && moment.version.limits_reopened_campaigns();
-        let reply = changed(before, change, (moment, self.meta.last_number + 1));
+        let reply = changed(before, change, (moment, self.meta.last_campaign_number + 1));
         let begins = match &reply {
             CampaignReply::Made(_) => true,
             CampaignReply::Changed(campaign) => has_ended && campaign.state(at) != CampaignState::Ended,
@@ -153,16 +153,16 @@ impl Campaigns {
                 if !self.make_room(id, moment) {
                     return CampaignReply::TooManyStored;
                 }
-                self.bring(Arc::clone(campaign), moment);
+                self.upsert(Arc::clone(campaign), moment);
             }
-            CampaignReply::Changed(campaign) => self.bring(Arc::clone(campaign), moment),
+            CampaignReply::Changed(campaign) => self.upsert(Arc::clone(campaign), moment),
             _ => {}
         }
         reply
     }
 
     fn running_count(&self, at: LedgerTime) -> usize {
-        self.by_id.values().filter(|kept| kept.snapshot.campaign.state(at) != CampaignState::Ended).count()
+        self.by_id.values().filter(|stored| stored.snapshot.campaign.state(at) != CampaignState::Ended).count()
     }
 
     /// Evicts the oldest expendable campaign if the registry is full. Returns whether `id` can be stored.
@@ -174,7 +174,7 @@ impl Campaigns {
         let is_expendable = |campaign: &Campaign| {
             if version.stores_responses() { campaign.is_taken_back() } else { campaign.state(at) == CampaignState::Ended }
         };
-        let expendable = self.by_id.values().map(|kept| &kept.snapshot.campaign).filter(|campaign| is_expendable(campaign));
+        let expendable = self.by_id.values().map(|stored| &stored.snapshot.campaign).filter(|campaign| is_expendable(campaign));
         let Some(oldest) = expendable.min_by_key(|campaign| campaign.number).map(|campaign| campaign.id().clone()) else {
             return !version.stores_responses();
         };
@@ -183,21 +183,21 @@ impl Campaigns {
     }
 
     /// Stores a campaign, unless the same or a newer edition is already stored.
-    pub fn bring(&mut self, campaign: Arc<Campaign>, moment: Moment) {
-        self.meta.last_number = self.meta.last_number.max(campaign.number);
+    pub fn upsert(&mut self, campaign: Arc<Campaign>, moment: Moment) {
+        self.meta.last_campaign_number = self.meta.last_campaign_number.max(campaign.number);
         let known = self.by_id.get_mut(campaign.id());
         let rank = |campaign: &Campaign| (campaign.number, campaign.edition);
         match known {
-            Some(kept) if rank(&kept.snapshot.campaign) >= rank(&campaign) => return,
-            Some(kept) if kept.snapshot.campaign.number == campaign.number => {
-                self.has_withdrawn |= campaign.is_withdrawn() && !kept.snapshot.campaign.is_withdrawn();
-                kept.take(campaign, moment);
+            Some(stored) if rank(&stored.snapshot.campaign) >= rank(&campaign) => return,
+            Some(stored) if stored.snapshot.campaign.number == campaign.number => {
+                self.has_withdrawn |= campaign.is_withdrawn() && !stored.snapshot.campaign.is_withdrawn();
+                stored.update(campaign, moment);
             }
             _ => {
                 let totals = Totals::of_steps(campaign.wanted.engagement.steps);
                 let id = campaign.id().clone();
                 let has_started = has_started(&campaign, moment.at);
-                let snapshot = CampaignSnapshot { campaign, asks_since: moment.last_window, totals, has_started };
+                let snapshot = CampaignSnapshot { campaign, round_boundary: moment.last_window, totals, has_started };
                 self.remove(&id);
                 self.by_id.insert(id, StoredCampaign::new(snapshot));
             }
@@ -208,7 +208,7 @@ impl Campaigns {
 
     /// Removes a campaign if it still has this number.
     pub fn drop(&mut self, id: &EngagementId, number: u64) {
-        if self.by_id.get(id).is_some_and(|kept| kept.snapshot.campaign.number == number) {
+        if self.by_id.get(id).is_some_and(|stored| stored.snapshot.campaign.number == number) {
             self.remove(id);
             self.start_sweep();
         }
@@ -234,13 +234,13 @@ impl Campaigns {
     }
 
     fn recompute_exist_since(&mut self) {
-        self.exist_since = self.by_id.values().map(|kept| kept.snapshot.campaign.created_at).min();
+        self.exist_since = self.by_id.values().map(|stored| stored.snapshot.campaign.created_at).min();
     }
 
     /// Returns the time from which outcomes are retained while they fit, so that the history of every stored campaign
     /// stays available. Allows for clock skew on the shard that created the campaign.
     pub fn exist_since(&self) -> LedgerTime {
-        self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCKS_APART))
+        self.exist_since.filter(|_| !mutant!(AnswersGoWithTime)).map_or(LedgerTime(u64::MAX), |since| since.before(CLOCK_SKEW_MAX))
     }
 
     /// Counts a change and starts a sweep, or schedules a repeat of the running one.
@@ -262,23 +262,23 @@ impl Campaigns {
         if let Some(sweep) = &self.meta.sweep {
             return Some(sweep.next_at.max(now));
         }
-        let starts = self.by_id.values().filter(|kept| !kept.snapshot.has_started);
-        starts.filter_map(|kept| kept.snapshot.campaign.wanted.starts_at).min()
+        let starts = self.by_id.values().filter(|stored| !stored.snapshot.has_started);
+        starts.filter_map(|stored| stored.snapshot.campaign.wanted.starts_at).min()
     }
 
     /// Returns whether a campaign's start time has passed but has not been processed.
     pub fn is_start_due(&self, at: LedgerTime) -> bool {
-        self.by_id.values().any(|kept| !kept.snapshot.has_started && has_started(&kept.snapshot.campaign, at))
+        self.by_id.values().any(|stored| !stored.snapshot.has_started && has_started(&stored.snapshot.campaign, at))
     }
 
     /// Starts a sweep if any campaign's start time has passed.
     pub fn pass_time(&mut self, at: LedgerTime) {
-        let mut has_news = false;
-        for kept in self.by_id.values_mut().filter(|kept| !kept.snapshot.has_started) {
-            kept.snapshot.has_started = has_started(&kept.snapshot.campaign, at);
-            has_news |= kept.snapshot.has_started;
+        let mut any_started = false;
+        for stored in self.by_id.values_mut().filter(|stored| !stored.snapshot.has_started) {
+            stored.snapshot.has_started = has_started(&stored.snapshot.campaign, at);
+            any_started |= stored.snapshot.has_started;
         }
-        if has_news {
+        if any_started {
             self.start_sweep();
         }
     }
@@ -290,7 +290,7 @@ impl Campaigns {
 
     /// Records that the sweep reached `up_to`. `None` means that it reached the last user.
     pub fn swept(&mut self, up_to: Option<UserId>, Moment { at, version, .. }: Moment) {
-        let next_at = if version.owner_paces_sweep() { at } else { at.plus(SWEEP_EVERY) };
+        let next_at = if version.owner_paces_sweep() { at } else { at.plus(SWEEP_INTERVAL) };
         self.meta.sweep = match (self.meta.sweep.take(), up_to) {
             (Some(sweep), Some(after)) => Some(Sweep { after: Some(after), next_at, ..sweep }),
             (Some(Sweep { is_repeated: true, .. }), None) => Some(Sweep { after: None, is_repeated: false, next_at }),
@@ -300,9 +300,9 @@ impl Campaigns {
 
     /// Returns the campaign of a delivery, unless it was withdrawn.
     pub(super) fn of(&self, content: &Content) -> Option<&StoredCampaign> {
-        let kept = self.by_id.get(&content.id())?;
-        let campaign = &kept.snapshot.campaign;
-        (Some(campaign.number) == content.campaign() && !campaign.is_withdrawn()).then_some(kept)
+        let stored = self.by_id.get(&content.id())?;
+        let campaign = &stored.snapshot.campaign;
+        (Some(campaign.number) == content.campaign() && !campaign.is_withdrawn()).then_some(stored)
     }
 
     /// Returns the current content and end time for a delivery, or `None` if its campaign was withdrawn.
@@ -320,9 +320,9 @@ impl Campaigns {
         if content.campaign().is_none() {
             return true;
         }
-        self.of(content).is_some_and(|kept| match (&kept.snapshot.campaign.ended, kept.snapshot.campaign.is_paused) {
+        self.of(content).is_some_and(|stored| match (&stored.snapshot.campaign.ended, stored.snapshot.campaign.is_paused) {
             (_, true) => false,
-            _ if self.is_blocked(kept) => state > State::Queued,
+            _ if self.is_blocked(stored) => state > State::Queued,
             // Users who were already offered it may finish.
             (Some(CampaignEnd::Reached(_)), false) => state > State::Queued,
             _ => true,
@@ -331,8 +331,8 @@ impl Campaigns {
 
     /// Returns whether a delivery's campaign has started and still targets the user. An offline user's tags are unknown
     /// and are assumed to match.
-    pub fn is_meant(&self, content: &Content, subject: &Subject<'_>) -> bool {
-        self.of(content).map(|kept| &kept.snapshot.campaign).is_some_and(|campaign| {
+    pub fn targets_user(&self, content: &Content, subject: &Subject<'_>) -> bool {
+        self.of(content).map(|stored| &stored.snapshot.campaign).is_some_and(|campaign| {
             let is_launched = has_started(campaign, subject.at) && !campaign.wanted.options.is_draft;
             is_launched && subject.is_in_rollout(campaign) && (!subject.can_check(campaign) || subject.is_in_audience(campaign))
         })
@@ -340,28 +340,28 @@ impl Campaigns {
 
     /// Returns whether a delivery's campaign is paused, or blocked by a full response store.
     pub fn is_paused(&self, content: &Content) -> bool {
-        self.of(content).is_some_and(|kept| kept.snapshot.campaign.is_paused || self.is_blocked(kept))
+        self.of(content).is_some_and(|stored| stored.snapshot.campaign.is_paused || self.is_blocked(stored))
     }
 
     /// Returns the running campaigns that target the user. An offline user gets only campaigns that list the user.
     pub fn for_user(&self, subject: &Subject<'_>) -> Vec<EngagementId> {
         let is_running =
-            |kept: &StoredCampaign| kept.snapshot.campaign.state(subject.at) == CampaignState::Running && !self.is_blocked(kept);
-        let selecting = self.by_id.iter().filter(|(_, kept)| is_running(kept) && subject.is_selected_by(&kept.snapshot.campaign));
+            |stored: &StoredCampaign| stored.snapshot.campaign.state(subject.at) == CampaignState::Running && !self.is_blocked(stored);
+        let selecting = self.by_id.iter().filter(|(_, stored)| is_running(stored) && subject.is_selected_by(&stored.snapshot.campaign));
         selecting.map(|(id, _)| id.clone()).collect()
     }
 
     /// Returns the filter for the devices that may be offered a campaign.
     pub fn device_filter(&self, id: &EngagementId, at: LedgerTime) -> DeviceFilter {
-        DeviceFilter { show_on: self.by_id.get(id).and_then(|kept| kept.show_on.clone()), at }
+        DeviceFilter { show_on: self.by_id.get(id).and_then(|stored| stored.show_on.clone()), at }
     }
 
     pub fn get(&self, id: &EngagementId) -> Option<&Arc<Campaign>> {
-        self.by_id.get(id).map(|kept| &kept.snapshot.campaign)
+        self.by_id.get(id).map(|stored| &stored.snapshot.campaign)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Campaign>> {
-        self.by_id.values().map(|kept| &kept.snapshot.campaign)
+        self.by_id.values().map(|stored| &stored.snapshot.campaign)
     }
 
     /// Returns the content and end time for a new delivery of a campaign.
@@ -371,7 +371,7 @@ impl Campaigns {
 
     /// Returns the current round of a delivery's campaign.
     pub fn round_of(&self, content: &Content) -> u32 {
-        let known = self.by_id.get(&content.id()).map(|kept| &kept.snapshot.campaign);
+        let known = self.by_id.get(&content.id()).map(|stored| &stored.snapshot.campaign);
         known.filter(|known| Some(known.number) == content.campaign()).map_or(0, |known| known.round)
     }
 
@@ -383,7 +383,7 @@ impl Campaigns {
     /// Returns until when a seen delivery blocks its campaign, using the campaign's current window length.
     pub fn counts_until(&self, record: &Settled, version: Version) -> LedgerTime {
         let starts_at = if version.repeats_from_answer(record.state) { record.times.settled_at } else { record.window.opened_at() };
-        let content = self.by_id.get(&record.id).filter(|kept| !kept.snapshot.campaign.is_withdrawn()).map(|kept| &kept.content);
+        let content = self.by_id.get(&record.id).filter(|stored| !stored.snapshot.campaign.is_withdrawn()).map(|stored| &stored.content);
         match content {
             Some(content) if content.is_forever() => LedgerTime(u64::MAX),
             Some(content) => {
@@ -397,33 +397,33 @@ impl Campaigns {
 
     /// Returns whether a record counts against the current campaign and round with this ID.
     pub fn is_blocked_by(&self, id: &EngagementId, record: &Settled) -> bool {
-        if let (Some(turn), Some(kept)) = (&record.turn, self.by_id.get(id)) {
-            let campaign = &kept.snapshot.campaign;
-            let is_of_now = turn.campaign == campaign.number && turn.round >= campaign.round;
-            return record.reason != Some(Reason::Reset) && (is_of_now || mutant!(FormerTurnCounts));
+        if let (Some(turn), Some(stored)) = (&record.turn, self.by_id.get(id)) {
+            let campaign = &stored.snapshot.campaign;
+            let is_current_round = turn.campaign_number == campaign.number && turn.round >= campaign.round;
+            return record.reason != Some(Reason::Reset) && (is_current_round || mutant!(FormerTurnCounts));
         }
-        let asks_since = self.by_id.get(id).map(|kept| kept.snapshot.asks_since).unwrap_or_default();
+        let round_boundary = self.by_id.get(id).map(|stored| stored.snapshot.round_boundary).unwrap_or_default();
         // Window IDs of different shards are not comparable. In a merge, the source shard therefore marks records that
         // no longer count with `Reason::Reset`.
-        !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > asks_since
+        !record.is_of_campaign || record.reason != Some(Reason::Reset) && record.window > round_boundary
     }
 
     /// Returns whether a delivery expired unseen before the user's turn: before the campaign's current start time,
     /// at an end time that has since been postponed, or after a trigger.
-    pub fn is_from_before(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
-        let starts_at = self.by_id.get(id).and_then(|kept| kept.snapshot.campaign.wanted.starts_at);
+    pub fn expired_prematurely(&self, id: &EngagementId, record: &Settled, version: Version) -> bool {
+        let starts_at = self.by_id.get(id).and_then(|stored| stored.snapshot.campaign.wanted.starts_at);
         let is_early = starts_at.is_some_and(|starts_at| record.times.settled_at < starts_at);
-        let is_nobodys_turn = match record.turn.filter(|_| version.tracks_campaign_turns()) {
+        let was_premature = match record.turn.filter(|_| version.tracks_campaign_turns()) {
             Some(turn) => !turn.was_seen && (is_early || turn.is_cut_off),
             // Without a turn, the record does not store whether the delivery was seen.
             None => is_early,
         };
-        record.state == State::Expired && is_nobodys_turn
+        record.state == State::Expired && was_premature
     }
 
     /// Returns the campaign's number if users can be added to its list, or the reason why not.
     pub fn listing(&self, id: &EngagementId, at: LedgerTime) -> Listable {
-        match self.by_id.get(id).map(|kept| &kept.snapshot.campaign) {
+        match self.by_id.get(id).map(|stored| &stored.snapshot.campaign) {
             None => Listable::Unknown,
             Some(campaign) if campaign.state(at) == CampaignState::Ended => Listable::Ended,
             Some(campaign) if campaign.wanted.audience != Audience::Listed => Listable::NotByName,
@@ -432,19 +432,19 @@ impl Campaigns {
     }
 
     /// Returns whether the campaign with this ID and number exists and was not withdrawn.
-    pub fn has_number(&self, id: &EngagementId, number: u64) -> bool {
-        let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
+    pub fn is_current(&self, id: &EngagementId, number: u64) -> bool {
+        let campaign = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.number == number && !campaign.is_withdrawn())
     }
 
     /// Returns whether the campaign was withdrawn or removed. A campaign that has yet to reach this shard is not gone.
     pub fn is_gone(&self, id: &EngagementId, number: u64) -> bool {
-        number <= self.meta.last_number && !self.has_number(id, number)
+        number <= self.meta.last_campaign_number && !self.is_current(id, number)
     }
 
     /// Returns whether the campaign is running and has a listed audience, which also reaches offline users.
-    pub fn runs_by_name(&self, id: &EngagementId, at: LedgerTime) -> bool {
-        let campaign = self.by_id.get(id).map(|kept| &kept.snapshot.campaign);
+    pub fn is_running_with_list(&self, id: &EngagementId, at: LedgerTime) -> bool {
+        let campaign = self.by_id.get(id).map(|stored| &stored.snapshot.campaign);
         campaign.is_some_and(|campaign| campaign.wanted.audience == Audience::Listed && campaign.state(at) == CampaignState::Running)
     }
 
@@ -457,19 +457,19 @@ impl Campaigns {
 
     /// Like [`Campaigns::count`], but selects the campaign by ID and number.
     pub fn count_of(&mut self, id: &EngagementId, number: u64, change: impl FnOnce(&mut Totals)) {
-        let kept = self.by_id.get_mut(id);
-        if let Some(kept) = kept.filter(|kept| kept.snapshot.campaign.number == number && !kept.snapshot.campaign.is_withdrawn()) {
-            change(&mut kept.snapshot.totals);
+        let stored = self.by_id.get_mut(id);
+        if let Some(stored) = stored.filter(|stored| stored.snapshot.campaign.number == number && !stored.snapshot.campaign.is_withdrawn()) {
+            change(&mut stored.snapshot.totals);
         }
     }
 
     /// Returns read-only copies of the selected campaigns.
     pub fn views(&self, which: &CampaignFilter) -> Vec<CampaignView> {
-        let view = |kept: &StoredCampaign| {
-            let CampaignSnapshot { campaign, totals, .. } = &kept.snapshot;
+        let view = |stored: &StoredCampaign| {
+            let CampaignSnapshot { campaign, totals, .. } = &stored.snapshot;
             let mut campaign = Arc::clone(campaign);
             if !matches!(which, CampaignFilter::Whole(_)) {
-                Arc::make_mut(&mut campaign).wanted.engagement.payload = kept.brief_payload.clone();
+                Arc::make_mut(&mut campaign).wanted.engagement.payload = stored.brief_payload.clone();
             }
             CampaignView { campaign, totals: totals.clone() }
         };
@@ -485,7 +485,7 @@ impl Campaigns {
 
     /// Returns the campaigns in their snapshot form.
     pub fn snapshots(&self) -> impl ExactSizeIterator<Item = &CampaignSnapshot> {
-        self.by_id.values().map(|kept| &kept.snapshot)
+        self.by_id.values().map(|stored| &stored.snapshot)
     }
 
     /// Creates an empty registry, to be filled with [`Campaigns::restore`].
@@ -501,7 +501,7 @@ impl Campaigns {
     /// Returns the campaign's shared copy of `content`, if the two are equal.
     pub fn share(&self, content: &Content) -> Option<Content> {
         content.campaign()?;
-        self.by_id.get(&content.id()).map(|kept| &kept.content).filter(|own| *own == content).cloned()
+        self.by_id.get(&content.id()).map(|stored| &stored.content).filter(|own| *own == content).cloned()
     }
 }
 
@@ -542,15 +542,15 @@ impl StoredCampaign {
     }
 
     /// Updates the campaign to a later edition.
-    fn take(&mut self, campaign: Arc<Campaign>, moment: Moment) {
-        let CampaignSnapshot { campaign: before, asks_since, totals, has_started: is_begun } = &mut self.snapshot;
+    fn update(&mut self, campaign: Arc<Campaign>, moment: Moment) {
+        let CampaignSnapshot { campaign: before, round_boundary, totals, has_started: stored_has_started } = &mut self.snapshot;
         if campaign.round > before.round {
-            *asks_since = moment.last_window;
+            *round_boundary = moment.last_window;
         }
         if campaign.is_withdrawn() && !before.is_withdrawn() {
-            totals.take_back();
+            totals.withdraw_all();
         }
-        *is_begun = has_started(&campaign, moment.at);
+        *stored_has_started = has_started(&campaign, moment.at);
         if campaign.content_revision != before.content_revision {
             self.content = Content::of(&campaign.engagement());
             self.asks_for_responses = campaign.asks_for_responses();
@@ -566,6 +566,6 @@ impl StoredCampaign {
     }
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::CampaignFilter as Which;

@@ -110,6 +110,6 @@ impl Campaigns {
 
     /// Returns whether a delivery belongs to a campaign with a trigger.
     pub fn has_trigger(&self, content: &Content) -> bool {
-        content.campaign().is_some() && self.of(content).is_some_and(|kept| kept.snapshot.campaign.trigger().is_some())
+        content.campaign().is_some() && self.of(content).is_some_and(|stored| stored.snapshot.campaign.trigger().is_some())
     }
 }

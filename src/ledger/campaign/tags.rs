@@ -9,9 +9,9 @@ use crate::ledger::model::engagement::Payload;
 /// Maximum combined size of all keys and values.
 pub const TAGS_MAX_BYTES: usize = 1024;
 /// Separates a key from its value. Neither can contain it, because it is a control character.
-const BETWEEN: char = '\u{1f}';
+const KEY_SEPARATOR: char = '\u{1f}';
 /// Terminates a value.
-const BEHIND: char = '\u{1e}';
+const PAIR_TERMINATOR: char = '\u{1e}';
 
 /// A user's tags, stored as one string to save memory. `Debug` prints only the length.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,7 +42,7 @@ impl Tags {
             if bytes > TAGS_MAX_BYTES {
                 return Err(TagsError::Length);
             }
-            text.extend([key, BETWEEN.encode_utf8(&mut [0; 4]), value, BEHIND.encode_utf8(&mut [0; 4])]);
+            text.extend([key, KEY_SEPARATOR.encode_utf8(&mut [0; 4]), value, PAIR_TERMINATOR.encode_utf8(&mut [0; 4])]);
         }
         Ok(Tags(text.into()))
     }
@@ -59,7 +59,7 @@ impl Tags {
     }
 
     pub(crate) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.split_terminator(BEHIND).filter_map(|pair| pair.split_once(BETWEEN))
+        self.0.split_terminator(PAIR_TERMINATOR).filter_map(|pair| pair.split_once(KEY_SEPARATOR))
     }
 
     /// Returns the values of a key.

@@ -36,7 +36,7 @@ impl Totals {
     }
 
     /// Returns the counter for deliveries in `state`.
-    fn place(&mut self, state: State) -> &mut i64 {
+    fn counter_mut(&mut self, state: State) -> &mut i64 {
         match state {
             State::Queued => &mut self.waiting,
             State::Offered | State::Shown | State::InProgress => &mut self.open,
@@ -50,8 +50,8 @@ impl Totals {
 
     /// Counts a delivery's change of state.
     pub(crate) fn moved(&mut self, from: State, to: State) {
-        *self.place(from) -= 1;
-        *self.place(to) += 1;
+        *self.counter_mut(from) -= 1;
+        *self.counter_mut(to) += 1;
         // A device that knows the key can ack a delivery that was never offered. That also counts as offered.
         self.offered += i64::from(
             from == State::Queued && matches!(to, State::Offered | State::Shown | State::InProgress | State::Completed | State::Dismissed),
@@ -64,7 +64,7 @@ impl Totals {
     }
 
     /// Counts all unsettled deliveries as withdrawn.
-    pub(crate) fn take_back(&mut self) {
+    pub(crate) fn withdraw_all(&mut self) {
         self.withdrawn += self.waiting + self.open;
         (self.waiting, self.open) = (0, 0);
     }

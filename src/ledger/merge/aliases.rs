@@ -11,7 +11,7 @@ use crate::ledger::user::state::User;
 
 /// Maps the key of a discarded copy, which devices may still use, to the window of the remaining copy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct OtherKey {
+pub(crate) struct KeyAlias {
     id: EngagementId,
     window: WindowId,
     now: WindowId,
@@ -20,31 +20,31 @@ pub(crate) struct OtherKey {
 
 impl User {
     /// Records that the copy in window `now` replaced the copy in `window`.
-    pub(crate) fn note_other_key(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
+    pub(crate) fn add_key_alias(&mut self, context: &Context<'_>, id: &EngagementId, (window, now): (WindowId, WindowId)) {
         // The next publish of this ID in the session window must not reuse the discarded key.
         if self.window.is_some_and(|session| session.id == window) {
             self.reset_in = Some(window);
         }
         if window != now {
-            let key = OtherKey { id: id.clone(), window, now, at: context.at };
-            self.profile.get_or_insert_default().other_keys.push(key);
+            let key = KeyAlias { id: id.clone(), window, now, at: context.at };
+            self.profile.get_or_insert_default().key_aliases.push(key);
         }
     }
 
     /// Returns whether the copy in this window was replaced.
-    pub(crate) fn has_other_key(&self, id: &EngagementId, window: WindowId) -> bool {
-        self.profile.iter().flat_map(|profile| &profile.other_keys).any(|other| other.id == *id && other.window == window)
+    pub(crate) fn has_key_alias(&self, id: &EngagementId, window: WindowId) -> bool {
+        self.profile.iter().flat_map(|profile| &profile.key_aliases).any(|other| other.id == *id && other.window == window)
     }
 
     /// Resolves a key that `device` sent to the window of the remaining copy. Returns `None` if no alias applies.
-    pub fn now_known_as(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
-        let keys = &self.profile.as_ref().filter(|_| self.has_other_key(id, window))?.other_keys;
+    pub fn resolve_alias(&self, context: &Context<'_>, id: &EngagementId, window: WindowId, device: &DeviceId) -> Option<WindowId> {
+        let keys = &self.profile.as_ref().filter(|_| self.has_key_alias(id, window))?.key_aliases;
         if !context.settings.version.resolves_aliases_per_device() || mutant!(OtherKeyForAllDevices) {
-            return last_known_as(keys, id, window);
+            return last_alias(keys, id, window);
         }
         // A different copy may remain for each device. Use the first one that this device has open or finalized.
         let mut ended = None;
-        for now in all_known_as(keys, id, window) {
+        for now in alias_chain(keys, id, window) {
             let key = Key { id: id.clone(), window: now };
             let record = self.settled.find(&key, device);
             if self.replay.find(&key, device).is_some() || record.as_ref().is_some_and(|record| is_final(context, record)) {
@@ -57,22 +57,22 @@ impl User {
 }
 
 /// Returns `window` and the windows of all copies that replaced it, nearest first.
-fn all_known_as(keys: &[OtherKey], id: &EngagementId, window: WindowId) -> Vec<WindowId> {
+fn alias_chain(keys: &[KeyAlias], id: &EngagementId, window: WindowId) -> Vec<WindowId> {
     let mut windows = vec![window];
-    let mut place = 0;
-    while let Some(&window) = windows.get(place) {
+    let mut index = 0;
+    while let Some(&window) = windows.get(index) {
         for other in keys.iter().rev().filter(|other| other.id == *id && other.window == window) {
             if !windows.contains(&other.now) {
                 windows.push(other.now);
             }
         }
-        place += 1;
+        index += 1;
     }
     windows
 }
 
 /// Follows the aliases to the last remaining copy, regardless of device.
-fn last_known_as(keys: &[OtherKey], id: &EngagementId, window: WindowId) -> Option<WindowId> {
+fn last_alias(keys: &[KeyAlias], id: &EngagementId, window: WindowId) -> Option<WindowId> {
     let next = |window| keys.iter().rev().find(|other| other.id == *id && other.window == window).map(|other| other.now);
     let mut now = next(window)?;
     // A later merge may have replaced the remaining copy too.

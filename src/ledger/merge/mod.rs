@@ -16,7 +16,7 @@ pub(super) mod aliases;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-use self::aliases::OtherKey;
+use self::aliases::KeyAlias;
 use super::model::effect::{Action, CloseReason};
 use super::model::engagement::Scope;
 use super::model::ids::{DeviceId, EngagementId, UserId, WindowId};
@@ -41,7 +41,7 @@ const PART_COUNT: usize = 64;
 pub const MERGES_MAX: usize = 256;
 /// How long commands for a merged ID are redirected and the target remembers that ID. Clients should not keep an
 /// unconfirmed ack for longer.
-pub const LED_ON_FOR: Millis = Millis(90 * 24 * 3_600_000);
+pub const REDIRECT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
 
 /// One step of a merge, applied to either the source or the target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,14 +72,14 @@ pub enum MergeStep {
 pub struct Part {
     /// The number of items in earlier parts.
     taken: u32,
-    things: Vec<Moved>,
+    items: Vec<Moved>,
 }
 
 impl Part {
     /// Returns whether the source has nothing left to transfer.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.things.is_empty()
+        self.items.is_empty()
     }
 
     /// Returns the lowest rule version that can decode this part.
@@ -92,17 +92,17 @@ impl Part {
             Moved::Delivery(delivery) if !delivery.fits_16_fields() => Version::OFFLINE_ANSWERS,
             Moved::Settled(record) if record.data.is_some() => Version::OFFLINE_ANSWERS,
             Moved::Targeting(_) => Version::TARGETING,
-            Moved::Delivery(delivery) if delivery.was_put_off || delivery.brought_on_by != 0 => Version::EXTENDED_MERGE_PARTS,
+            Moved::Delivery(delivery) if delivery.was_snoozed || delivery.advanced_by != 0 => Version::EXTENDED_MERGE_PARTS,
             Moved::Settled(record) if record.turn.is_some() => Version::EXTENDED_MERGE_PARTS,
             _ => Version::MERGES,
         };
-        self.things.iter().map(version_of).max().unwrap_or(Version::MERGES)
+        self.items.iter().map(version_of).max().unwrap_or(Version::MERGES)
     }
 
     /// Returns the approximate size.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.things.iter().map(Moved::bytes).sum()
+        self.items.iter().map(Moved::bytes).sum()
     }
 }
 
@@ -114,7 +114,7 @@ pub(crate) enum Moved {
     Spread(Spread),
     Listing(Listing),
     Shown(GroupShown),
-    Key(OtherKey),
+    Key(KeyAlias),
     Merge(Merge),
     Targeting(Box<Targeting>),
 }
@@ -122,14 +122,14 @@ pub(crate) enum Moved {
 impl Moved {
     /// Returns the approximate size.
     pub fn bytes(&self) -> usize {
-        const THING_BYTES: usize = 320;
+        const ITEM_BYTES: usize = 320;
         let texts = match self {
             Moved::Delivery(delivery) => delivery.content.text_bytes() + delivery.data().map_or(0, |data| data.0.len()),
             Moved::Spread(spread) => spread.content.text_bytes(),
             Moved::Targeting(targeting) => targeting.bytes() as usize,
             Moved::Settled(_) | Moved::Listing(_) | Moved::Shown(_) | Moved::Key(_) | Moved::Merge(_) => 0,
         };
-        THING_BYTES + texts
+        ITEM_BYTES + texts
     }
 }
 
@@ -200,8 +200,8 @@ impl User {
     pub fn merge(&mut self, context: &mut Context<'_>, other: &UserId, step: &MergeStep) -> MergeReply {
         match step {
             MergeStep::Begin => self.begin_merge(context, other),
-            MergeStep::Give { taken } => self.give(context, other, *taken),
-            MergeStep::Take(part) => self.take_in(context, other, part),
+            MergeStep::Give { taken } => self.export_part(context, other, *taken),
+            MergeStep::Take(part) => self.receive_part(context, other, part),
             MergeStep::Given => {
                 let merged = self.profile.as_mut().and_then(|profile| profile.merged.as_mut());
                 for moved in merged.filter(|merged| merged.into == *other).and_then(|merged| merged.moving.take()).into_iter().flatten() {
@@ -212,7 +212,7 @@ impl User {
                 MergeReply::Done
             }
             MergeStep::Forget { taken } => {
-                self.take_back_from(*taken as usize);
+                self.restore_untransferred(*taken as usize);
                 self.forget(context);
                 MergeReply::Done
             }
@@ -226,11 +226,11 @@ impl User {
         }
         let merges = &mut self.profile.get_or_insert_default().merges;
         match merges.iter().position(|merge| merge.from == *from) {
-            Some(place) => match merges[place].stage {
+            Some(index) => match merges[index].stage {
                 Stage::Taking(taken) => return MergeReply::Taken(taken),
                 Stage::Forgotten(_) => return MergeReply::Busy,
                 // Merge again, because the old ID may have been used after its redirect was removed.
-                Stage::Over => drop(merges.remove(place)),
+                Stage::Over => drop(merges.remove(index)),
             },
             None if merges.len() >= MERGES_MAX => return MergeReply::Full,
             None => {}
@@ -239,7 +239,7 @@ impl User {
         MergeReply::Taken(0)
     }
 
-    fn give(&mut self, context: &mut Context<'_>, into: &UserId, taken: u32) -> MergeReply {
+    fn export_part(&mut self, context: &mut Context<'_>, into: &UserId, taken: u32) -> MergeReply {
         // Merges into this ID must finish first, so that their items move too.
         if self.open_merges().next().is_some() {
             return MergeReply::Busy;
@@ -249,12 +249,12 @@ impl User {
             if taken > 0 && context.settings.version.merge_detects_erased_source() {
                 return MergeReply::Unknown;
             }
-            self.pack(context, into);
+            self.prepare_transfer(context, into);
         }
         match self.merged() {
             Some(merged) if merged.into == *into => {
-                let things = merged.moving.iter().flatten().skip(taken as usize).take(PART_COUNT).cloned();
-                MergeReply::Part(Arc::new(Part { taken, things: things.collect() }))
+                let items = merged.moving.iter().flatten().skip(taken as usize).take(PART_COUNT).cloned();
+                MergeReply::Part(Arc::new(Part { taken, items: items.collect() }))
             }
             Some(merged) => MergeReply::Into(merged.into.clone()),
             None => MergeReply::Unknown,
@@ -264,46 +264,46 @@ impl User {
     /// Returns when the delivery is certain to be off all screens. A device on a lease may still show it.
     fn off_screens_at(&self, delivery: &Delivery) -> LedgerTime {
         let shown_on = delivery.holders().iter().map(|holder| &holder.device).chain(delivery.former());
-        let leases = shown_on.filter(|_| delivery.is_for_active()).filter_map(|device| self.devices.get(device)?.lease_until);
+        let leases = shown_on.filter(|_| delivery.is_single_holder()).filter_map(|device| self.devices.get(device)?.lease_until);
         leases.max().unwrap_or_default()
     }
 
     /// Returns until when new deliveries wait for a merge in progress, which may bring the same engagements. The wait
     /// is limited to one lease in case the source shard does not respond.
-    pub fn takes_in_until(&self, settings: &Settings) -> Option<LedgerTime> {
+    pub fn merge_wait_until(&self, settings: &Settings) -> Option<LedgerTime> {
         let merges = self.profile.iter().filter(|_| settings.version.campaigns_wait_for_merge()).flat_map(|profile| &profile.merges);
         merges.filter(|merge| matches!(merge.stage, Stage::Taking(_))).map(|merge| merge.at.plus(settings.lease)).max()
     }
 
     /// Closes the source's connections and converts its state into the list of items to transfer.
-    fn pack(&mut self, context: &mut Context<'_>, into: &UserId) {
+    fn prepare_transfer(&mut self, context: &mut Context<'_>, into: &UserId) {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
-            context.tell(device.connection, Action::Close(CloseReason::Merged));
+            context.send(device.connection, Action::Close(CloseReason::Merged));
         }
         let real = self.replay.iter().filter(|delivery| !delivery.is_test);
-        let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.put_down(self.off_screens_at(delivery))).collect();
+        let mut deliveries: Vec<Delivery> = real.map(|delivery| delivery.without_holders(self.off_screens_at(delivery))).collect();
         deliveries.sort_by_key(|delivery| delivery.sequence);
         let User { settled, spreads, profile, .. } = std::mem::take(self);
-        let Profile { listed, groups, signed_out, merges, other_keys, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
+        let Profile { listed, groups, signed_out, merges, key_aliases, targeting, .. } = profile.map(|profile| *profile).unwrap_or_default();
         // Only this shard can tell whether a record still blocks its campaign, because window IDs are per shard.
-        let is_heeded =
+        let is_blocking_campaign =
             |record: &Settled| !context.settings.version.merge_voids_stale_records() || context.campaigns.is_blocked_by(&record.id, record);
-        let as_heeded = |record: Settled| if is_heeded(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
-        let mut records: Vec<Settled> = settled.iter().map(as_heeded).collect();
+        let void_if_stale = |record: Settled| if is_blocking_campaign(&record) { record } else { Settled { reason: Some(Reason::Reset), ..record } };
+        let mut records: Vec<Settled> = settled.iter().map(void_if_stale).collect();
         records.sort_by_key(|record| record.sequence);
         let moving = records.into_iter().map(Moved::Settled).chain(deliveries.into_iter().map(Moved::Delivery));
         let moving = moving.chain(spreads.into_iter().map(Moved::Spread)).chain(listed.into_iter().map(Moved::Listing));
-        let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(other_keys.into_iter().map(Moved::Key));
+        let moving = moving.chain(groups.into_iter().map(Moved::Shown)).chain(key_aliases.into_iter().map(Moved::Key));
         let moving = moving.chain(merges.into_iter().map(Moved::Merge)).chain(targeting.map(Moved::Targeting)).collect();
         let merged = Some(Merged { into: into.clone(), at: context.at, moving: Some(moving) });
         self.profile = Some(Box::new(Profile { signed_out, merged, ..Profile::default() }));
     }
 
     /// Restores the items that the target has not received, so that erasing the source ends them properly.
-    fn take_back_from(&mut self, taken: usize) {
+    fn restore_untransferred(&mut self, taken: usize) {
         let Some(merged) = self.profile.as_mut().and_then(|profile| profile.merged.take()) else { return };
-        for thing in merged.moving.into_iter().flatten().skip(taken) {
-            match thing {
+        for item in merged.moving.into_iter().flatten().skip(taken) {
+            match item {
                 Moved::Delivery(delivery) => self.replay.insert(delivery),
                 Moved::Spread(spread) => self.spreads.push(spread),
                 Moved::Listing(listing) => self.profile.get_or_insert_default().listed.push(listing),
@@ -313,16 +313,16 @@ impl User {
         }
     }
 
-    fn take_in(&mut self, context: &mut Context<'_>, from: &UserId, part: &Part) -> MergeReply {
+    fn receive_part(&mut self, context: &mut Context<'_>, from: &UserId, part: &Part) -> MergeReply {
         let stage = |user: &User| user.open_merges().find(|(known, _)| *known == from).map(|(_, stage)| stage);
         let Some(Stage::Taking(taken)) = stage(self) else { return MergeReply::Unknown };
         if part.taken != taken {
             return MergeReply::Taken(taken);
         }
-        part.things.iter().for_each(|thing| self.take(context, thing.clone()));
+        part.items.iter().for_each(|item| self.take(context, item.clone()));
         // The new items may change which campaigns the user should receive.
         self.evaluated_change = 0;
-        let taken = taken + part.things.len() as u32;
+        let taken = taken + part.items.len() as u32;
         let merges = self.profile.iter_mut().flat_map(|profile| &mut profile.merges);
         merges.filter(|merge| merge.from == *from).for_each(|merge| merge.stage = Stage::Taking(taken));
         MergeReply::Taken(taken)
@@ -330,35 +330,35 @@ impl User {
 
     fn end_merge(&mut self, from: &UserId, step: &MergeStep) -> MergeReply {
         let merges = &mut self.profile.get_or_insert_default().merges;
-        let Some(place) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
-        match (merges[place].stage, step) {
-            (Stage::Taking(_), MergeStep::End) => merges[place].stage = Stage::Over,
-            (Stage::Taking(_), MergeStep::EndAndKeep) => (merges[place].stage, merges[place].at) = (Stage::Over, NEVER),
+        let Some(index) = merges.iter().position(|merge| merge.from == *from) else { return MergeReply::Unknown };
+        match (merges[index].stage, step) {
+            (Stage::Taking(_), MergeStep::End) => merges[index].stage = Stage::Over,
+            (Stage::Taking(_), MergeStep::EndAndKeep) => (merges[index].stage, merges[index].at) = (Stage::Over, NEVER),
             (Stage::Forgotten(_), MergeStep::End | MergeStep::EndAndKeep)
             | (Stage::Taking(0), MergeStep::GiveUp)
-            | (Stage::Over, MergeStep::Unlink) => drop(merges.remove(place)),
+            | (Stage::Over, MergeStep::Unlink) => drop(merges.remove(index)),
             _ => {}
         }
         MergeReply::Done
     }
 
-    fn take(&mut self, context: &mut Context<'_>, thing: Moved) {
-        match thing {
-            Moved::Settled(record) => self.take_record(context, record),
+    fn take(&mut self, context: &mut Context<'_>, item: Moved) {
+        match item {
+            Moved::Settled(record) => self.receive_record(context, record),
             Moved::Delivery(mut delivery) => {
                 self.separate_response(context, &mut delivery);
                 self.record_progress(context, &delivery, Cause::Server);
-                self.take_delivery(context, delivery);
+                self.receive_delivery(context, delivery);
             }
-            Moved::Spread(spread) => self.take_spread(context, spread),
-            Moved::Listing(listing) => self.take_listing(context, listing),
+            Moved::Spread(spread) => self.receive_spread(context, spread),
+            Moved::Listing(listing) => self.receive_listing(context, listing),
             Moved::Shown(shown) => self.profile.get_or_insert_default().add_shown(shown),
             Moved::Targeting(targeting) => {
                 self.ensure_targeting().absorb(*targeting);
                 self.pass_triggers(context);
                 self.ensure_targeting().pass_time(context.at);
             }
-            Moved::Key(key) => self.profile.get_or_insert_default().other_keys.push(key),
+            Moved::Key(key) => self.profile.get_or_insert_default().key_aliases.push(key),
             Moved::Merge(merge) => {
                 let merges = &mut self.profile.get_or_insert_default().merges;
                 if merge.from != *context.user && merges.iter().all(|known| known.from != merge.from) {
@@ -369,8 +369,8 @@ impl User {
     }
 
     /// Receives a record. A delivery that settled under the source also counts as settled for the target.
-    fn take_record(&mut self, context: &mut Context<'_>, mut record: Settled) {
-        context.know_window(record.window);
+    fn receive_record(&mut self, context: &mut Context<'_>, mut record: Settled) {
+        context.reserve_window_id(record.window);
         record.sequence = self.sequence_of(&record.id, record.window);
         if mutant!(MergedAsksAgain) {
             return;
@@ -380,18 +380,18 @@ impl User {
         }
         let (id, window) = (record.id.clone(), record.window);
         self.count_for_spread(context, &mut record);
-        let twin = self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
-        if let Some(index) = twin {
+        let duplicate = self.replay.position(|own| own.is_of(&id) && own.content.scope() == record.scope && own.device() == device_of(&record));
+        if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
             if !is_final(context, &record) {
-                return self.note_other_key(context, &id, (window, own));
+                return self.add_key_alias(context, &id, (window, own));
             }
             let own_copy = self.replay.remove(index);
-            count_until(context, &mut record, own_copy.closes_at);
-            record.inherit_data(&own_copy.to_settled(&gone(), context));
-            self.end(context, &own_copy, &gone());
-            self.note_other_key(context, &id, (own, window));
-        } else if let Some(own) = self.blocking_twin(context, &id, (record.scope, device_of(&record))) {
+            extend_record(context, &mut record, own_copy.closes_at);
+            record.inherit_data(&own_copy.to_settled(&discarded_by_merge(), context));
+            self.end(context, &own_copy, &discarded_by_merge());
+            self.add_key_alias(context, &id, (own, window));
+        } else if let Some(own) = self.blocking_record(context, &id, (record.scope, device_of(&record))) {
             let repeats = |record: &Settled| {
                 record.turn.is_some() && !record.times.is_forever() && context.settings.version.repeats_from_answer(record.state)
             };
@@ -404,67 +404,67 @@ impl User {
                 if record.scope == Scope::Device && context.settings.version.merge_keeps_device_records() {
                     self.keep_record(context, &record);
                 }
-                return self.note_other_key(context, &id, (window, own.window));
+                return self.add_key_alias(context, &id, (window, own.window));
             }
             self.remove_record(context, &own);
-            count_until(context, &mut record, own.times.closes_at);
+            extend_record(context, &mut record, own.times.closes_at);
             record.inherit_data(&own);
-            self.note_other_key(context, &id, (own.window, window));
+            self.add_key_alias(context, &id, (own.window, window));
         }
         self.keep_record(context, &record);
     }
 
     /// Receives an open delivery. If both copies are open, the more advanced one stays. A final record takes precedence
     /// over any open copy.
-    fn take_delivery(&mut self, context: &mut Context<'_>, mut delivery: Delivery) {
-        context.know_window(delivery.window);
+    fn receive_delivery(&mut self, context: &mut Context<'_>, mut delivery: Delivery) {
+        context.reserve_window_id(delivery.window);
         let (id, window, device) = (delivery.id(), delivery.window, delivery.device().cloned());
         let scope = delivery.content.scope();
         delivery.sequence = self.sequence_of(&id, window);
         let keeps_progress = context.settings.version.merge_keeps_progress();
-        if device.is_some() && !delivery.is_past_its_time(context.at) {
+        if device.is_some() && !delivery.is_overdue(context.at) {
             self.replace_expired_spread(context, &id, window);
         }
         // If the target has a spread of this ID, that spread continues.
         if let Some(spread) = self.spreads.iter().position(|spread| spread.is_of(&id)) {
             let own = self.spreads[spread].window;
-            self.note_other_key(context, &id, (window, own));
+            self.add_key_alias(context, &id, (window, own));
             if keeps_progress {
-                self.take_progress(context, spread, &delivery);
+                self.receive_progress(context, spread, &delivery);
             }
-            return self.end(context, &delivery, &gone());
+            return self.end(context, &delivery, &discarded_by_merge());
         }
-        let twin = self.replay.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
-        if let Some(index) = twin {
+        let duplicate = self.replay.position(|own| own.is_of(&id) && own.content.scope() == scope && own.device() == device.as_ref());
+        if let Some(index) = duplicate {
             let own = self.replay.get(index).window;
             if self.replay.get(index).progress() >= delivery.progress() {
                 if keeps_progress {
-                    self.replay.get_mut(index).wait_like(&delivery);
+                    self.replay.get_mut(index).inherit_wait(&delivery);
                 }
-                self.note_other_key(context, &id, (window, own));
-                return self.end(context, &delivery, &gone());
+                self.add_key_alias(context, &id, (window, own));
+                return self.end(context, &delivery, &discarded_by_merge());
             }
             let own_copy = self.replay.remove(index);
             if keeps_progress && own_copy.holders().is_empty() {
-                delivery.wait_like(&own_copy);
+                delivery.inherit_wait(&own_copy);
             }
-            self.end(context, &own_copy, &gone());
-            self.note_other_key(context, &id, (own, window));
-        } else if let Some(own) = self.blocking_twin(context, &id, (scope, device.as_ref())) {
+            self.end(context, &own_copy, &discarded_by_merge());
+            self.add_key_alias(context, &id, (own, window));
+        } else if let Some(own) = self.blocking_record(context, &id, (scope, device.as_ref())) {
             if is_final(context, &own) {
-                self.let_count_until(context, &own, delivery.closes_at);
-                self.note_other_key(context, &id, (window, own.window));
-                return self.end(context, &delivery, &gone());
+                self.extend_stored_record(context, &own, delivery.closes_at);
+                self.add_key_alias(context, &id, (window, own.window));
+                return self.end(context, &delivery, &discarded_by_merge());
             }
             self.remove_record(context, &own);
-            self.note_other_key(context, &id, (own.window, window));
+            self.add_key_alias(context, &id, (own.window, window));
             // Earlier merges may have left the device with more than one record.
             if device.is_some() && context.settings.version.merge_keeps_device_records() {
-                return self.take_delivery(context, delivery);
+                return self.receive_delivery(context, delivery);
             }
         }
         // Without room for a record, the delivery could not be deduplicated later.
-        if self.make_record_room(context).is_err() {
+        if self.reserve_record(context).is_err() {
             return self.end(context, &delivery, &Ending::because(State::Dropped, Reason::BufferFull));
         }
         self.insert_or_drop(context, delivery, context.settings.merged_buffer());
@@ -482,13 +482,13 @@ impl User {
     }
 
     /// Returns the target's record that blocks redelivery of this engagement, if any.
-    pub(super) fn blocking_twin(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
+    pub(super) fn blocking_record(&self, context: &Context<'_>, id: &EngagementId, of: (Scope, Option<&DeviceId>)) -> Option<Settled> {
         self.settled.of(id).find(|own| (own.scope, device_of(own)) == of && is_blocking(context, own))
     }
 
     fn keep_record(&mut self, context: &Context<'_>, record: &Settled) {
         let is_known = self.settled.of(&record.id).any(|own| (own.window, &own.device) == (record.window, &record.device));
-        if !is_known && self.make_record_room(context).is_ok() {
+        if !is_known && self.reserve_record(context).is_ok() {
             self.remember(record, context);
         }
     }
@@ -507,12 +507,12 @@ fn is_done(state: State) -> bool {
 
 /// Returns whether a record ends the other ID's copy: the user completed or dismissed it, or the publisher withdrew it.
 pub(super) fn is_final(context: &Context<'_>, record: &Settled) -> bool {
-    let is_taken_back = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
-    is_done(record.state) || is_taken_back && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
+    let is_withdrawn = record.state == State::Withdrawn && record.reason == Some(Reason::Publisher);
+    is_done(record.state) || is_withdrawn && context.settings.version.withdrawal_survives_merge() && !mutant!(MergeBringsBack)
 }
 
 /// Extends a record to block for as long as the copy that it replaces would have.
-fn count_until(context: &Context<'_>, record: &mut Settled, closes_at: LedgerTime) {
+fn extend_record(context: &Context<'_>, record: &mut Settled, closes_at: LedgerTime) {
     if context.settings.version.merge_extends_records() {
         record.times.closes_at = record.times.closes_at.max(closes_at);
     }
@@ -528,6 +528,10 @@ fn device_of(record: &Settled) -> Option<&DeviceId> {
 }
 
 /// Returns the ending for the copy that a merge discards.
-pub(super) fn gone() -> Ending {
+pub(super) fn discarded_by_merge() -> Ending {
     Ending::because(State::Withdrawn, Reason::Merged)
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::REDIRECT_RETENTION as LED_ON_FOR;

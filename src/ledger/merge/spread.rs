@@ -1,7 +1,7 @@
 //! Merging device-scoped engagements. One of the two spreads continues for further devices, and each device keeps the
 //! progress that it made under either ID.
 
-use super::{gone, is_blocking, is_final};
+use super::{discarded_by_merge, is_blocking, is_final};
 use crate::ledger::model::engagement::Scope;
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::reply::State;
@@ -15,8 +15,8 @@ use crate::ledger::user::state::User;
 
 impl User {
     /// Receives a spread from the source. It continues only if the target has no copy of its own.
-    pub(crate) fn take_spread(&mut self, context: &mut Context<'_>, mut spread: Spread) {
-        context.know_window(spread.window);
+    pub(crate) fn receive_spread(&mut self, context: &mut Context<'_>, mut spread: Spread) {
+        context.reserve_window_id(spread.window);
         let id = spread.id();
         match spread.ended {
             None => self.replace_expired_spread(context, &id, spread.window),
@@ -25,12 +25,12 @@ impl User {
         }
         // A delivery that is still on screen from the previous window does not block this spread, unless it has
         // replaced that device's copy of this spread.
-        let heeds_rounds = context.settings.version.merge_ignores_overdue_deliveries() && !self.has_other_key(&id, spread.window);
-        let is_over = |own: &Delivery| heeds_rounds && own.device().is_some() && own.is_past_its_time(context.at);
+        let checks_rounds = context.settings.version.merge_ignores_overdue_deliveries() && !self.has_key_alias(&id, spread.window);
+        let is_over = |own: &Delivery| checks_rounds && own.device().is_some() && own.is_overdue(context.at);
         let is_known = self.spreads.iter().any(|own| own.is_of(&id))
             || self.replay.of(&id).any(|own| own.window != spread.window && !is_over(own))
-            || self.blocking_twin(context, &id, (Scope::User, None)).is_some();
-        let has_room = is_known || self.make_room_for(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
+            || self.blocking_record(context, &id, (Scope::User, None)).is_some();
+        let has_room = is_known || self.reserve_buffer_space(context, spread.bytes(), context.settings.merged_buffer()).is_ok();
         if has_room && !is_known {
             spread.sequence = self.sequence_of(&id, spread.window);
             self.spreads.push(spread);
@@ -44,12 +44,12 @@ impl User {
     }
 
     /// Transfers a device's progress from the source's delivery to its delivery of the target's spread.
-    pub(crate) fn take_progress(&mut self, context: &mut Context<'_>, spread: usize, from: &Delivery) {
+    pub(crate) fn receive_progress(&mut self, context: &mut Context<'_>, spread: usize, from: &Delivery) {
         let (Some(device), id) = (from.device(), from.id()) else { return };
         let own = |user: &User| user.replay.position(|own| own.is_of(&id) && own.device() == Some(device));
         if own(self).is_none() {
             let is_done = self.settled.of(&id).any(|record| record.device.as_ref() == Some(device) && is_blocking(context, &record));
-            if is_done || self.spreads[spread].ended.is_some() || self.make_record_room(context).is_err() {
+            if is_done || self.spreads[spread].ended.is_some() || self.reserve_record(context).is_err() {
                 return;
             }
             let delivery = self.spreads[spread].delivery(device);
@@ -58,7 +58,7 @@ impl User {
         }
         let Some(index) = own(self) else { return };
         let own = self.replay.get_mut(index);
-        own.wait_like(from);
+        own.inherit_wait(from);
         if own.content.steps() == from.content.steps() && own.progress() < from.progress() {
             own.resume_from(from);
         }
@@ -80,12 +80,12 @@ impl User {
         for record in records {
             let mut longer = record.clone();
             self.count_for_spread(context, &mut longer);
-            self.let_count_until(context, &record, longer.times.closes_at);
+            self.extend_stored_record(context, &record, longer.times.closes_at);
         }
     }
 
     /// Extends a stored device-scoped record to at least `closes_at`.
-    pub(crate) fn let_count_until(&mut self, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
+    pub(crate) fn extend_stored_record(&mut self, context: &Context<'_>, record: &Settled, closes_at: LedgerTime) {
         if context.settings.version.merge_keeps_device_records() && record.scope == Scope::Device && record.times.closes_at < closes_at {
             self.remove_record(context, record);
             self.remember(&Settled { times: Times { closes_at, ..record.times }, ..record.clone() }, context);
@@ -97,14 +97,14 @@ impl User {
         let is_expired = |own: &Spread| own.is_of(id) && own.window != window && matches!(own.ended, Some((State::Expired, _)));
         let Some(index) = self.spreads.iter().position(is_expired) else { return };
         // At the record limit, the record that a device finished the source's spread may have been dropped.
-        if !context.settings.version.merge_replaces_expired_spread() || self.make_record_room(context).is_err() {
+        if !context.settings.version.merge_replaces_expired_spread() || self.reserve_record(context).is_err() {
             return;
         }
         let own = self.spreads.remove(index);
         let expired: Vec<Settled> =
             self.settled.of(id).filter(|record| record.window == own.window && !is_final(context, record)).collect();
         expired.iter().for_each(|record| self.remove_record(context, record));
-        self.note_other_key(context, id, (own.window, window));
+        self.add_key_alias(context, id, (own.window, window));
     }
 
     /// Ends the target's spread on every device, because the publisher withdrew the source's.
@@ -122,7 +122,7 @@ impl User {
             own.ended = Some((State::Withdrawn, Reason::Publisher));
         }
         while let Some(index) = self.replay.position(|own| own.is_of(id) && own.device().is_some()) {
-            self.settle(context, index, gone());
+            self.settle(context, index, discarded_by_merge());
         }
     }
 }

@@ -80,7 +80,7 @@ pub enum TestReply {
     Started(State),
     /// There is no such campaign.
     Unknown,
-    Full(Bound),
+    Full(ExceededLimit),
 }
 
 /// The result of a merge step.
@@ -127,14 +127,14 @@ pub enum PublishReply {
     /// The key exists with different content. The first publish stays in effect.
     Different { window: WindowId, state: State },
     /// A limit was reached.
-    Full(Bound),
+    Full(ExceededLimit),
     /// A higher revision replaced the content of the open delivery.
     Updated { window: WindowId, state: State, step: u32, closes_at: LedgerTime },
 }
 
 /// The limit that was reached. Each variant corresponds to a configuration key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Bound {
+pub enum ExceededLimit {
     /// `buffer.max_deliveries`
     BufferDeliveries,
     /// `buffer.max_bytes`
@@ -177,12 +177,12 @@ pub enum AckReply {
 
 impl AckReply {
     /// Replaces the window ID with the one that the device used.
-    pub(crate) fn about(mut self, asked: WindowId) -> AckReply {
+    pub(crate) fn about(mut self, requested: WindowId) -> AckReply {
         match &mut self {
             AckReply::Confirm(Confirm { window, .. })
             | AckReply::Unknown { window, .. }
             | AckReply::OutOfRange { window, .. }
-            | AckReply::SignedOut { window, .. } => *window = asked,
+            | AckReply::SignedOut { window, .. } => *window = requested,
         }
         self
     }
@@ -236,3 +236,7 @@ impl State {
         self >= State::Completed
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::ExceededLimit as Bound;

@@ -25,9 +25,9 @@ const OUTCOME_BYTES: u64 = 32;
 const PARTS: usize = 8;
 const PART_COUNT: usize = SEGMENT_LEN / PARTS;
 /// The maximum number of expiry steps per retention period. On an idle shard, each step costs a log entry.
-const FORGOTTEN_IN: u64 = 64;
+const TRIM_DIVISOR: u64 = 64;
 /// The minimum number of read outcomes that justifies repacking a segment.
-const FORGOTTEN_MIN: u64 = 64;
+const TRIM_MIN: u64 = 64;
 
 /// The retained outcomes, oldest first. Sequence numbers start at 1 and have no gaps.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -107,11 +107,11 @@ impl OutcomeLog {
         self.restore(outcome);
         match settings.version {
             version if version.retains_outcomes_by_count() => {
-                while !self.sealed.is_empty() && self.kept_count() > u64::from(settings.outcomes_max) {
+                while !self.sealed.is_empty() && self.retained_count() > u64::from(settings.outcomes_max) {
                     self.drop_oldest();
                 }
             }
-            version if version.expires_outcomes_only_on_push() => self.forget_old(settings, at),
+            version if version.expires_outcomes_only_on_push() => self.trim(settings, at),
             _ => self.pass_time(settings, (at, exist_since)),
         }
     }
@@ -162,13 +162,13 @@ impl OutcomeLog {
             return None;
         }
         let Millis(keep) = settings.outcomes_keep;
-        let due = oldest.plus(Millis(keep)).plus(Millis(keep / FORGOTTEN_IN));
+        let due = oldest.plus(Millis(keep)).plus(Millis(keep / TRIM_DIVISOR));
         if due > at {
             return Some(due);
         }
         let read_count = self.readers.needed_after(at).saturating_sub(self.dropped);
         // A reader may advance one outcome at a time, and every removal repacks the segment.
-        let least = self.sealed.front().map_or(1, |segment| FORGOTTEN_MIN.min(segment.count.into()));
+        let least = self.sealed.front().map_or(1, |segment| TRIM_MIN.min(segment.count.into()));
         if read_count >= least { Some(due) } else { self.readers.silent_at(at) }
     }
 
@@ -177,41 +177,41 @@ impl OutcomeLog {
     }
 
     /// Applies the retention of rule version 2: drops whole segments that are over a limit, or expired and read.
-    fn forget_old(&mut self, settings: &Settings, at: LedgerTime) {
+    fn trim(&mut self, settings: &Settings, at: LedgerTime) {
         while let Some(oldest) = self.sealed.front() {
             let last = self.dropped + u64::from(oldest.count);
             let is_old = oldest.last_at.plus(settings.outcomes_keep) <= at && self.readers.needed_after(at) >= last;
-            if !(is_old || self.is_too_much(settings)) {
+            if !(is_old || self.is_over_limit(settings)) {
                 return;
             }
             self.drop_oldest();
         }
     }
 
-    fn is_too_much(&self, settings: &Settings) -> bool {
+    fn is_over_limit(&self, settings: &Settings) -> bool {
         let open_bytes = if settings.version.counts_unpacked_outcomes() { self.open_bytes } else { 0 };
-        self.sealed_bytes + open_bytes > settings.outcomes_bytes_max || self.kept_count() > settings.outcomes_count_max()
+        self.sealed_bytes + open_bytes > settings.outcomes_bytes_max || self.retained_count() > settings.outcomes_count_max()
     }
 
     /// Returns whether the log has reached half of its size or count limit.
     pub(crate) fn is_half_full(&self, settings: &Settings) -> bool {
-        self.bytes() > settings.outcomes_bytes_max / 2 || self.kept_count() > settings.outcomes_count_max() / 2
+        self.bytes() > settings.outcomes_bytes_max / 2 || self.retained_count() > settings.outcomes_count_max() / 2
     }
 
     /// Drops the oldest outcomes until the log is within its limits. A small log is trimmed in parts, because one
     /// segment may be most of it.
     fn make_room(&mut self, settings: &Settings, at: LedgerTime) {
-        while self.is_too_much(settings) {
+        while self.is_over_limit(settings) {
             let dropped_before = self.dropped;
-            let is_by_parts = settings.version.trims_outcomes_gradually() && self.sealed.len() < PARTS;
+            let is_gradual = settings.version.trims_outcomes_gradually() && self.sealed.len() < PARTS;
             match self.sealed.front() {
-                Some(oldest) if is_by_parts && oldest.count as usize > PART_COUNT => {
+                Some(oldest) if is_gradual && oldest.count as usize > PART_COUNT => {
                     let outcomes = unpack(oldest);
                     self.replace(0, Segment::of(&outcomes[PART_COUNT..]));
                     self.dropped += PART_COUNT as u64;
                 }
                 Some(_) => self.drop_oldest(),
-                None if is_by_parts && self.open_bytes > settings.outcomes_bytes_max && self.open.len() > PART_COUNT => {
+                None if is_gradual && self.open_bytes > settings.outcomes_bytes_max && self.open.len() > PART_COUNT => {
                     let gone_count = self.open.len().div_ceil(PARTS).min(self.open.len() - PART_COUNT);
                     self.take_from_open(gone_count);
                     self.dropped += gone_count as u64;
@@ -239,8 +239,8 @@ impl OutcomeLog {
     }
 
     pub(crate) fn meta(&self, version: Version) -> OutcomeLogMeta {
-        let kept = if version.uses_original_format() { self.kept_count() } else { self.open.len() as u64 };
-        let totals = std::array::from_fn(|place| self.totals[place]);
+        let kept = if version.uses_original_format() { self.retained_count() } else { self.open.len() as u64 };
+        let totals = std::array::from_fn(|index| self.totals[index]);
         OutcomeLogMeta { kept, dropped: self.dropped, totals }
     }
 
@@ -256,7 +256,7 @@ impl OutcomeLog {
 
     /// Creates an empty log, to be filled with [`OutcomeLog::restore_segment`] and then [`OutcomeLog::restore`].
     pub(crate) fn with_meta(meta: &OutcomeLogMeta) -> OutcomeLog {
-        let totals = std::array::from_fn(|place| meta.totals.get(place).copied().unwrap_or(0));
+        let totals = std::array::from_fn(|index| meta.totals.get(index).copied().unwrap_or(0));
         OutcomeLog { dropped: meta.dropped, totals, ..OutcomeLog::default() }
     }
 
@@ -274,8 +274,8 @@ impl OutcomeLog {
     /// Appends a packed segment. Returns `None` if it is corrupt.
     pub(crate) fn restore_segment(&mut self, segment: Segment) -> Option<()> {
         let may_be_short = self.sealed.is_empty();
-        let is_sound = |count: usize| count == SEGMENT_LEN || may_be_short && (1..SEGMENT_LEN).contains(&count);
-        self.seal(segment.checked().filter(|segment| is_sound(segment.count as usize))?);
+        let is_valid = |count: usize| count == SEGMENT_LEN || may_be_short && (1..SEGMENT_LEN).contains(&count);
+        self.seal(segment.checked().filter(|segment| is_valid(segment.count as usize))?);
         Some(())
     }
 
@@ -284,9 +284,9 @@ impl OutcomeLog {
         self.sealed.push_back(Arc::new(segment));
     }
 
-    fn replace(&mut self, place: usize, segment: Segment) {
+    fn replace(&mut self, index: usize, segment: Segment) {
         self.count_in(&segment);
-        let before = std::mem::replace(&mut self.sealed[place], Arc::new(segment));
+        let before = std::mem::replace(&mut self.sealed[index], Arc::new(segment));
         self.count_out(&before);
     }
 
@@ -338,12 +338,12 @@ impl OutcomeLog {
     pub(crate) fn spilled(&mut self, copies: Vec<(Spillable, Bytes)>) {
         for (Spillable { before, packed }, copy) in copies {
             let Some(before) = before.checked_sub(self.dropped).and_then(|before| usize::try_from(before).ok()) else { continue };
-            let (place, _) = self.place_of(before);
-            let Some(segment) = self.sealed.get(place) else { continue };
+            let (index, _) = self.locate(before);
+            let Some(segment) = self.sealed.get(index) else { continue };
             // Comparing addresses is safe: `packed` keeps the allocation alive, so no other segment can reuse it.
             if segment.packed().as_ptr() == packed.as_ptr() {
                 let segment = segment.spilled(copy);
-                self.replace(place, segment);
+                self.replace(index, segment);
             }
         }
     }
@@ -368,14 +368,14 @@ impl OutcomeLog {
     }
 
     /// Removes the user ID, device and data from the user's outcomes. Repacks every segment that contains one.
-    pub(crate) fn make_anonymous(&mut self, user: &UserId) {
-        for place in 0..self.sealed.len() {
-            if !self.sealed[place].may_hold(user) {
+    pub(crate) fn anonymize(&mut self, user: &UserId) {
+        for index in 0..self.sealed.len() {
+            if !self.sealed[index].may_contain(user) {
                 continue;
             }
-            let mut outcomes = unpack(&self.sealed[place]);
+            let mut outcomes = unpack(&self.sealed[index]);
             if anonymous(&mut outcomes, user) {
-                self.replace(place, Segment::of(&outcomes));
+                self.replace(index, Segment::of(&outcomes));
             }
         }
         if self.open.iter().any(|outcome| outcome.user == *user) {
@@ -387,7 +387,7 @@ impl OutcomeLog {
     /// Returns the sequence number of the newest outcome, or [`OutcomeLog::before_oldest`] if the log is empty.
     #[must_use]
     pub fn last(&self) -> u64 {
-        self.dropped + self.kept_count()
+        self.dropped + self.retained_count()
     }
 
     /// Returns the sequence number before the oldest retained outcome.
@@ -423,9 +423,9 @@ impl OutcomeLog {
             return Err(CursorExpired { oldest: self.dropped });
         }
         let before = usize::try_from(after - self.dropped).unwrap_or(usize::MAX);
-        let (first_segment, behind) = self.place_of(before);
-        let segment_count = behind.saturating_add(limit).div_ceil(SEGMENT_LEN);
-        let skip = if first_segment == 0 { behind - self.lost_count() } else { behind };
+        let (first_segment, offset) = self.locate(before);
+        let segment_count = offset.saturating_add(limit).div_ceil(SEGMENT_LEN);
+        let skip = if first_segment == 0 { offset - self.lost_count() } else { offset };
         let segments: Vec<Arc<Segment>> = self.sealed.iter().skip(first_segment).take(segment_count).cloned().collect();
         let has_open = first_segment <= self.sealed.len() && segments.len() < segment_count;
         Ok(OutcomePart { segments, open: has_open.then(|| Arc::clone(&self.open)), skip, limit, first: after.saturating_add(1) })
@@ -442,13 +442,13 @@ impl OutcomeLog {
     /// Returns the retained outcomes of one engagement of one user, oldest first.
     pub(crate) fn of(&self, user: &UserId, id: &EngagementId) -> Vec<Outcome> {
         let is_of = |outcome: &Outcome| outcome.id == *id && outcome.user == *user && !outcome.is_anonymous;
-        let sealed = self.segments().filter(|segment| segment.may_hold(user)).flat_map(unpack);
+        let sealed = self.segments().filter(|segment| segment.may_contain(user)).flat_map(unpack);
         sealed.filter(&is_of).chain(self.open.iter().filter(|outcome| is_of(outcome)).cloned()).collect()
     }
 
     /// Iterates over a user's outcomes after the sequence number `after`, each with its sequence number.
     pub(crate) fn of_user<'a>(&'a self, user: &'a UserId, after: u64) -> impl Iterator<Item = (u64, Outcome)> + 'a {
-        let is_needed = move |(before, segment): &(u64, &Segment)| before + u64::from(segment.count) > after && segment.may_hold(user);
+        let is_needed = move |(before, segment): &(u64, &Segment)| before + u64::from(segment.count) > after && segment.may_contain(user);
         let sealed = self.numbered_segments().filter(is_needed).flat_map(|(before, segment)| (before + 1..).zip(unpack(segment)));
         let open = (self.last() - self.open.len() as u64 + 1..).zip(self.open.iter().cloned());
         sealed.chain(open).filter(move |(sequence, outcome)| *sequence > after && outcome.user == *user && !outcome.is_anonymous)
@@ -456,7 +456,7 @@ impl OutcomeLog {
 
     /// Converts an index among the retained outcomes to a segment index and an offset. The offset includes the outcomes
     /// that the first segment has lost.
-    fn place_of(&self, before: usize) -> (usize, usize) {
+    fn locate(&self, before: usize) -> (usize, usize) {
         let before = before.saturating_add(self.lost_count());
         (before / SEGMENT_LEN, before % SEGMENT_LEN)
     }
@@ -465,7 +465,7 @@ impl OutcomeLog {
         self.sealed.front().map_or(0, |first| SEGMENT_LEN - first.count as usize)
     }
 
-    fn kept_count(&self) -> u64 {
+    fn retained_count(&self) -> u64 {
         (self.sealed.len() * SEGMENT_LEN + self.open.len() - self.lost_count()) as u64
     }
 }

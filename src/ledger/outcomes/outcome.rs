@@ -141,6 +141,6 @@ pub struct CursorExpired {
     pub oldest: u64,
 }
 
-// Type names of version 0.1.0.
+// Names of released versions.
 #[doc(hidden)]
 pub use self::OutcomeKind as What;

@@ -49,8 +49,8 @@ impl Readers {
 
     /// Returns the lowest position among active readers. No reader needs the outcomes up to that position.
     pub(crate) fn needed_after(&self, at: LedgerTime) -> u64 {
-        let heard_of = self.0.values().filter(|reader| reader.said_at.plus(READER_SILENT_MAX) > at);
-        heard_of.map(|reader| reader.after).min().unwrap_or(u64::MAX)
+        let active = self.0.values().filter(|reader| reader.said_at.plus(READER_SILENT_MAX) > at);
+        active.map(|reader| reader.after).min().unwrap_or(u64::MAX)
     }
 
     /// Returns when the next active reader times out.

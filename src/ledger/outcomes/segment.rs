@@ -89,7 +89,7 @@ impl Segment {
 
     /// Returns whether the segment may contain outcomes of the user. It can give false positives, but no false
     /// negatives.
-    pub fn may_hold(&self, user: &UserId) -> bool {
+    pub fn may_contain(&self, user: &UserId) -> bool {
         self.users.binary_search(&first_bits(user)).is_ok() && self.users_apart.binary_search(&last_bits(user)).is_ok()
     }
 
@@ -177,7 +177,7 @@ impl<'a> Columns<'a> {
             | flag(data.is_some(), HAS_DATA)
             | flag(*is_anonymous, IS_ANONYMOUS);
         self.columns[MARKS].push(marks);
-        let reason = reason.and_then(|reason| Reason::ALL.iter().position(|known| *known == reason)).map_or(0, |place| place + 1);
+        let reason = reason.and_then(|reason| Reason::ALL.iter().position(|known| *known == reason)).map_or(0, |index| index + 1);
         self.columns[REASON].push(reason as u8);
         put_number(&mut self.columns[TIMES], zigzag(at.0.wrapping_sub(self.at)));
         put_number(&mut self.columns[STEPS], u64::from(*step));
@@ -207,12 +207,12 @@ impl<'a> Columns<'a> {
 
     /// Returns the dictionary number of a string, adding the string if it is new.
     fn place(&mut self, text: &'a str) -> u64 {
-        let (place, is_new) = self.dictionary.number(text);
+        let (index, is_new) = self.dictionary.number(text);
         if is_new {
             put_number(&mut self.texts, text.len() as u64);
             self.texts.extend_from_slice(text.as_bytes());
         }
-        place as u64
+        index as u64
     }
 
     fn into_bytes(self) -> Vec<u8> {
@@ -264,8 +264,8 @@ impl<'a> ColumnReader<'a> {
         self.at = self.at.wrapping_add(unzigzag(self.number(TIMES)?));
         let step = u32::try_from(self.number(STEPS)?).ok()?;
         let user = self.number(USERS)?;
-        let place = usize::try_from(user).ok()?;
-        let mut last = self.last.get(place)?.unwrap_or(Last { window: self.window, device: 0 });
+        let index = usize::try_from(user).ok()?;
+        let mut last = self.last.get(index)?.unwrap_or(Last { window: self.window, device: 0 });
         let device = if marks & HAS_DEVICE != 0 {
             last.device = Some(self.number(DEVICES)?).filter(|device| *device > 0).unwrap_or(last.device);
             Some(DeviceId::parse(self.text(last.device.checked_sub(1)?)?).ok()?)
@@ -288,7 +288,7 @@ impl<'a> ColumnReader<'a> {
         } else {
             None
         };
-        self.last[place] = Some(last);
+        self.last[index] = Some(last);
         Some(Outcome {
             at: LedgerTime(self.at),
             what: *OutcomeKind::ALL.get(usize::from(marks & WHAT_BITS))?,
@@ -299,7 +299,7 @@ impl<'a> ColumnReader<'a> {
             step,
             reason: usize::from(reason)
                 .checked_sub(1)
-                .map(|place| Reason::ALL.get(place).copied())
+                .map(|index| Reason::ALL.get(index).copied())
                 .map_or(Some(None), |known| known.map(Some))?,
             data,
             is_anonymous: marks & IS_ANONYMOUS != 0,
@@ -316,8 +316,8 @@ impl<'a> ColumnReader<'a> {
         take_number(&mut self.columns[column])
     }
 
-    fn text(&self, place: u64) -> Option<&'a str> {
-        self.texts.get(usize::try_from(place).ok()?).copied()
+    fn text(&self, index: u64) -> Option<&'a str> {
+        self.texts.get(usize::try_from(index).ok()?).copied()
     }
 }
 
@@ -379,7 +379,7 @@ mod tests {
             let outcomes: Vec<Outcome> = (0..count).map(outcome).collect();
             let segment = Segment::of(&outcomes);
             assert_eq!(segment.unpack().unwrap(), outcomes);
-            assert!(outcomes.iter().all(|outcome| segment.may_hold(&outcome.user)));
+            assert!(outcomes.iter().all(|outcome| segment.may_contain(&outcome.user)));
         }
     }
 
@@ -391,8 +391,8 @@ mod tests {
         let written = postcard::to_allocvec(&Segment::of(&outcomes)).unwrap();
         let segment = postcard::from_bytes::<Segment>(&written).unwrap().checked().unwrap();
         assert_eq!(segment, Segment::of(&outcomes));
-        let mistaken_count = users.take(1_000).filter(|user| segment.may_hold(user)).count();
-        assert!(mistaken_count < 50, "{mistaken_count} of 1,000");
+        let false_positives = users.take(1_000).filter(|user| segment.may_contain(user)).count();
+        assert!(false_positives < 50, "{false_positives} of 1,000");
     }
 
     #[test]
@@ -418,9 +418,9 @@ mod tests {
     fn corrupt_segment_does_not_panic() {
         let segment = Segment::of(&(0..50).map(outcome).collect::<Vec<_>>());
         for at in 0..segment.packed.len() {
-            let mut bent = segment.packed.to_vec();
-            bent[at] ^= 0x41;
-            let _ = Segment { packed: bent.into(), ..segment.clone() }.unpack();
+            let mut corrupted = segment.packed.to_vec();
+            corrupted[at] ^= 0x41;
+            let _ = Segment { packed: corrupted.into(), ..segment.clone() }.unpack();
             assert!(Segment { packed: segment.packed.slice(..at), ..segment.clone() }.unpack().is_none());
         }
         assert!(Segment { count: 51, ..segment }.unpack().is_none());

@@ -11,7 +11,7 @@ impl Ledger {
     pub(crate) fn finish_erasure(&mut self, id: &UserId) {
         self.storage_effects.has_erased = true;
         if self.settings.version.erase_anonymizes_outcomes() {
-            self.outcomes.make_anonymous(id);
+            self.outcomes.anonymize(id);
         }
         if !mutant!(ErasureKeepsResponses) {
             self.remove_responses(ResponseChange::EraseUser(id.clone()));
@@ -26,7 +26,7 @@ impl Ledger {
         let before = UserTotals::of(user);
         let Some(signed_out) = user.profile.as_mut().and_then(|profile| profile.signed_out.take()) else { return };
         self.erased_sign_outs.insert(self.settings.hash_key, id, signed_out);
-        user.tidy(self.settings.version);
+        user.drop_unused_state(self.settings.version);
         user.due = user.next_due(self.now, &self.settings);
         let after = UserTotals::of(user);
         if user.is_empty() {

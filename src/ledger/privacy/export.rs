@@ -66,7 +66,7 @@ impl Ledger {
     /// Returns a user's state, or `None` if the user is not in the ledger.
     #[must_use]
     pub fn user_state(&self, user: &UserId) -> Option<UserState> {
-        self.seen(user).as_deref().map(|user| user.export(self.now))
+        self.user_with_campaign_changes(user).as_deref().map(|user| user.export(self.now))
     }
 }
 

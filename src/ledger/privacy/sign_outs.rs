@@ -9,7 +9,7 @@ use sha2::Sha256;
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::limits::HashKey;
 use crate::ledger::model::time::LedgerTime;
-use crate::ledger::user::profile::{SIGN_OUT_KEPT, SignedOut};
+use crate::ledger::user::profile::{SIGN_OUT_RETENTION, SignedOut};
 
 /// Approximate memory use of one entry in both maps.
 const ENTRY_BYTES: u64 = 96;
@@ -66,12 +66,12 @@ impl ErasedSignOuts {
     /// Returns the issue time before which the user's tokens are rejected.
     pub fn before(&self, key: HashKey, user: &UserId, at: LedgerTime) -> Option<u64> {
         let signed_out = self.0.by_id.get(&hash(key, user))?;
-        (signed_out.at.plus(SIGN_OUT_KEPT) > at).then_some(signed_out.before)
+        (signed_out.at.plus(SIGN_OUT_RETENTION) > at).then_some(signed_out.before)
     }
 
     /// Returns when the oldest entry expires.
     pub fn next_due(&self) -> Option<LedgerTime> {
-        self.0.by_time.first().map(|(at, _)| at.plus(SIGN_OUT_KEPT))
+        self.0.by_time.first().map(|(at, _)| at.plus(SIGN_OUT_RETENTION))
     }
 
     /// Removes a batch of expired entries.

@@ -19,7 +19,7 @@ use crate::ledger::user::state::User;
 /// The facts about a campaign that decide what is stored for it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Collector {
-    pub number: u64,
+    pub campaign_number: u64,
     pub created_at: LedgerTime,
     pub asks_for_responses: bool,
     /// The revision that every user saw, or 0 if the engagement was edited.
@@ -85,7 +85,7 @@ impl User {
         let Some(campaign) = context.campaigns.get(id) else { return };
         let record = ResponseRecord { attributes: self.response_attributes(&campaign.wanted.options.record), ..record };
         let key = ResponseKey { campaign: campaign.number, user: context.user.clone(), window };
-        context.campaigns.note_response(key.campaign);
+        context.campaigns.record_response(key.campaign);
         context.responses.push(ResponseChange::Put(Response { key, record }, cause));
     }
 
@@ -128,7 +128,7 @@ impl Context<'_> {
     /// Removes the response of an open delivery that a merge has transferred. The target has stored its own copy.
     pub(crate) fn remove_moved_response(&mut self, delivery: &Delivery) {
         let has_response = self.settings.version.stores_responses() && delivery.has_answers();
-        if let Some(Collector { number: campaign, .. }) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
+        if let Some(Collector { campaign_number: campaign, .. }) = self.campaigns.collector_of(&delivery.content).filter(|_| has_response) {
             self.responses.push(ResponseChange::Remove(ResponseKey { campaign, user: self.user.clone(), window: delivery.window }));
         }
     }

@@ -135,7 +135,7 @@ impl Tally {
             return;
         }
         let attributes = record.attributes.as_ref().map_or_else(Vec::new, |attributes| json::fields(&attributes.0));
-        attributes.iter().for_each(|(Text(name), _)| self.note_attribute(name));
+        attributes.iter().for_each(|(Text(name), _)| self.record_attribute(name));
         let period = spec.interval.map(|interval| interval.start_of(record.at));
         for value in group_values(spec.by.as_ref().and_then(|name| json::field(&attributes, name))) {
             self.groups.entry(GroupKey { period, value }).or_default().count(&answers);
@@ -155,7 +155,7 @@ impl Tally {
         }
     }
 
-    fn note_attribute(&mut self, name: &str) {
+    fn record_attribute(&mut self, name: &str) {
         if !self.attributes.contains(name) {
             self.attributes.insert(name.to_owned());
             if self.attributes.len() > ATTRIBUTES_MAX {
@@ -165,7 +165,7 @@ impl Tally {
     }
 
     fn keep_if_newest(&mut self, spec: &SummarySpec, response: &Response) {
-        let index = self.newest.partition_point(|kept| (Reverse(kept.record.at), &kept.key) < (Reverse(response.record.at), &response.key));
+        let index = self.newest.partition_point(|other| (Reverse(other.record.at), &other.key) < (Reverse(response.record.at), &response.key));
         if index < spec.newest {
             self.newest.insert(index, response.clone());
             self.newest.truncate(spec.newest);
@@ -177,7 +177,7 @@ impl Tally {
         for (key, group) in &other.groups {
             self.groups.entry(key.clone()).or_default().add(group);
         }
-        other.attributes.iter().for_each(|name| self.note_attribute(name));
+        other.attributes.iter().for_each(|name| self.record_attribute(name));
         for (index, other) in other.progress.iter().enumerate() {
             let own = slot(&mut self.progress, index);
             *own = Progress { skipped: own.skipped + other.skipped, left: own.left + other.left, open: own.open + other.open };

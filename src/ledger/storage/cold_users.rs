@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::snapshot::{NewerOfUser, ReadOfUser};
+use super::snapshot::{UserExtension, DecodedUserExtension};
 use crate::ledger::model::ids::UserId;
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::model::version::Version;
@@ -29,17 +29,17 @@ pub(crate) struct ColdUser {
 
 /// The encoding of a [`ColdUser`] inside a chunk.
 #[derive(Serialize, Deserialize)]
-struct Written<'a> {
+struct EncodedUser<'a> {
     id: &'a str,
     due: Option<LedgerTime>,
     user: &'a [u8],
 }
 
-impl<'a> Written<'a> {
+impl<'a> EncodedUser<'a> {
     /// Decodes the entry at `place` and advances `place` to the next entry.
-    fn read(unpacked: &'a [u8], place: &mut usize) -> Written<'a> {
-        let (written, rest) = postcard::take_from_bytes(&unpacked[*place..]).expect("invariant: a chunk contains valid entries");
-        *place = unpacked.len() - rest.len();
+    fn read(unpacked: &'a [u8], offset: &mut usize) -> EncodedUser<'a> {
+        let (written, rest) = postcard::take_from_bytes(&unpacked[*offset..]).expect("invariant: a chunk contains valid entries");
+        *offset = unpacked.len() - rest.len();
         written
     }
 
@@ -51,20 +51,20 @@ impl<'a> Written<'a> {
 impl ColdUser {
     pub fn of(id: &UserId, mut user: User) -> ColdUser {
         let due = user.due.take();
-        let packed = postcard::to_allocvec(&(&user, NewerOfUser(&user, Version::NEWEST))).expect("ledger types always serialize");
+        let packed = postcard::to_allocvec(&(&user, UserExtension(&user, Version::NEWEST))).expect("ledger types always serialize");
         ColdUser { id: id.clone(), due, user: packed.into() }
     }
 
     /// Deserializes the user, and computes record expiry times from `carry`.
     pub fn load(&self, carry: Millis) -> User {
-        let (mut user, newer): (User, ReadOfUser) = postcard::from_bytes(&self.user).expect("invariant: the bytes are a serialized user");
+        let (mut user, newer): (User, DecodedUserExtension) = postcard::from_bytes(&self.user).expect("invariant: the bytes are a serialized user");
         user.take_newer(newer);
         user.settled.recompute_due(carry);
         User { due: self.due, ..user }
     }
 
     /// Returns the user's entry for the expiry index.
-    pub fn when_due(&self) -> Option<(LedgerTime, UserId)> {
+    pub fn due_entry(&self) -> Option<(LedgerTime, UserId)> {
         Some((self.due?, self.id.clone()))
     }
 
@@ -80,7 +80,7 @@ pub(crate) struct ColdUsers {
     /// A hash of each ID, which avoids decompressing the chunk for most absent users.
     hashes: Box<[u16]>,
     /// One bit for each user that has been taken out of the chunk.
-    gone: u64,
+    removed: u64,
     packed: Bytes,
 }
 
@@ -92,7 +92,7 @@ fn short_hash(id: &UserId) -> u16 {
 /// Returns the expiry index entry of the user that is due first.
 pub(crate) fn first_due(cold_users: &[ColdUser]) -> Option<(LedgerTime, UserId)> {
     let first = cold_users.iter().filter(|cold_user| cold_user.due.is_some()).min_by_key(|cold_user| (cold_user.due, &cold_user.id));
-    first.and_then(ColdUser::when_due)
+    first.and_then(ColdUser::due_entry)
 }
 
 /// Splits users into slices that fit the chunk limits.
@@ -107,8 +107,8 @@ pub(crate) fn split(cold_users: &[ColdUser]) -> impl Iterator<Item = &[ColdUser]
             bytes <= BYTES_MAX
         };
         let count = rest.iter().take(count_max).take_while(fits).count().max(1);
-        let (chunk, behind) = rest.split_at_checked(count)?;
-        rest = behind;
+        let (chunk, tail) = rest.split_at_checked(count)?;
+        rest = tail;
         Some(chunk)
     })
 }
@@ -118,13 +118,13 @@ impl ColdUsers {
     pub fn of(cold_users: &[ColdUser]) -> ColdUsers {
         let mut bytes = Vec::new();
         for ColdUser { id, due, user } in cold_users {
-            let written = Written { id: id.as_str(), due: *due, user };
+            let written = EncodedUser { id: id.as_str(), due: *due, user };
             bytes = postcard::to_extend(&written, bytes).expect("ledger types always serialize");
         }
         ColdUsers {
             first: cold_users[0].id.clone(),
             hashes: cold_users.iter().map(|cold_user| short_hash(&cold_user.id)).collect(),
-            gone: 0,
+            removed: 0,
             // The output buffer is sized for incompressible input, and mimalloc does not free the unused part of a block
             // that shrinks by less than half. A copy has the exact size.
             packed: Bytes::copy_from_slice(&lz4_flex::compress_prepend_size(&bytes)),
@@ -139,16 +139,16 @@ impl ColdUsers {
 
     /// Returns the number of users remaining.
     pub fn count(&self) -> usize {
-        self.hashes.len() - self.gone.count_ones() as usize
+        self.hashes.len() - self.removed.count_ones() as usize
     }
 
     /// Returns whether the chunk is small or sparse enough to be repacked.
-    pub fn is_loose(&self) -> bool {
+    pub fn is_sparse(&self) -> bool {
         self.count() < COUNT_MIN.max(self.hashes.len() / 2)
     }
 
-    fn is_gone(&self, index: usize) -> bool {
-        self.gone & (1 << index) != 0
+    fn is_removed(&self, index: usize) -> bool {
+        self.removed & (1 << index) != 0
     }
 
     fn unpack(&self) -> Bytes {
@@ -157,29 +157,29 @@ impl ColdUsers {
 
     /// Iterates over the remaining users.
     pub fn iter(&self) -> impl Iterator<Item = ColdUser> + use<'_> {
-        let (unpacked, mut place) = (self.unpack(), 0);
+        let (unpacked, mut offset) = (self.unpack(), 0);
         (0..self.hashes.len()).filter_map(move |index| {
-            let written = Written::read(&unpacked, &mut place);
-            if self.is_gone(index) { None } else { Some(written.cold_user(&unpacked)) }
+            let written = EncodedUser::read(&unpacked, &mut offset);
+            if self.is_removed(index) { None } else { Some(written.cold_user(&unpacked)) }
         })
     }
 
     /// Iterates over the remaining entries with their indexes.
-    fn written<'a>(&self, unpacked: &'a [u8]) -> impl Iterator<Item = (usize, Written<'a>)> {
-        let mut place = 0;
-        let all = (0..self.hashes.len()).map(move |index| (index, Written::read(unpacked, &mut place)));
-        all.filter(|(index, _)| !self.is_gone(*index))
+    fn written<'a>(&self, unpacked: &'a [u8]) -> impl Iterator<Item = (usize, EncodedUser<'a>)> {
+        let mut offset = 0;
+        let all = (0..self.hashes.len()).map(move |index| (index, EncodedUser::read(unpacked, &mut offset)));
+        all.filter(|(index, _)| !self.is_removed(*index))
     }
 
     /// Returns whether the chunk may contain the user. It can give false positives, but no false negatives.
-    pub fn may_hold(&self, id: &UserId) -> bool {
+    pub fn may_contain(&self, id: &UserId) -> bool {
         let hash = short_hash(id);
-        self.hashes.iter().enumerate().any(|(index, other)| *other == hash && !self.is_gone(index))
+        self.hashes.iter().enumerate().any(|(index, other)| *other == hash && !self.is_removed(index))
     }
 
     /// Returns a copy of one user.
     pub fn get(&self, id: &UserId) -> Option<ColdUser> {
-        if !self.may_hold(id) {
+        if !self.may_contain(id) {
             return None;
         }
         let unpacked = self.unpack();
@@ -188,12 +188,12 @@ impl ColdUsers {
 
     /// Removes and returns a user, along with the expiry index entry of the remaining user that is due first.
     pub fn take(&mut self, id: &UserId) -> Option<(ColdUser, Option<(LedgerTime, UserId)>)> {
-        if !self.may_hold(id) {
+        if !self.may_contain(id) {
             return None;
         }
         let unpacked = self.unpack();
         let (index, found) = self.written(&unpacked).find(|(_, written)| written.id == id.as_str())?;
-        self.gone |= 1 << index;
+        self.removed |= 1 << index;
         Some((found.cold_user(&unpacked), self.first_due_of(&unpacked)))
     }
 

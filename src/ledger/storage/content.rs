@@ -85,9 +85,9 @@ impl Content {
         // Write in place. Building a `Vec` first would allocate and copy twice.
         let mut rest = Arc::get_mut(&mut packed).expect("the new allocation is not shared yet");
         let mut put = |bytes: &[u8]| {
-            let (place, behind) = std::mem::take(&mut rest).split_at_mut(bytes.len());
-            place.copy_from_slice(bytes);
-            rest = behind;
+            let (target, tail) = std::mem::take(&mut rest).split_at_mut(bytes.len());
+            target.copy_from_slice(bytes);
+            rest = tail;
         };
         put(&engagement.fingerprint.to_le_bytes());
         put(&[engagement.steps | has_more, engagement.priority.to_le_bytes()[0], flags, id.len() as u8]);
@@ -115,9 +115,9 @@ impl Content {
         let (id, _) = rest.split_at_checked(usize::from(packed[ID_LENGTH]))?;
         EngagementId::parse(std::str::from_utf8(id).ok()?).ok()?;
         let content = Content(Arc::from(packed));
-        let is_sound =
+        let is_valid =
             content.group_bytes().is_none_or(|group| std::str::from_utf8(group).is_ok_and(|group| GroupName::parse(group).is_ok()));
-        (is_sound && content.has_show_on() == content.show_on().is_some()).then_some(content)
+        (is_valid && content.has_show_on() == content.show_on().is_some()).then_some(content)
     }
 
     pub fn fingerprint(&self) -> u64 {
@@ -155,20 +155,20 @@ impl Content {
 
     /// Returns the revision, or 0 if there is none.
     pub fn revision(&self) -> u64 {
-        self.further(REVISION).unwrap_or(0)
+        self.extended_number(REVISION).unwrap_or(0)
     }
 
     /// Returns the number of the engagement's campaign.
     pub fn campaign(&self) -> Option<u64> {
-        self.further(CAMPAIGN)
+        self.extended_number(CAMPAIGN)
     }
 
     pub fn spacing(&self) -> Option<Millis> {
-        self.further(SPACING).map(Millis)
+        self.extended_number(SPACING).map(Millis)
     }
 
     pub fn unseen_after(&self) -> Option<Millis> {
-        self.further(UNSEEN_AFTER).map(Millis)
+        self.extended_number(UNSEEN_AFTER).map(Millis)
     }
 
     pub fn group(&self) -> Option<GroupName> {
@@ -247,7 +247,7 @@ impl Content {
     }
 
     /// Like `number`, for the extension's numbers.
-    fn further(&self, number: u8) -> Option<u64> {
+    fn extended_number(&self, number: u8) -> Option<u64> {
         let more = self.more();
         (more & number != 0).then(|| self.number_at(self.more_start() + 1 + numbers_bytes(more & MORE_NUMBERS & (number - 1))))
     }
@@ -340,11 +340,11 @@ impl RecentContents {
 
     /// Returns an equal cached content, or caches and returns this one.
     pub fn share(&mut self, content: Content) -> Content {
-        let place = (content.fingerprint() % self.slots.len() as u64) as usize;
-        match &self.slots[place] {
+        let target = (content.fingerprint() % self.slots.len() as u64) as usize;
+        match &self.slots[target] {
             Some(earlier) if *earlier == content => earlier.clone(),
             _ => {
-                self.slots[place] = Some(content.clone());
+                self.slots[target] = Some(content.clone());
                 content
             }
         }

@@ -22,18 +22,18 @@ impl Names {
     /// Adds a reference to the device and returns its index.
     pub fn take(&mut self, device: &DeviceId) -> Name {
         let known = self.0.iter().position(|entry| entry.uses > 0 && entry.device == *device);
-        let place = known.or_else(|| self.0.iter().position(|entry| entry.uses == 0)).unwrap_or_else(|| {
+        let index = known.or_else(|| self.0.iter().position(|entry| entry.uses == 0)).unwrap_or_else(|| {
             // Most users have one device, so allocate little spare capacity.
             self.0.reserve_exact(1 + self.0.len() / 4);
             self.0.push(Entry { device: device.clone(), uses: 0 });
             self.0.len() - 1
         });
-        let entry = &mut self.0[place];
+        let entry = &mut self.0[index];
         if entry.uses == 0 {
             entry.device = device.clone();
         }
         entry.uses += 1;
-        Name(place as u32)
+        Name(index as u32)
     }
 
     /// Removes one reference.

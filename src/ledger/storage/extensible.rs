@@ -43,7 +43,7 @@ macro_rules! impl_extensible {
     ($name:ident) => {
         impl_extensible!($name, released: 0, first: u64, as_released: |_| false);
     };
-    ($name:ident, released: $count:expr, first: $first:ty, as_released: $as_released:expr $(, until $later:literal: $says_all:expr)*) => {
+    ($name:ident, released: $count:expr, first: $first:ty, as_released: $as_released:expr $(, until $later:literal: $is_lossless:expr)*) => {
         impl $crate::ledger::storage::extensible::Extensible for $name {
             const RELEASED_COUNT: usize = $count;
 
@@ -53,8 +53,8 @@ macro_rules! impl_extensible {
                     return $count;
                 }
                 $(
-                    let says_all: fn(&$name) -> bool = $says_all;
-                    if says_all(self) {
+                    let is_lossless: fn(&$name) -> bool = $is_lossless;
+                    if is_lossless(self) {
                         return $later;
                     }
                 )*

@@ -56,7 +56,7 @@ impl Notes {
     }
 
     /// Replaces the text of each note for which `new_text` returns a value.
-    pub(crate) fn reword(&mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) {
+    pub(crate) fn rewrite(&mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) {
         for (name, note) in &mut self.by_name {
             if let Some(text) = new_text(name, &note.text) {
                 self.last_revision += 1;

@@ -59,8 +59,8 @@ impl Packed {
         packed.put_number(zigzag(closes_at.0.wrapping_sub(settled_at.0)));
         packed.put_number(record.sequence);
         packed.put_number(name.map_or(0, |name| u64::from(name.0) + 1));
-        if let Some(Turn { campaign, round, was_offered, was_seen, is_cut_off }) = record.turn {
-            packed.put_number(campaign);
+        if let Some(Turn { campaign_number, round, was_offered, was_seen, is_cut_off }) = record.turn {
+            packed.put_number(campaign_number);
             let marks = u64::from(was_offered) << 2 | u64::from(is_cut_off) << 1 | u64::from(was_seen);
             packed.put_number(u64::from(round) << 3 | marks);
         }
@@ -156,7 +156,7 @@ impl<'a> Slot<'a> {
             times,
             scope: if marks[0] & DEVICE != 0 { Scope::Device } else { Scope::User },
             state: STATES[usize::from(marks[0] & STATE_BITS)],
-            reason: usize::from(marks[1]).checked_sub(1).map(|place| Reason::ALL[place]),
+            reason: usize::from(marks[1]).checked_sub(1).map(|index| Reason::ALL[index]),
             step: marks[2],
             steps: marks[3],
             is_of_campaign: marks[0] & OF_CAMPAIGN != 0,
@@ -189,15 +189,15 @@ impl<'a> Slot<'a> {
         let may_be_carried = self.marks()[0] & MAY_BE_CARRIED != 0;
         let times = Times { settled_at: LedgerTime(settled_at), closes_at: LedgerTime(closes_at), may_be_carried };
         let turn = (self.marks()[0] & TURN != 0).then(|| {
-            let (campaign, round) = (number(&mut rest), number(&mut rest));
-            Turn { campaign, round: (round >> 3) as u32, was_offered: round & 4 != 0, was_seen: round & 1 != 0, is_cut_off: round & 2 != 0 }
+            let (campaign_number, round) = (number(&mut rest), number(&mut rest));
+            Turn { campaign_number, round: (round >> 3) as u32, was_offered: round & 4 != 0, was_seen: round & 1 != 0, is_cut_off: round & 2 != 0 }
         });
         let data = (self.marks()[0] & DATA != 0).then(|| SettledData {
             hash: number(&mut rest) as u32,
             step: number(&mut rest) as u8,
             sent_revision: number(&mut rest),
         });
-        Tail { times, sequence, name: name.checked_sub(1).map(|place| Name(place as u32)), turn, data }
+        Tail { times, sequence, name: name.checked_sub(1).map(|index| Name(index as u32)), turn, data }
     }
 }
 
@@ -230,11 +230,11 @@ mod tests {
     #[test]
     fn record_round_trips_with_extreme_values() {
         let times = [0, 1, 1_790_000_000_000, u64::MAX];
-        for (place, state) in STATES.into_iter().enumerate() {
+        for (index, state) in STATES.into_iter().enumerate() {
             for settled_at in times {
                 for closes_at in times {
                     let record = Settled {
-                        id: EngagementId::parse(&"x".repeat(1 + 31 * place)).expect("a valid id"),
+                        id: EngagementId::parse(&"x".repeat(1 + 31 * index)).expect("a valid id"),
                         window: WindowId(settled_at),
                         device: None,
                         sequence: closes_at,
@@ -242,24 +242,24 @@ mod tests {
                         times: Times {
                             settled_at: LedgerTime(settled_at),
                             closes_at: LedgerTime(closes_at),
-                            may_be_carried: place % 2 == 0,
+                            may_be_carried: index % 2 == 0,
                         },
-                        scope: if place % 2 == 0 { Scope::User } else { Scope::Device },
+                        scope: if index % 2 == 0 { Scope::User } else { Scope::Device },
                         state,
-                        reason: Reason::ALL.get(place).copied().filter(|_| place > 0),
+                        reason: Reason::ALL.get(index).copied().filter(|_| index > 0),
                         step: 100,
-                        steps: place as u8,
-                        is_of_campaign: place % 2 == 1,
-                        turn: (place % 2 == 1).then_some(Turn {
-                            campaign: closes_at,
+                        steps: index as u8,
+                        is_of_campaign: index % 2 == 1,
+                        turn: (index % 2 == 1).then_some(Turn {
+                            campaign_number: closes_at,
                             round: u32::MAX,
-                            was_offered: place > 0,
-                            was_seen: place > 1,
-                            is_cut_off: place < 2,
+                            was_offered: index > 0,
+                            was_seen: index > 1,
+                            is_cut_off: index < 2,
                         }),
-                        data: (place > 1).then_some(SettledData { hash: u32::MAX, step: 100, sent_revision: closes_at }),
+                        data: (index > 1).then_some(SettledData { hash: u32::MAX, step: 100, sent_revision: closes_at }),
                     };
-                    let name = (place > 0).then_some(Name(place as u32 * 1_000));
+                    let name = (index > 0).then_some(Name(index as u32 * 1_000));
                     let packed = Packed::of(&record, name);
                     let twice = [packed.as_bytes(), packed.as_bytes()].concat();
                     assert_eq!(Slots(&twice).count(), 2);

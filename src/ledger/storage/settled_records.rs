@@ -94,7 +94,7 @@ impl SettledRecords {
         let order = (record.id.as_bytes(), record.window, record.device.as_ref());
         let after = self.chunks.partition_point(|chunk| chunk.slots().next().is_some_and(|slot| self.order(slot) <= order));
         let before_bytes: usize = match after.checked_sub(1) {
-            Some(place) => self.chunks[place].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum(),
+            Some(chunk_index) => self.chunks[chunk_index].slots().take_while(|slot| self.order(*slot) <= order).map(|slot| slot.as_bytes().len()).sum(),
             None => 0,
         };
         let packed = Packed::of(record, record.device.as_ref().map(|device| self.names.take(device)));
@@ -104,15 +104,15 @@ impl SettledRecords {
             self.chunks.reserve_exact(1);
             return self.chunks.push(RecordChunk::of(packed.as_bytes().into(), carry));
         }
-        let place = after.saturating_sub(1);
-        let chunk = &mut self.chunks[place];
-        let (before, behind) = chunk.packed.split_at(before_bytes);
-        chunk.packed = [before, packed.as_bytes(), behind].concat().into();
+        let chunk_index = after.saturating_sub(1);
+        let chunk = &mut self.chunks[chunk_index];
+        let (before, tail) = chunk.packed.split_at(before_bytes);
+        chunk.packed = [before, packed.as_bytes(), tail].concat().into();
         chunk.count += 1;
         chunk.forever_count += u32::from(record.times.is_forever());
         chunk.forget_due = chunk.forget_due.min(forget_at);
         if chunk.count > CHUNK_LEN_MAX {
-            self.cut(place, carry);
+            self.split_chunk(chunk_index, carry);
         }
     }
 
@@ -123,9 +123,9 @@ impl SettledRecords {
 
     /// Removes the records that have expired by `at`.
     pub fn forget(&mut self, at: LedgerTime, carry: Millis) {
-        for place in 0..self.chunks.len() {
-            if self.chunks[place].forget_due <= at {
-                self.retain(place, carry, |slot| slot.times().forget_at(carry) > at);
+        for chunk_index in 0..self.chunks.len() {
+            if self.chunks[chunk_index].forget_due <= at {
+                self.retain(chunk_index, carry, |slot| slot.times().forget_at(carry) > at);
             }
         }
         self.tidy(carry);
@@ -133,9 +133,9 @@ impl SettledRecords {
 
     /// Removes all records of an engagement ID.
     pub fn forget_all_of(&mut self, id: &EngagementId, carry: Millis) {
-        for place in 0..self.chunks.len() {
-            if self.chunks[place].slots().any(|slot| slot.id_bytes() == id.as_bytes()) {
-                self.retain(place, carry, |slot| slot.id_bytes() != id.as_bytes());
+        for chunk_index in 0..self.chunks.len() {
+            if self.chunks[chunk_index].slots().any(|slot| slot.id_bytes() == id.as_bytes()) {
+                self.retain(chunk_index, carry, |slot| slot.id_bytes() != id.as_bytes());
             }
         }
         self.tidy(carry);
@@ -150,13 +150,13 @@ impl SettledRecords {
     pub fn make_room(&mut self, count_max: usize, at: LedgerTime, carry: Millis) {
         let Some(too_many) = self.len().checked_sub(count_max).filter(|count| *count > 0) else { return };
         let mut free = Vec::new();
-        for (place, chunk) in self.chunks.iter().enumerate() {
+        for (chunk_index, chunk) in self.chunks.iter().enumerate() {
             let slots = chunk.slots().enumerate().filter(|(_, slot)| !slot.times().is_blocking(at, carry));
-            free.extend(slots.map(|(index, slot)| (slot.times().settled_at, slot.sequence(), place, index)));
+            free.extend(slots.map(|(index, slot)| (slot.times().settled_at, slot.sequence(), chunk_index, index)));
         }
         free.sort_unstable();
         free.truncate(too_many);
-        free.sort_unstable_by_key(|(_, _, place, index)| (*place, *index));
+        free.sort_unstable_by_key(|(_, _, chunk_index, index)| (*chunk_index, *index));
         for some in free.chunk_by(|one, other| one.2 == other.2) {
             let mut index = 0;
             self.retain(some[0].2, carry, |_| {
@@ -169,8 +169,8 @@ impl SettledRecords {
     }
 
     /// Keeps the records of one chunk for which `stays` returns true. The chunk may become empty.
-    fn retain(&mut self, place: usize, carry: Millis, mut stays: impl FnMut(Slot<'_>) -> bool) {
-        let packed = std::mem::take(&mut self.chunks[place].packed);
+    fn retain(&mut self, chunk_index: usize, carry: Millis, mut stays: impl FnMut(Slot<'_>) -> bool) {
+        let packed = std::mem::take(&mut self.chunks[chunk_index].packed);
         let mut kept = Vec::with_capacity(packed.len());
         for slot in Slots(&packed) {
             if stays(slot) {
@@ -179,7 +179,7 @@ impl SettledRecords {
                 self.names.release(name);
             }
         }
-        self.chunks[place] = match kept.is_empty() {
+        self.chunks[chunk_index] = match kept.is_empty() {
             true => RecordChunk { packed: Box::default(), count: 0, forever_count: 0, forget_due: LedgerTime(u64::MAX) },
             false => RecordChunk::of(kept.into(), carry),
         };
@@ -189,15 +189,15 @@ impl SettledRecords {
     fn tidy(&mut self, carry: Millis) {
         let before = self.chunks.len();
         self.chunks.retain(|chunk| chunk.count > 0);
-        let mut place = 1;
-        while place < self.chunks.len() {
-            if self.chunks[place - 1].count + self.chunks[place].count > CHUNK_LEN_MAX / 2 {
-                place += 1;
+        let mut chunk_index = 1;
+        while chunk_index < self.chunks.len() {
+            if self.chunks[chunk_index - 1].count + self.chunks[chunk_index].count > CHUNK_LEN_MAX / 2 {
+                chunk_index += 1;
                 continue;
             }
-            let behind = self.chunks.remove(place);
-            let joined = [&*self.chunks[place - 1].packed, &*behind.packed].concat();
-            self.chunks[place - 1] = RecordChunk::of(joined.into(), carry);
+            let tail = self.chunks.remove(chunk_index);
+            let joined = [&*self.chunks[chunk_index - 1].packed, &*tail.packed].concat();
+            self.chunks[chunk_index - 1] = RecordChunk::of(joined.into(), carry);
         }
         if self.chunks.len() < before {
             self.chunks.shrink_to_fit();
@@ -205,13 +205,13 @@ impl SettledRecords {
     }
 
     /// Splits a chunk in half.
-    fn cut(&mut self, place: usize, carry: Millis) {
-        let chunk = &self.chunks[place];
+    fn split_chunk(&mut self, chunk_index: usize, carry: Millis) {
+        let chunk = &self.chunks[chunk_index];
         let half = chunk.slots().take(chunk.count as usize / 2).map(|slot| slot.as_bytes().len()).sum();
         let (first, second) = chunk.packed.split_at(half);
         let (first, second) = (RecordChunk::of(first.into(), carry), RecordChunk::of(second.into(), carry));
-        self.chunks[place] = first;
-        self.chunks.insert(place + 1, second);
+        self.chunks[chunk_index] = first;
+        self.chunks.insert(chunk_index + 1, second);
     }
 
     fn slots(&self) -> impl Iterator<Item = Slot<'_>> {

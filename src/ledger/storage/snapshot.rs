@@ -93,7 +93,7 @@ impl View {
     /// Replaces the text of each note for which `new_text` returns a value.
     #[must_use]
     pub fn with_notes(mut self, new_text: impl Fn(&NoteName, &Payload) -> Option<Payload>) -> View {
-        self.notes.reword(new_text);
+        self.notes.rewrite(new_text);
         self
     }
 
@@ -134,7 +134,7 @@ impl View {
         let head = std::iter::once(head);
         let sign_outs = Chunked { items: self.erased_sign_outs.iter(), next: None };
         let campaigns = Chunked { items: self.campaigns.snapshots().filter(move |_| !is_released), next: None };
-        let users = Chunked { items: self.users.iter().map(move |user| OneUser(user, version)), next: None };
+        let users = Chunked { items: self.users.iter().map(move |user| SnapshotUser(user, version)), next: None };
         let segments = Chunked { items: self.outcomes.segments().filter(move |_| !is_released), next: None };
         let one_by_one: Box<dyn Iterator<Item = Outcome>> =
             if is_released { Box::new(self.outcomes.iter()) } else { Box::new(self.outcomes.open().cloned()) };
@@ -176,20 +176,20 @@ impl_extensible!(
 );
 
 /// Serializes a user with its ID, in the format of the given rule version.
-struct OneUser<'a>(KnownUser<'a>, Version);
+struct SnapshotUser<'a>(KnownUser<'a>, Version);
 
-impl Serialize for OneUser<'_> {
+impl Serialize for SnapshotUser<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         // Record expiry times are not written, so any carry will do.
         let user = self.0.user(Millis(0));
-        (self.0.id(), &*user, NewerOfUser(&user, self.1)).serialize(serializer)
+        (self.0.id(), &*user, UserExtension(&user, self.1)).serialize(serializer)
     }
 }
 
 /// Serializes the user fields added after rule version 1. Writes nothing for rule version 1.
-pub(crate) struct NewerOfUser<'a>(pub &'a User, pub Version);
+pub(crate) struct UserExtension<'a>(pub &'a User, pub Version);
 
-impl Serialize for NewerOfUser<'_> {
+impl Serialize for UserExtension<'_> {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let User { reset_in, evaluated_change, profile, tags_issued_at, next_turn_at, .. } = self.0;
         match self.1 {
@@ -203,11 +203,11 @@ impl Serialize for NewerOfUser<'_> {
     }
 }
 
-/// The decoded form of [`NewerOfUser`].
-pub(crate) type ReadOfUser = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>);
+/// The decoded form of [`UserExtension`].
+pub(crate) type DecodedUserExtension = (Option<WindowId>, u64, Option<Box<Profile>>, u64, LedgerTime, Option<Box<Targeting>>);
 
-/// Decodes a [`ReadOfUser`] in the given snapshot format and returns the remaining bytes.
-fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(ReadOfUser, &[u8])> {
+/// Decodes a [`DecodedUserExtension`] in the given snapshot format and returns the remaining bytes.
+fn read_newer(bytes: &[u8], format: u16) -> postcard::Result<(DecodedUserExtension, &[u8])> {
     if format >= format_of(Version::TARGETING) {
         return postcard::take_from_bytes(bytes);
     }
@@ -347,7 +347,7 @@ impl Restore {
                 let damaged = |_| SnapshotError::Damaged("cannot decode a user");
                 let ((id, mut user), mut left): ((UserId, User), _) = postcard::take_from_bytes(rest).map_err(damaged)?;
                 if self.format > RELEASED_FORMAT {
-                    let newer: ReadOfUser;
+                    let newer: DecodedUserExtension;
                     (newer, left) = read_newer(left, self.format).map_err(damaged)?;
                     user.take_newer(newer);
                 }
@@ -443,8 +443,8 @@ impl Restore {
 }
 
 impl User {
-    /// Sets the fields that are serialized separately, by [`NewerOfUser`].
-    pub(crate) fn take_newer(&mut self, newer: ReadOfUser) {
+    /// Sets the fields that are serialized separately, by [`UserExtension`].
+    pub(crate) fn take_newer(&mut self, newer: DecodedUserExtension) {
         let targeting;
         (self.reset_in, self.evaluated_change, self.profile, self.tags_issued_at, self.next_turn_at, targeting) = newer;
         if let Some(profile) = &mut self.profile {

@@ -88,7 +88,7 @@ impl Store {
     pub fn get(&self, user: &UserId) -> Option<KnownUser<'_>> {
         let bucket = &self.buckets[bucket_of(user)];
         let hot = bucket.hot.get_key_value(user).map(|(id, user)| KnownUser::Hot(id, user));
-        hot.or_else(|| bucket.cold[..bucket.behind(user)].last()?.get(user).map(KnownUser::Cold))
+        hot.or_else(|| bucket.cold[..bucket.chunks_up_to(user)].last()?.get(user).map(KnownUser::Cold))
     }
 
     /// Looks up a hot user.
@@ -102,18 +102,18 @@ impl Store {
         if bucket.cold.is_empty() || bucket.hot.contains_key(id) {
             return None;
         }
-        let place = bucket.behind(id).checked_sub(1)?;
+        let index = bucket.chunks_up_to(id).checked_sub(1)?;
         // Check first, so that a miss does not copy a bucket that is shared with a view.
-        if !bucket.cold[place].may_hold(id) {
+        if !bucket.cold[index].may_contain(id) {
             return None;
         }
         let bucket = Arc::make_mut(bucket);
-        let (cold_user, next) = bucket.cold[place].take(id)?;
-        if bucket.cold[place].count() == 0 {
-            bucket.cold.remove(place);
+        let (cold_user, next) = bucket.cold[index].take(id)?;
+        if bucket.cold[index].count() == 0 {
+            bucket.cold.remove(index);
         }
         bucket.hot.insert(id.clone(), Arc::new(cold_user.load(carry)));
-        Some(Dues { over: Vec::new(), new: next.into_iter().chain(cold_user.when_due()).collect() })
+        Some(Dues { over: Vec::new(), new: next.into_iter().chain(cold_user.due_entry()).collect() })
     }
 
     /// Looks up a hot user for modification.
@@ -260,14 +260,14 @@ impl Bucket {
     }
 
     /// Returns the number of chunks that start at or before `user`. Only the last of them can contain the user.
-    fn behind(&self, user: &UserId) -> usize {
+    fn chunks_up_to(&self, user: &UserId) -> usize {
         self.cold.partition_point(|chunk| chunk.first <= *user)
     }
 
     fn iter_after<'a>(&'a self, after: Option<&'a UserId>) -> impl Iterator<Item = KnownUser<'a>> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut hot = self.hot.range::<UserId, _>((from, Bound::Unbounded)).map(|(id, user)| KnownUser::Hot(id, user)).peekable();
-        let chunks = &self.cold[after.map_or(0, |after| self.behind(after).saturating_sub(1))..];
+        let chunks = &self.cold[after.map_or(0, |after| self.chunks_up_to(after).saturating_sub(1))..];
         let cold = chunks.iter().flat_map(ColdUsers::iter).filter(move |cold_user| after.is_none_or(|after| cold_user.id > *after));
         let mut cold = cold.map(KnownUser::Cold).peekable();
         from_fn(move || match (hot.peek(), cold.peek()) {
@@ -289,18 +289,18 @@ impl Bucket {
             let end = chunks.peek().map(|next| &next.first);
             let before = loose.len();
             loose.extend(from_fn(|| new.next_if(|cold_user| end.is_none_or(|end| cold_user.id < *end))));
-            dues.over.extend(loose[before..].iter().filter_map(ColdUser::when_due));
-            if loose.len() == before && !chunk.is_loose() {
+            dues.over.extend(loose[before..].iter().filter_map(ColdUser::due_entry));
+            if loose.len() == before && !chunk.is_sparse() {
                 self.close(&mut loose, dues);
                 self.cold.push(chunk);
             } else {
-                let place = loose.len();
+                let index = loose.len();
                 loose.extend(chunk.iter());
-                dues.over.extend(first_due(&loose[place..]));
+                dues.over.extend(first_due(&loose[index..]));
             }
         }
         // Users are left over only if the bucket had no chunks.
-        dues.over.extend(new.clone().filter_map(|cold_user| cold_user.when_due()));
+        dues.over.extend(new.clone().filter_map(|cold_user| cold_user.due_entry()));
         loose.extend(new);
         self.close(&mut loose, dues);
     }

@@ -85,6 +85,6 @@ impl DeviceFilter {
 
     /// Returns the matching device that is attached and became visible last.
     pub fn active<'a>(&self, devices: &'a Devices) -> Option<&'a Device> {
-        devices.iter().filter(|device| device.is_in_sight() && self.accepts(&device.context)).max_by_key(|device| device.visible_order)
+        devices.iter().filter(|device| device.is_visible() && self.accepts(&device.context)).max_by_key(|device| device.visible_order)
     }
 }

@@ -90,7 +90,7 @@ impl Targeting {
         self.updated_at = self.updated_at.max(other.updated_at);
         self.counted.absorb(other.counted);
         for progress in other.progress {
-            match self.progress.iter_mut().find(|own| own.number == progress.number) {
+            match self.progress.iter_mut().find(|own| own.campaign_number == progress.campaign_number) {
                 Some(own) => own.absorb(progress),
                 None => self.progress.push(progress),
             }

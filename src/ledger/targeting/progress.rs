@@ -32,7 +32,7 @@ const COUNTED_MAX: usize = 1_024;
 pub(crate) struct Progress {
     pub campaign: EngagementId,
     /// The campaign's number.
-    pub number: u64,
+    pub campaign_number: u64,
     /// The trigger's fingerprint. If an edit changes it, the count starts again.
     trigger: u64,
     pub count: u32,
@@ -52,7 +52,7 @@ pub(crate) enum Stage {
 impl Progress {
     /// Returns whether this entry counts the events of the campaign's current trigger.
     pub fn is_of(&self, campaign: &Campaign) -> bool {
-        self.number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
+        self.campaign_number == campaign.number && campaign.trigger().is_some_and(|trigger| trigger.fingerprint() == self.trigger)
     }
 
     /// Returns when the current stage ends.
@@ -138,17 +138,17 @@ impl User {
         if context.bytes_left == 0 || !capacity.accepts_targeting(self) {
             return TrackReply::Full;
         }
-        campaigns.retain(|campaign| !self.has_had(context.campaigns, (context.at, context.settings.version), campaign.id()));
+        campaigns.retain(|campaign| !self.has_received(context.campaigns, (context.at, context.settings.version), campaign.id()));
         let targeting = self.targeting_for_update(if track.is_anonymous { Identity::Anonymous } else { Identity::Known });
         targeting.counted.insert(track.key, context.at);
-        targeting.progress.retain(|progress| context.campaigns.has_number(&progress.campaign, progress.number));
+        targeting.progress.retain(|progress| context.campaigns.is_current(&progress.campaign, progress.campaign_number));
         for campaign in campaigns {
             let Some(trigger) = campaign.trigger() else { continue };
-            let earlier = targeting.progress.iter().position(|progress| progress.number == campaign.number);
+            let earlier = targeting.progress.iter().position(|progress| progress.campaign_number == campaign.number);
             let earlier = earlier.map(|index| targeting.progress.remove(index)).filter(|progress| progress.is_of(&campaign));
             let mut progress = earlier.unwrap_or_else(|| Progress {
                 campaign: campaign.id().clone(),
-                number: campaign.number,
+                campaign_number: campaign.number,
                 trigger: trigger.fingerprint(),
                 count: 0,
                 last_event_at: context.at,
@@ -175,7 +175,7 @@ impl User {
                 }
                 Stage::Ready { .. } | Stage::Delivered { .. } => {
                     list[index].stage = Stage::Counting;
-                    let number = list[index].number;
+                    let number = list[index].campaign_number;
                     self.expire_unseen(context, number);
                 }
             }
@@ -192,9 +192,9 @@ impl User {
     }
 
     /// Records that a campaign has a delivery, so that one trigger never creates a second.
-    pub(crate) fn note_delivered(&mut self, campaign: Option<u64>) {
+    pub(crate) fn mark_delivered(&mut self, campaign: Option<u64>) {
         let list = self.targeting_mut().into_iter().flat_map(|targeting| &mut targeting.progress);
-        for progress in list.filter(|progress| Some(progress.number) == campaign) {
+        for progress in list.filter(|progress| Some(progress.campaign_number) == campaign) {
             if let Stage::Ready { until } = progress.stage {
                 progress.stage = Stage::Delivered { until };
             }
@@ -204,7 +204,7 @@ impl User {
     /// Resets the count of a campaign that was shown. Its next round needs the full count again.
     pub(crate) fn finish_trigger(&mut self, campaign: Option<u64>) {
         if let Some(targeting) = self.targeting_mut() {
-            targeting.progress.retain(|progress| Some(progress.number) != campaign);
+            targeting.progress.retain(|progress| Some(progress.campaign_number) != campaign);
         }
     }
 }

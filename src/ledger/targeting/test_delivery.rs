@@ -43,8 +43,8 @@ impl User {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
         }
         // A test never evicts a real delivery.
-        let room = BufferLimits { overflow: Overflow::Reject, ..context.settings.buffer() };
-        if let Err(bound) = self.make_room_for(context, buffered_bytes(&content), room) {
+        let limits = BufferLimits { overflow: Overflow::Reject, ..context.settings.buffer() };
+        if let Err(bound) = self.reserve_buffer_space(context, buffered_bytes(&content), limits) {
             return TestReply::Full(bound);
         }
         self.last_sequence += 1;

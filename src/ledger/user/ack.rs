@@ -20,13 +20,13 @@ const CORRECTIONS_MAX: u8 = 20;
 impl User {
     /// Applies an ack or dismiss. If a merge replaced the delivery that the key refers to, it applies to the replacement.
     pub fn ack(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
-        match self.now_known_as(context, &ack.id, ack.window, &by.device) {
-            Some(window) => self.ack_own(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
-            None => self.ack_own(context, by, ack),
+        match self.resolve_alias(context, &ack.id, ack.window, &by.device) {
+            Some(window) => self.ack_resolved(context, by, &Ack { window, ..ack.clone() }).about(ack.window),
+            None => self.ack_resolved(context, by, ack),
         }
     }
 
-    fn ack_own(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
+    fn ack_resolved(&mut self, context: &mut Context<'_>, by: &By, ack: &Ack) -> AckReply {
         let (device, key) = (&by.device, ack.key());
         let open = self.replay.find(&key, device);
         let checks_sign_out = !ack.is_dismiss || open.is_some() || context.settings.version.dismiss_checks_sign_out_first();
@@ -34,7 +34,7 @@ impl User {
             return AckReply::SignedOut { id: key.id, window: key.window };
         }
         let Some(index) = open else {
-            return self.answer_settled(context, device, ack);
+            return self.ack_settled(context, device, ack);
         };
         let delivery = self.replay.get(index);
         let steps = delivery.content.steps();
@@ -59,7 +59,7 @@ impl User {
         let state = delivery.advance_to(step);
         delivery.set_deferral(device, None);
         if context.settings.version.tracks_advancing_device() && step > step_before {
-            delivery.note_brought_on(device);
+            delivery.set_advanced_by(device);
         }
         let (content, published_at) = (delivery.content.clone(), delivery.published_at);
         context.campaigns.count(&content, |totals| {
@@ -76,35 +76,35 @@ impl User {
                 OutcomeSubject { data: delivery.data().cloned(), ..OutcomeSubject::delivery(delivery, Some(device)) },
             );
         }
-        let mut answer = confirm(context, delivery, state, ack);
+        let mut reply = confirm(context, delivery, state, ack);
         // A snoozed delivery already counts as seen, and the group's spacing started then.
         if !was_seen {
-            self.note_shown(context, &content, published_at);
+            self.record_shown(context, &content, published_at);
         }
         if state.is_settled() {
-            answer.yours = true;
+            reply.yours = true;
             self.settle(context, index, Ending::by_user(state, by));
         } else if step > step_before || has_data {
             if is_changed {
                 self.record_progress(context, self.replay.get(index), Cause::User);
             }
-            self.tell_progress(context, index, by);
+            self.send_progress(context, index, by);
         }
-        answer
+        reply
     }
 
-    fn tell_progress(&self, context: &mut Context<'_>, index: usize, by: &By) {
+    fn send_progress(&self, context: &mut Context<'_>, index: usize, by: &By) {
         let delivery = self.replay.get(index);
         for holder in delivery.holders() {
-            if let Some(connection) = self.devices.connection_to_tell(&holder.device, Some(by)) {
+            if let Some(connection) = self.devices.connection_to_notify(&holder.device, Some(by)) {
                 let (id, window, step, data) = (delivery.id(), delivery.window, u32::from(delivery.step), delivery.data().cloned());
-                context.tell(connection, Action::Progress { id, window, step, data });
+                context.send(connection, Action::Progress { id, window, step, data });
             }
         }
     }
 
     /// Handles an ack or dismiss for a delivery that is not open. A settled state never changes, but a late answer is kept.
-    fn answer_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
+    fn ack_settled(&mut self, context: &mut Context<'_>, device: &DeviceId, ack: &Ack) -> AckReply {
         let key = ack.key();
         let record = self.settled.find(&key, device).map(|record| self.store_late_answer(context, record, device, ack));
         match record.or_else(|| self.find_test(&key, device)) {
@@ -128,18 +128,18 @@ impl User {
             let (content, published_at) = (delivery.content.clone(), delivery.published_at);
             // A dismissal implies that the user saw the delivery.
             context.campaigns.count(&content, |totals| totals.shown += i64::from(context.settings.version.dismiss_counts_as_seen()));
-            self.note_shown(context, &content, published_at);
+            self.record_shown(context, &content, published_at);
         }
         let delivery = self.replay.get(index);
         match delivery.content.snooze() {
             None => {
-                let mut answer = confirm(context, delivery, State::Dismissed, ack);
-                answer.yours = true;
+                let mut reply = confirm(context, delivery, State::Dismissed, ack);
+                reply.yours = true;
                 self.settle(context, index, Ending::by_user(State::Dismissed, by));
-                answer
+                reply
             }
             Some(span) => {
-                let (answer, is_snoozed) = (confirm(context, delivery, delivery.state, ack), delivery.is_waiting(context.at));
+                let (reply, is_snoozed) = (confirm(context, delivery, delivery.state, ack), delivery.is_waiting(context.at));
                 if context.settings.version.snooze_cancels_unseen() {
                     // A snooze implies that the user saw the delivery, even without an ack.
                     self.replay.get_mut(index).unseen_at = LedgerTime(0);
@@ -148,10 +148,10 @@ impl User {
                 if !is_snoozed {
                     let delivery = self.replay.get_mut(index);
                     delivery.waits_until = context.at.plus(span);
-                    delivery.was_put_off = context.settings.version.dismiss_counts_as_seen();
+                    delivery.was_snoozed = context.settings.version.dismiss_counts_as_seen();
                     self.release_snoozed(context, index, by);
                 }
-                answer
+                reply
             }
         }
     }
@@ -161,13 +161,13 @@ impl User {
         let delivery = self.replay.get_mut(index);
         let (id, window) = (delivery.id(), delivery.window);
         for holder in delivery.holders().to_vec() {
-            match self.devices.connection_to_tell(&holder.device, Some(by)) {
+            match self.devices.connection_to_notify(&holder.device, Some(by)) {
                 None if holder.device == by.device => delivery.release(&holder.device),
-                None => delivery.part_from(&holder.device),
+                None => delivery.demote_holder(&holder.device),
                 Some(connection) => {
-                    delivery.part_from(&holder.device);
+                    delivery.demote_holder(&holder.device);
                     let at = context.at;
-                    context.tell(connection, Action::Withdraw { id: id.clone(), window, reason: WithdrawReason::Moved, at });
+                    context.send(connection, Action::Withdraw { id: id.clone(), window, reason: WithdrawReason::Moved, at });
                 }
             }
         }

@@ -54,15 +54,15 @@ impl Delivery {
     /// advancing the step.
     pub fn accept_data(&mut self, version: Version, device: &DeviceId, ack: &Ack, step: u8) -> bool {
         if !version.keeps_offline_answers() {
-            return ack.data.as_ref().map(|data| self.answer(data)).is_some();
+            return ack.data.as_ref().map(|data| self.set_data(data)).is_some();
         }
         let is_further = step > self.data_step();
-        let is_source = self.source.as_ref().map_or_else(|| !self.is_brought_on_by_another(device), |source| source.device == *device);
+        let is_source = self.source.as_ref().map_or_else(|| !self.is_advanced_by_another(device), |source| source.device == *device);
         let is_current = is_further || is_source || self.is_held_by(device) || self.data().is_none() || mutant!(StaleDataWins);
         let accepted = ack.data.as_ref().filter(|_| is_current);
         let revision = match accepted {
             Some(data) if is_further || self.data() != Some(data) => {
-                self.answer(data);
+                self.set_data(data);
                 answered_revision(ack, self.sent_revision(), self.content.revision())
             }
             None if is_further && !ack.is_dismiss && self.data().is_some() => self.data_revision(),
@@ -100,7 +100,7 @@ impl Settled {
     /// Returns whether late answers apply: the delivery was not completed or reset, and its campaign still exists.
     fn takes_late_answers(&self, campaigns: &Campaigns) -> bool {
         let campaign = campaigns.get(&self.id).filter(|campaign| !campaign.is_taken_back());
-        let has_campaign = campaign.is_some_and(|campaign| self.turn.is_none_or(|turn| turn.campaign == campaign.number));
+        let has_campaign = campaign.is_some_and(|campaign| self.turn.is_none_or(|turn| turn.campaign_number == campaign.number));
         self.state != State::Completed && self.reason != Some(Reason::Reset) && (has_campaign || !self.is_of_campaign)
     }
 }
@@ -110,8 +110,8 @@ impl User {
     /// step. Returns the record, which is updated in that case.
     pub fn store_late_answer(&mut self, context: &mut Context<'_>, record: Settled, device: &DeviceId, ack: &Ack) -> Settled {
         let (Some(data), Ok(step)) = (&ack.data, u8::try_from(ack.step)) else { return record };
-        let is_kept = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
-        if !is_kept || step > record.steps || Some(step) <= record.data_step() || !record.takes_late_answers(context.campaigns) {
+        let is_enabled = context.settings.version.keeps_offline_answers() && !mutant!(LateAnswerDropped);
+        if !is_enabled || step > record.steps || Some(step) <= record.data_step() || !record.takes_late_answers(context.campaigns) {
             return record;
         }
         let sent_revision = record.data.map_or(0, |data| data.sent_revision);

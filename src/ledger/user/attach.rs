@@ -29,9 +29,9 @@ impl User {
             return AttachReply::SignedOut;
         }
         self.mark_identified();
-        let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.take_acks(context, attach) };
+        let mut acks = if mutant!(OffersBeforeAcks) { Vec::new() } else { self.apply_acks(context, attach) };
         let known = self.devices.get(&attach.device).map(|device| device.connection);
-        if self.has_come_since(context, attach) && !mutant!(LateHelloReplaces) {
+        if self.has_reconnected_since(context, attach) && !mutant!(LateHelloReplaces) {
             return AttachReply::Late;
         }
         let arrival = match attach.greeting {
@@ -41,30 +41,30 @@ impl User {
             Greeting::Hello if known == Some(attach.connection) => Arrival::Repeated,
             Greeting::Hello => Arrival::New,
         };
-        if !self.has_place_for(context, &attach.device) {
+        if !self.is_within_device_limit(context, &attach.device) {
             return AttachReply::TooManyDevices { acks };
         }
         // Discard the effects that timed work just queued for this connection. The reconciliation below would send them
         // a second time.
         context.effects.retain(|effect| effect.connection != attach.connection);
         let window = self.ensure_window(context);
-        self.take_place(context, attach, arrival);
-        self.take_tags(context, attach);
-        self.spread_out(context);
-        tell_window(context, attach, window);
-        self.match_screen(context, attach, arrival);
+        self.register_device(context, attach, arrival);
+        self.update_tags(context, attach);
+        self.expand_spreads(context);
+        send_window_if_stale(context, attach, window);
+        self.reconcile_screen(context, attach, arrival);
         self.fill(context);
         if !matches!(attach.greeting, Greeting::Again { is_caught_up: true, .. }) {
-            context.tell(attach.connection, Action::CaughtUp);
+            context.send(attach.connection, Action::CaughtUp);
         }
         if mutant!(OffersBeforeAcks) {
-            acks = self.take_acks(context, attach);
+            acks = self.apply_acks(context, attach);
         }
         AttachReply::Attached { window, acks }
     }
 
     /// Takes the user's tags from the newest token. A token without an issue time counts as the newest.
-    fn take_tags(&mut self, context: &Context<'_>, attach: &Attach) {
+    fn update_tags(&mut self, context: &Context<'_>, attach: &Attach) {
         self.evaluated_change = 0;
         let newest = self.devices.iter().map(|device| device.issued_at).max().unwrap_or_default().max(self.tags_issued_at);
         let is_older = attach.issued_at > 0 && newest > attach.issued_at;
@@ -79,16 +79,16 @@ impl User {
 
     /// Returns whether the device reconnected while this hello was delayed. If so, the hello's connection is probably
     /// dead and its edge has not noticed yet.
-    fn has_come_since(&self, context: &Context<'_>, attach: &Attach) -> bool {
+    fn has_reconnected_since(&self, context: &Context<'_>, attach: &Attach) -> bool {
         let Some(known) = self.devices.get(&attach.device).filter(|known| known.connection != attach.connection) else { return false };
         attach.greeting == Greeting::Hello && context.at.since(known.connected_at) < attach.waited
     }
 
-    fn take_acks(&mut self, context: &mut Context<'_>, attach: &Attach) -> Vec<AckReply> {
+    fn apply_acks(&mut self, context: &mut Context<'_>, attach: &Attach) -> Vec<AckReply> {
         // A late answer may begin a response, which records the user's tags.
         let has_tags = self.profile.as_ref().is_some_and(|profile| profile.tags.is_some());
         if context.settings.version.keeps_offline_answers() && !attach.acks.is_empty() && !has_tags && self.devices.is_empty() {
-            self.take_tags(context, attach);
+            self.update_tags(context, attach);
         }
         let by = By::posted(attach.device.clone());
         attach.acks.iter().map(|ack| self.ack(context, &by, ack)).collect()
@@ -96,7 +96,7 @@ impl User {
 
     /// Checks the device limit. Devices on a lease have an equal allowance of their own, so that an unreliable network
     /// does not lock a user out.
-    fn has_place_for(&self, context: &Context<'_>, device: &DeviceId) -> bool {
+    fn is_within_device_limit(&self, context: &Context<'_>, device: &DeviceId) -> bool {
         let devices_max = context.settings.devices_max as usize;
         match self.devices.get(device) {
             Some(known) if known.is_attached() => true,
@@ -105,7 +105,7 @@ impl User {
         }
     }
 
-    fn take_place(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
+    fn register_device(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
         if let Some(known) = self.devices.get_mut(&attach.device).filter(|_| arrival != Arrival::New) {
             known.lease_until = None;
             known.issued_at = attach.issued_at;
@@ -114,7 +114,7 @@ impl User {
             return self.devices.set_visibility(&attach.device, attach.visibility, context.hidden_at());
         }
         if let Some(earlier) = self.devices.connection_of(&attach.device) {
-            context.tell(earlier, Action::Close(CloseReason::Replaced));
+            context.send(earlier, Action::Close(CloseReason::Replaced));
         }
         let device = Device {
             id: attach.device.clone(),
@@ -131,17 +131,17 @@ impl User {
         match arrival {
             // The device's lease has expired. A reattach is not user activity, so the device does not become the active
             // one.
-            Arrival::Again => self.devices.put_back(device),
+            Arrival::Again => self.devices.put_without_activating(device),
             Arrival::New | Arrival::Repeated => self.devices.put(device),
         }
     }
 }
 
 /// Sends the session window to a reattached connection that has a stale one. A hello gets it in the reply.
-fn tell_window(context: &mut Context<'_>, attach: &Attach, open: Window) {
+fn send_window_if_stale(context: &mut Context<'_>, attach: &Attach, open: Window) {
     if let Greeting::Again { window, .. } = attach.greeting
         && window != Some(open.id)
     {
-        context.tell(attach.connection, Action::Window(open));
+        context.send(attach.connection, Action::Window(open));
     }
 }

@@ -65,7 +65,7 @@ impl OutcomeSubject {
 
 impl Context<'_> {
     /// Queues an effect for a connection.
-    pub fn tell(&mut self, connection: ConnectionId, action: Action) {
+    pub fn send(&mut self, connection: ConnectionId, action: Action) {
         self.effects.push(Effect { user: self.user.clone(), connection, action });
     }
 
@@ -86,7 +86,7 @@ impl Context<'_> {
     }
 
     /// Registers a window ID issued by another shard, so that this shard never issues the same ID.
-    pub fn know_window(&mut self, window: WindowId) {
+    pub fn reserve_window_id(&mut self, window: WindowId) {
         *self.last_window = window.max(*self.last_window);
     }
 

@@ -26,7 +26,7 @@ impl User {
             _ => Some(Deferral::Ready(defer.request)),
         };
         if !matches!(deferral, Some(Deferral::Ready(_))) {
-            context.tell(connection, Action::Grant { id: delivery.id(), window: delivery.window, request: defer.request });
+            context.send(connection, Action::Grant { id: delivery.id(), window: delivery.window, request: defer.request });
         }
         self.replay.get_mut(index).set_deferral(device, deferral);
     }
@@ -36,7 +36,7 @@ impl User {
         while let Some((device, connection, request)) = self.next_grant(context, self.replay.get(index)) {
             let delivery = self.replay.get_mut(index);
             delivery.set_deferral(&device, None);
-            context.tell(connection, Action::Grant { id: delivery.id(), window: delivery.window, request });
+            context.send(connection, Action::Grant { id: delivery.id(), window: delivery.window, request });
         }
     }
 
@@ -52,7 +52,7 @@ impl User {
     /// Returns whether the delivery's group and campaign allow a grant. A user who has seen the delivery may finish it
     /// even if its campaign is paused or no longer targets the user.
     fn may_resume(&self, context: &Context<'_>, delivery: &Delivery) -> bool {
-        let may_start = || context.campaigns.may_offer(&delivery.content, delivery.state) && self.is_still_meant(context, delivery);
+        let may_start = || context.campaigns.may_offer(&delivery.content, delivery.state) && self.is_still_targeted(context, delivery);
         self.group_wait(delivery, context.at).is_none() && (delivery.is_seen() || may_start())
     }
 }

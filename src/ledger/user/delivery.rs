@@ -40,17 +40,17 @@ pub(crate) struct Delivery {
     /// The number of offers so far.
     pub offers: u32,
     /// `None` while all of its fields are empty.
-    pub touched: Option<Box<DeviceLinks>>,
+    pub links: Option<Box<DeviceLinks>>,
     /// When to report an `unseen` outcome. 0 if none was requested or it was already reported.
     #[serde(default)]
     pub unseen_at: LedgerTime,
     /// Whether the user snoozed it. A snooze proves that it was seen, even if no device acked it as shown.
     #[serde(default)]
-    pub was_put_off: bool,
+    pub was_snoozed: bool,
     /// A one-byte hash of the device that acked the latest step, or 0 if none. One byte fits in the struct's padding,
     /// at the cost of confusing two devices 1 time in 255.
     #[serde(default)]
-    pub brought_on_by: u8,
+    pub advanced_by: u8,
     /// The number of corrected answers that were reported as outcomes.
     #[serde(default)]
     pub corrections: u8,
@@ -128,7 +128,7 @@ pub(crate) enum Deferral {
 
 impl Delivery {
     fn fits_12_fields(&self) -> bool {
-        !self.was_put_off && self.brought_on_by == 0 && self.fits_14_fields()
+        !self.was_snoozed && self.advanced_by == 0 && self.fits_14_fields()
     }
 
     fn fits_14_fields(&self) -> bool {
@@ -170,21 +170,21 @@ impl Delivery {
 
     /// Returns the device of a device-scoped delivery.
     pub fn device(&self) -> Option<&DeviceId> {
-        self.touched.as_ref()?.device.as_ref()
+        self.links.as_ref()?.device.as_ref()
     }
 
     /// Returns the most recently confirmed data.
     pub fn data(&self) -> Option<&Payload> {
-        self.touched.as_ref()?.data.as_ref()
+        self.links.as_ref()?.data.as_ref()
     }
 
     pub fn holders(&self) -> &[Holder] {
-        self.touched.as_ref().map_or(&[], |touched| &touched.holders)
+        self.links.as_ref().map_or(&[], |links| &links.holders)
     }
 
     /// Returns the former holders, which may still show the delivery.
     pub fn former(&self) -> &[DeviceId] {
-        self.touched.as_ref().map_or(&[], |touched| &touched.former)
+        self.links.as_ref().map_or(&[], |links| &links.former)
     }
 
     /// Returns the size that counts toward the replay buffer's limit.
@@ -196,7 +196,7 @@ impl Delivery {
     }
 
     /// Returns whether the delivery may be dropped to make room in the replay buffer.
-    pub fn is_unheld_publish(&self) -> bool {
+    pub fn is_droppable(&self) -> bool {
         self.holders().is_empty() && !self.is_of_campaign()
     }
 
@@ -226,7 +226,7 @@ impl Delivery {
 
     /// Sets or clears the device's deferral. Has no effect unless the device is a holder.
     pub fn set_deferral(&mut self, device: &DeviceId, deferral: Option<Deferral>) {
-        let mut holders = self.touched.iter_mut().flat_map(|touched| touched.holders.iter_mut());
+        let mut holders = self.links.iter_mut().flat_map(|links| links.holders.iter_mut());
         if let Some(holder) = holders.find(|holder| holder.device == *device) {
             holder.deferral = deferral;
         }
@@ -240,24 +240,24 @@ impl Delivery {
     }
 
     /// Returns whether the delivery is limited to one holder at a time.
-    pub fn is_for_active(&self) -> bool {
+    pub fn is_single_holder(&self) -> bool {
         self.content.scope() == Scope::User && self.content.targets() == Targets::Active
     }
 
     /// Returns whether the delivery can take another holder.
     pub fn may_be_offered(&self) -> bool {
-        self.holders().is_empty() || !self.is_for_active()
+        self.holders().is_empty() || !self.is_single_holder()
     }
 
     /// Returns whether the window has closed. The delivery is then no longer offered, but may still be on screen.
-    pub fn is_past_its_time(&self, at: LedgerTime) -> bool {
+    pub fn is_overdue(&self, at: LedgerTime) -> bool {
         self.closes_at <= at
     }
 
     /// Returns the latest time until which the delivery may stay on screen.
     pub fn latest_end(&self, carry: Millis) -> LedgerTime {
-        let lived = self.closes_at.since(self.published_at);
-        self.closes_at.plus(lived.min(carry))
+        let lifetime = self.closes_at.since(self.published_at);
+        self.closes_at.plus(lifetime.min(carry))
     }
 
     /// Returns when the `ttl` expires, even if that is after the window closes. `None` before rule version 3.
@@ -272,17 +272,17 @@ impl Delivery {
 
     /// Returns whether the user has seen the delivery.
     pub fn is_seen(&self) -> bool {
-        self.state >= State::Shown || self.was_put_off
+        self.state >= State::Shown || self.was_snoozed
     }
 
     /// Records the device that acked the latest step.
-    pub fn note_brought_on(&mut self, device: &DeviceId) {
-        self.brought_on_by = mark_of(device);
+    pub fn set_advanced_by(&mut self, device: &DeviceId) {
+        self.advanced_by = device_hash(device);
     }
 
     /// Returns whether a device other than `device` acked the latest step.
-    pub fn is_brought_on_by_another(&self, device: &DeviceId) -> bool {
-        self.brought_on_by != 0 && self.brought_on_by != mark_of(device)
+    pub fn is_advanced_by_another(&self, device: &DeviceId) -> bool {
+        self.advanced_by != 0 && self.advanced_by != device_hash(device)
     }
 
     /// Returns a value that orders deliveries by progress.
@@ -292,20 +292,20 @@ impl Delivery {
 
     /// Inherits the wait of the other copy in a merge, which is snoozed or may still be on screen. Has no effect if
     /// this copy has a holder.
-    pub fn wait_like(&mut self, other: &Delivery) {
+    pub fn inherit_wait(&mut self, other: &Delivery) {
         if self.holders().is_empty() && other.offers > 0 {
             self.waits_until = self.waits_until.max(other.waits_until);
-            self.was_put_off |= other.was_put_off;
+            self.was_snoozed |= other.was_snoozed;
         }
     }
 
     /// Takes over the progress of the other copy in a merge.
     pub fn resume_from(&mut self, other: &Delivery) {
         (self.step, self.state, self.offers) = (other.step, other.state, self.offers.max(other.offers));
-        self.was_put_off |= other.was_put_off;
-        self.brought_on_by = other.brought_on_by;
+        self.was_snoozed |= other.was_snoozed;
+        self.advanced_by = other.advanced_by;
         if let Some(data) = other.data() {
-            self.answer(data);
+            self.set_data(data);
             self.source.clone_from(&other.source);
         }
     }
@@ -324,7 +324,7 @@ impl Delivery {
     }
 
     /// Returns whether another offer would exceed `max_offers`.
-    pub fn is_offered_out(&self) -> bool {
+    pub fn has_reached_max_offers(&self) -> bool {
         let max = self.content.max_offers();
         max > 0 && self.offers >= max
     }
@@ -340,51 +340,51 @@ impl Delivery {
 
     /// Makes the device a holder.
     pub fn hold(&mut self, device: &DeviceId, offer: u32) {
-        let touched = self.touched.get_or_insert_default();
-        touched.former.retain(|former| former != device);
+        let links = self.links.get_or_insert_default();
+        links.former.retain(|former| former != device);
         // Most deliveries have one holder, so do not allocate spare capacity.
-        touched.holders.reserve_exact(1);
-        touched.holders.push(Holder { device: device.clone(), offer, deferral: None });
+        links.holders.reserve_exact(1);
+        links.holders.push(Holder { device: device.clone(), offer, deferral: None });
     }
 
     /// Removes the device from the holders.
     pub fn release(&mut self, device: &DeviceId) {
-        self.touch(|touched| touched.holders.retain(|holder| holder.device != *device));
+        self.update_links(|links| links.holders.retain(|holder| holder.device != *device));
     }
 
     /// Makes the device a former holder. The withdraw that it is sent may be lost.
-    pub fn part_from(&mut self, device: &DeviceId) {
+    pub fn demote_holder(&mut self, device: &DeviceId) {
         self.release(device);
-        if self.is_for_active() && !self.former().contains(device) {
-            self.touched.get_or_insert_default().former.push(device.clone());
+        if self.is_single_holder() && !self.former().contains(device) {
+            self.links.get_or_insert_default().former.push(device.clone());
         }
     }
 
     /// Returns a copy without holders that is not offered before `at`.
-    pub fn put_down(&self, at: LedgerTime) -> Delivery {
+    pub fn without_holders(&self, at: LedgerTime) -> Delivery {
         // The target's shard may run older rules, which cannot decode `corrections`.
         let mut delivery = Delivery { waits_until: self.waits_until.max(at), corrections: 0, ..self.clone() };
-        delivery.touch(|touched| (touched.holders, touched.former) = (Vec::new(), Vec::new()));
+        delivery.update_links(|links| (links.holders, links.former) = (Vec::new(), Vec::new()));
         delivery
     }
 
     /// Removes the device from the former holders, after it has reattached or left.
     pub fn clear(&mut self, device: &DeviceId) {
-        self.touch(|touched| touched.former.retain(|former| former != device));
+        self.update_links(|links| links.former.retain(|former| former != device));
     }
 
     /// Changes the device links, if any, and frees them if they become empty.
-    fn touch(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
-        let Some(touched) = &mut self.touched else { return };
-        change(touched);
-        if **touched == DeviceLinks::default() {
-            self.touched = None;
+    fn update_links(&mut self, change: impl FnOnce(&mut DeviceLinks)) {
+        let Some(links) = &mut self.links else { return };
+        change(links);
+        if **links == DeviceLinks::default() {
+            self.links = None;
         }
     }
 
     /// Undoes an offer that never reached its connection. Requires a single holder, whose offer must be the latest.
-    pub fn take_back_offer(&mut self, device: &DeviceId) {
-        debug_assert!(self.is_for_active(), "an offer can be undone only with a single holder");
+    pub fn undo_offer(&mut self, device: &DeviceId) {
+        debug_assert!(self.is_single_holder(), "an offer can be undone only with a single holder");
         let was_offered = self.holders().iter().any(|holder| holder.device == *device && holder.offer > 0);
         self.offers -= u32::from(was_offered);
         self.release(device);
@@ -431,8 +431,8 @@ impl Delivery {
     }
 
     /// Replaces the user's answers.
-    pub fn answer(&mut self, data: &Payload) {
-        self.touched.get_or_insert_default().data = Some(data.clone());
+    pub fn set_data(&mut self, data: &Payload) {
+        self.links.get_or_insert_default().data = Some(data.clone());
     }
 
     pub fn expiry_reason(&self) -> Reason {
@@ -442,18 +442,18 @@ impl Delivery {
     /// Returns the delivery's settled record.
     pub fn to_settled(&self, ending: &Ending, context: &Context<'_>) -> Settled {
         let is_seen = self.is_seen() || ending.state == State::Completed || ending.state == State::Dismissed;
-        let knows_turns = context.settings.version.tracks_campaign_turns();
-        let has_revisions = knows_turns && self.content.revision() > 0;
+        let tracks_turns = context.settings.version.tracks_campaign_turns();
+        let has_revisions = tracks_turns && self.content.revision() > 0;
         let is_missed = ending.reason == Some(Reason::WindowClosed) && !is_seen;
         let counts = if context.settings.version.carries_unseen_deliveries() { !is_missed } else { is_seen };
         let may_be_carried = !self.content.has_own_window() && counts;
-        let turn = self.content.campaign().filter(|_| knows_turns);
+        let turn = self.content.campaign().filter(|_| tracks_turns);
         let ends_with_campaign = ending.state == State::Expired
             && self.expires_at == self.closes_at
             && self.closes_at <= context.at
             && context.campaigns.ends_at(&self.content) == Some(self.closes_at);
-        let turn = turn.map(|campaign| Turn {
-            campaign,
+        let turn = turn.map(|campaign_number| Turn {
+            campaign_number,
             round: context.campaigns.round_of(&self.content),
             was_offered: self.state > State::Queued,
             was_seen: is_seen,
@@ -462,7 +462,7 @@ impl Delivery {
         let closes_at = match turn.and(self.content.window()) {
             _ if self.content.is_forever() => LedgerTime(u64::MAX),
             Some(window) if context.settings.version.repeats_from_answer(ending.state) => context.at.plus(window),
-            Some(window) if self.was_put_off && context.settings.version.snooze_delays_next_round() => {
+            Some(window) if self.was_snoozed && context.settings.version.snooze_delays_next_round() => {
                 self.published_at.plus(window).max(self.waits_until)
             }
             // A campaign is delivered once per window, so the record spans the whole window even if the campaign ends
@@ -490,7 +490,7 @@ impl Delivery {
     }
 }
 
-fn mark_of(device: &DeviceId) -> u8 {
+fn device_hash(device: &DeviceId) -> u8 {
     (xxh3_64(device.as_str().as_bytes()) % 255) as u8 + 1
 }
 

@@ -23,8 +23,8 @@ impl User {
     /// open with only the link to the owner broken. If the user is over the device limit, a device that cannot be
     /// showing anything is removed immediately.
     fn lose_device(&mut self, context: &Context<'_>, device: &DeviceId) {
-        let is_crowded = self.devices.len() > context.settings.devices_max as usize;
-        if is_crowded && !self.replay.is_shown_on(device) {
+        let is_over_limit = self.devices.len() > context.settings.devices_max as usize;
+        if is_over_limit && !self.replay.is_shown_on(device) {
             return self.devices.remove(device);
         }
         if let Some(device) = self.devices.get_mut(device) {

@@ -46,7 +46,7 @@ impl Device {
     }
 
     /// Returns whether the device is attached and visible.
-    pub fn is_in_sight(&self) -> bool {
+    pub fn is_visible(&self) -> bool {
         self.is_attached() && self.visibility == Visibility::Visible
     }
 }
@@ -95,10 +95,10 @@ impl Devices {
 
     /// Returns the connection to notify of a change made by `by`. `None` if the holder is not attached, or made the
     /// change itself and gets a confirm instead.
-    pub fn connection_to_tell(&self, holder: &DeviceId, by: Option<&By>) -> Option<ConnectionId> {
+    pub fn connection_to_notify(&self, holder: &DeviceId, by: Option<&By>) -> Option<ConnectionId> {
         let connection = self.connection_of(holder)?;
-        let is_answered = by.is_some_and(|by| by.device == *holder && by.connection.is_none_or(|own| own == connection));
-        (!is_answered).then_some(connection)
+        let gets_confirm = by.is_some_and(|by| by.device == *holder && by.connection.is_none_or(|own| own == connection));
+        (!gets_confirm).then_some(connection)
     }
 
     /// Inserts or replaces a newly connected device. If visible, it becomes the active device.
@@ -107,13 +107,13 @@ impl Devices {
             self.visible_count += 1;
             device.visible_order = self.visible_count;
         }
-        self.put_back(device);
+        self.put_without_activating(device);
     }
 
     /// Inserts or replaces a device without changing its visibility order.
-    pub fn put_back(&mut self, device: Device) {
+    pub fn put_without_activating(&mut self, device: Device) {
         match self.get_mut(&device.id) {
-            Some(place) => *place = device,
+            Some(existing) => *existing = device,
             None => {
                 // Most users have one device, so do not allocate spare capacity.
                 self.list.reserve_exact(1);

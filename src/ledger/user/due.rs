@@ -19,13 +19,13 @@ impl User {
     pub fn pass_time(&mut self, context: &mut Context<'_>) {
         let at = context.at;
         let is_over = |lease: Option<LedgerTime>| lease.is_some_and(|until| until <= at);
-        let gone: Vec<DeviceId> =
+        let expired_devices: Vec<DeviceId> =
             self.devices.iter().filter(|device| is_over(device.lease_until)).map(|device| device.id.clone()).collect();
-        for device in &gone {
+        for device in &expired_devices {
             self.drop_device(device);
         }
-        let is_spared = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
-        while let Some(index) = self.replay.position(|delivery| self.ends_at(delivery, context.settings) <= at && !is_spared(delivery)) {
+        let is_exempt = |delivery: &Delivery| mutant!(HeldNeverExpires) && !delivery.holders().is_empty();
+        while let Some(index) = self.replay.position(|delivery| self.ends_at(delivery, context.settings) <= at && !is_exempt(delivery)) {
             let reason = self.expiry_reason(context, self.replay.get(index));
             self.settle(context, index, Ending::because(State::Expired, reason));
         }
@@ -37,12 +37,12 @@ impl User {
             }
         }
         self.report_unseen(context);
-        self.pass_turns(at);
+        self.process_due_turns(at);
         self.pass_triggers(context);
         if self.settled.forget_due().is_some_and(|due| due <= at) {
-            let stays = self.still_counting(context);
+            let extended = self.extended_records(context);
             self.settled.forget(at, context.settings.window_carry);
-            stays.iter().for_each(|record| self.remember(record, context));
+            extended.iter().for_each(|record| self.remember(record, context));
             // A campaign that repeats in each window may be due again.
             self.evaluated_change = 0;
         }
@@ -53,7 +53,7 @@ impl User {
 
     /// Returns extended copies of the expiring records that must be kept because their campaign's window was
     /// lengthened.
-    fn still_counting(&self, context: &Context<'_>) -> Vec<Settled> {
+    fn extended_records(&self, context: &Context<'_>) -> Vec<Settled> {
         if !context.settings.version.campaign_window_extends_records() {
             return Vec::new();
         }
@@ -65,23 +65,23 @@ impl User {
                 && counts_until(record) > context.at
                 && context.campaigns.is_blocked_by(&record.id, record)
         };
-        let longer = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
-        self.settled.iter().filter(counts).map(longer).collect()
+        let extend = |record: Settled| Settled { times: Times { closes_at: counts_until(&record), ..record.times }, ..record };
+        self.settled.iter().filter(counts).map(extend).collect()
     }
 
     fn expiry_reason(&self, context: &Context<'_>, delivery: &Delivery) -> Reason {
         let is_spaced = self.spaced_until(delivery).is_some_and(|until| until > delivery.expires_at);
-        let had_no_turn =
+        let was_blocked_by_group =
             context.settings.version.group_wait_expires_as_spacing() && !delivery.is_seen() && self.is_group_on_screen(delivery);
-        if (is_spaced || had_no_turn) && delivery.needs_turn() {
+        if (is_spaced || was_blocked_by_group) && delivery.needs_turn() {
             return Reason::Spacing;
         }
         if delivery.ttl_ends_at(context.settings.version).is_some_and(|ttl_ends| ttl_ends <= self.ends_at(delivery, context.settings)) {
             return Reason::Ttl;
         }
-        let is_of_ended =
+        let ends_with_campaign =
             delivery.expires_at == delivery.closes_at && context.campaigns.ends_at(&delivery.content) == Some(delivery.closes_at);
-        if is_of_ended { Reason::CampaignEnded } else { delivery.expiry_reason() }
+        if ends_with_campaign { Reason::CampaignEnded } else { delivery.expiry_reason() }
     }
 
     /// Reports one `unseen` outcome for each delivery that was not shown in time.
@@ -94,21 +94,21 @@ impl User {
                 self.replay.get_mut(index).unseen_at = later;
                 continue;
             }
-            let may_not =
+            let is_blocked =
                 context.settings.version.unseen_waits_while_blocked() && !context.campaigns.may_offer(&delivery.content, delivery.state);
-            let may_yet = may_not && context.campaigns.is_paused(&delivery.content) || !self.is_still_meant(context, delivery);
+            let may_be_offered_later = is_blocked && context.campaigns.is_paused(&delivery.content) || !self.is_still_targeted(context, delivery);
             let is_unseen = !delivery.is_seen();
-            if is_unseen && !may_not && !may_yet {
+            if is_unseen && !is_blocked && !may_be_offered_later {
                 context.report(OutcomeKind::Unseen, OutcomeSubject::delivery(delivery, None));
             }
             // Resuming a campaign does not visit offline users, so schedule another check.
-            let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(PAUSE_LOOK));
-            self.replay.get_mut(index).unseen_at = if is_unseen && may_yet { later } else { LedgerTime(0) };
+            let later = at.plus(delivery.content.unseen_after().unwrap_or_default().max(UNSEEN_RECHECK_MIN));
+            self.replay.get_mut(index).unseen_at = if is_unseen && may_be_offered_later { later } else { LedgerTime(0) };
         }
     }
 
     /// Suspends the `unseen` timer while a delivery's group holds it back, and restarts the timer afterwards.
-    pub fn time_unseen(&mut self, context: &Context<'_>) {
+    pub fn update_unseen_timers(&mut self, context: &Context<'_>) {
         let is_timed = |delivery: &Delivery| {
             // Check suspended timers even without a group, because an edit may have removed the group.
             delivery.unseen_at == NEVER || delivery.unseen_at > LedgerTime(0) && delivery.content.group_bytes().is_some()
@@ -119,8 +119,8 @@ impl User {
         for index in 0..self.replay.len() {
             let delivery = self.replay.get(index);
             let Some(span) = delivery.content.unseen_after().filter(|_| is_timed(delivery)) else { continue };
-            let is_kept_back = delivery.needs_turn() && self.group_wait(delivery, context.at).is_some();
-            let unseen_at = match (is_kept_back, delivery.unseen_at) {
+            let is_held_back = delivery.needs_turn() && self.group_wait(delivery, context.at).is_some();
+            let unseen_at = match (is_held_back, delivery.unseen_at) {
                 (true, _) => NEVER,
                 (false, NEVER) => context.at.max(delivery.waits_until).plus(span),
                 (false, unseen_at) => unseen_at,
@@ -145,7 +145,7 @@ impl User {
     fn roll_over(&mut self, context: &mut Context<'_>) {
         let window = self.ensure_window(context);
         for device in self.devices.iter().filter(|device| device.is_attached()) {
-            context.tell(device.connection, Action::Window(window));
+            context.send(device.connection, Action::Window(window));
         }
     }
 
@@ -155,19 +155,19 @@ impl User {
     /// lease. The extension is at most the delivery's lifetime or the carry, whichever is shorter. A `ttl` is never
     /// extended.
     fn ends_at(&self, delivery: &Delivery, settings: &Settings) -> LedgerTime {
-        let may_go_on = settings.version.shown_delivery_outlives_window()
+        let may_outlive_window = settings.version.shown_delivery_outlives_window()
             && delivery.state >= State::Shown
             && delivery.expires_at == delivery.closes_at;
-        if !may_go_on || mutant!(ClockTakesFromScreen) {
+        if !may_outlive_window || mutant!(ClockTakesFromScreen) {
             return delivery.expires_at;
         }
-        let in_sight_until = |device: &Device| match device.hidden_since {
+        let visible_until = |device: &Device| match device.hidden_since {
             _ if device.lease_until.is_some() => device.lease_until.unwrap_or_default(),
             Some(since) => since.plus(settings.lease),
             None => LedgerTime(u64::MAX),
         };
         let holders = delivery.holders().iter().filter_map(|holder| self.devices.get(&holder.device));
-        let until = holders.map(in_sight_until).max().unwrap_or_default();
+        let until = holders.map(visible_until).max().unwrap_or_default();
         let latest = delivery.latest_end(settings.window_carry).min(delivery.ttl_ends_at(settings.version).unwrap_or(NEVER));
         delivery.expires_at.max(until.min(latest))
     }
@@ -184,7 +184,7 @@ impl User {
             self.replay.iter().filter(|delivery| delivery.content.spacing().is_some()).filter_map(|delivery| self.spaced_until(delivery));
         let turn = Some(self.next_turn_at).filter(|turn_at| *turn_at > at && self.may_get_campaigns());
         let profile = self.profile.as_ref().and_then(|profile| profile.next_due());
-        let profile = profile.into_iter().chain(self.takes_in_until(settings).filter(|until| *until > at));
+        let profile = profile.into_iter().chain(self.merge_wait_until(settings).filter(|until| *until > at));
         let waits = waits.chain(turn).chain(unseen).chain(spaced.filter(|until| *until > at)).chain(profile);
         leases.chain(expiries).chain(waits).chain(spreads).chain(window).chain(self.settled.forget_due()).min()
     }
@@ -197,7 +197,7 @@ fn unseen_after_start(context: &Context<'_>, delivery: &Delivery) -> Option<Ledg
 }
 
 /// Minimum delay before the `unseen` check is repeated for a delivery that its campaign holds back.
-const PAUSE_LOOK: Millis = Millis(3_600_000);
+const UNSEEN_RECHECK_MIN: Millis = Millis(3_600_000);
 /// A due time that never arrives.
 pub(crate) const NEVER: LedgerTime = LedgerTime(u64::MAX);
 

@@ -41,7 +41,7 @@ impl User {
 
     /// Records that the user saw a delivery for the first time, which starts the spacing interval of its group
     /// and resets its trigger.
-    pub fn note_shown(&mut self, context: &Context<'_>, content: &Content, published_at: LedgerTime) {
+    pub fn record_shown(&mut self, context: &Context<'_>, content: &Content, published_at: LedgerTime) {
         self.finish_trigger(content.campaign());
         let Some(group) = content.group() else { return };
         let (profile, id) = (self.profile.get_or_insert_default(), content.id());

@@ -14,7 +14,7 @@ use crate::ledger::targeting::device::DeviceFilter;
 pub(crate) struct Candidate {
     pub device: DeviceId,
     connection: ConnectionId,
-    room: usize,
+    free_slots: usize,
 }
 
 impl User {
@@ -23,51 +23,51 @@ impl User {
     /// It first creates campaign and per-device deliveries, and takes deliveries away from hidden devices.
     pub fn fill(&mut self, context: &mut Context<'_>) {
         self.join_campaigns(context);
-        self.spread_out(context);
+        self.expand_spreads(context);
         self.move_from_hidden(context);
         // Fast path: usually every open delivery already has its holder.
         if !self.replay.iter().any(|delivery| delivery.may_be_offered() || delivery.has_pending_request()) {
             return;
         }
-        let mut places = self.places();
-        if places.is_empty() {
+        let mut candidates = self.candidates();
+        if candidates.is_empty() {
             return;
         }
         let mut index = 0;
         while index < self.replay.len() {
             self.grant(context, index);
             let delivery = self.replay.get(index);
-            match self.find_candidate(&places, delivery, context).map(|found| &mut places[found]) {
+            match self.find_candidate(&candidates, delivery, context).map(|found| &mut candidates[found]) {
                 None => index += 1,
                 // The last permitted offer is still on screen, so wait for its result.
-                Some(_) if delivery.is_offered_out() && !delivery.holders().is_empty() => index += 1,
-                Some(_) if delivery.is_offered_out() => self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers)),
-                Some(place) => {
-                    place.room -= 1;
-                    self.offer(context, index, place);
+                Some(_) if delivery.has_reached_max_offers() && !delivery.holders().is_empty() => index += 1,
+                Some(_) if delivery.has_reached_max_offers() => self.settle(context, index, Ending::because(State::Expired, Reason::MaxOffers)),
+                Some(candidate) => {
+                    candidate.free_slots -= 1;
+                    self.offer(context, index, candidate);
                 }
             }
         }
     }
 
-    fn offer(&mut self, context: &mut Context<'_>, index: usize, place: &Candidate) {
+    fn offer(&mut self, context: &mut Context<'_>, index: usize, candidate: &Candidate) {
         let delivery = self.replay.get_mut(index);
         if delivery.state == State::Queued {
             context.campaigns.count(&delivery.content, |totals| totals.moved(State::Queued, State::Offered));
         }
-        let offer = delivery.offer_to(&place.device, context);
-        context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&place.device)));
-        context.tell(place.connection, Action::Offer(Box::new(offer)));
+        let offer = delivery.offer_to(&candidate.device, context);
+        context.report(OutcomeKind::Offered, OutcomeSubject::delivery(delivery, Some(&candidate.device)));
+        context.send(candidate.connection, Action::Offer(Box::new(offer)));
     }
 
     /// Returns the attached devices with their remaining capacity.
-    pub fn places(&self) -> Vec<Candidate> {
+    pub fn candidates(&self) -> Vec<Candidate> {
         let attached = self.devices.iter().filter(|device| device.is_attached());
         attached
             .map(|device| Candidate {
                 device: device.id.clone(),
                 connection: device.connection,
-                room: usize::from(device.max_in_flight).saturating_sub(self.replay.held_count(&device.id)),
+                free_slots: usize::from(device.max_in_flight).saturating_sub(self.replay.held_count(&device.id)),
             })
             .collect()
     }
@@ -75,12 +75,12 @@ impl User {
     /// Returns the index of the first candidate that the delivery can be offered to now.
     pub fn find_candidate(&self, candidates: &[Candidate], delivery: &Delivery, context: &Context<'_>) -> Option<usize> {
         let has_capacity = |candidate: &Candidate| candidate.can_hold(delivery);
-        let is_due = !delivery.is_waiting(context.at) && !delivery.is_past_its_time(context.at);
+        let is_due = !delivery.is_waiting(context.at) && !delivery.is_overdue(context.at);
         if !is_due || !delivery.may_be_offered() || !candidates.iter().any(has_capacity) {
             return None;
         }
         let filter = DeviceFilter::of(&delivery.content, context);
-        let active = delivery.is_for_active().then(|| filter.active(&self.devices));
+        let active = delivery.is_single_holder().then(|| filter.active(&self.devices));
         let is_target = |candidate: &Candidate| match active {
             Some(active) => active.is_some_and(|active| active.id == candidate.device),
             None => self.devices.get(&candidate.device).is_some_and(|device| filter.accepts(&device.context)),
@@ -88,7 +88,7 @@ impl User {
         let found = candidates.iter().position(|candidate| has_capacity(candidate) && is_target(candidate))?;
         let may_start = self.is_off_other_screens(delivery)
             && context.campaigns.may_offer(&delivery.content, delivery.state)
-            && self.is_still_meant(context, delivery)
+            && self.is_still_targeted(context, delivery)
             && self.group_wait(delivery, context.at).is_none();
         may_start.then_some(found)
     }
@@ -105,18 +105,18 @@ impl User {
             let (device, connection, delivery) = (holder.id.clone(), holder.connection, self.replay.get_mut(index));
             if !mutant!(MovedWithoutWithdraw) {
                 let (id, window, at) = (delivery.id(), delivery.window, context.at);
-                context.tell(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
+                context.send(connection, Action::Withdraw { id, window, reason: WithdrawReason::Moved, at });
             }
-            delivery.part_from(&device);
+            delivery.demote_holder(&device);
         }
     }
 
     /// Returns the holder that must give the delivery up to a visible device.
     pub fn hidden_holder(&self, delivery: &Delivery, context: &Context<'_>) -> Option<&Device> {
         // A delivery whose window has closed stays, because it could not be offered to another device.
-        let may_move = delivery.is_for_active() && !delivery.is_past_its_time(context.at);
+        let may_move = delivery.is_single_holder() && !delivery.is_overdue(context.at);
         let holder = self.devices.get(&delivery.holders().first().filter(|_| may_move)?.device)?;
-        let is_hidden = holder.is_attached() && !holder.is_in_sight();
+        let is_hidden = holder.is_attached() && !holder.is_visible();
         (is_hidden && DeviceFilter::of(&delivery.content, context).active(&self.devices).is_some()).then_some(holder)
     }
 }
@@ -124,6 +124,6 @@ impl User {
 impl Candidate {
     /// Returns whether the device has capacity, does not hold the delivery yet, and the delivery is not another device's.
     fn can_hold(&self, delivery: &Delivery) -> bool {
-        self.room > 0 && !delivery.is_held_by(&self.device) && delivery.device().is_none_or(|device| *device == self.device)
+        self.free_slots > 0 && !delivery.is_held_by(&self.device) && delivery.device().is_none_or(|device| *device == self.device)
     }
 }

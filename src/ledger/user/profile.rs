@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 
 use crate::ledger::campaign::tags::Tags;
-use crate::ledger::merge::aliases::OtherKey;
-use crate::ledger::merge::{LED_ON_FOR, Merge, Merged, Moved, Stage};
+use crate::ledger::merge::aliases::KeyAlias;
+use crate::ledger::merge::{REDIRECT_RETENTION, Merge, Merged, Moved, Stage};
 use crate::ledger::model::ids::{EngagementId, GroupName};
 use crate::ledger::model::time::{LedgerTime, Millis};
 use crate::ledger::targeting::Targeting;
@@ -13,7 +13,7 @@ use crate::ledger::targeting::Targeting;
 /// The maximum `spacing` of an engagement.
 pub const SPACING_MAX: Millis = Millis(90 * 24 * 3_600_000);
 /// How long a sign-out is retained. Tokens should not be valid for longer.
-pub const SIGN_OUT_KEPT: Millis = Millis(90 * 24 * 3_600_000);
+pub const SIGN_OUT_RETENTION: Millis = Millis(90 * 24 * 3_600_000);
 
 /// A user's state other than deliveries and devices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +27,8 @@ pub(crate) struct Profile {
     pub merged: Option<Merged>,
     /// The IDs that were merged into this one.
     pub merges: Vec<Merge>,
-    pub other_keys: Vec<OtherKey>,
-    /// Snapshots write this separately, see `NewerOfUser`.
+    pub key_aliases: Vec<KeyAlias>,
+    /// Snapshots write this separately, see `UserExtension`.
     #[serde(skip)]
     pub targeting: Option<Box<Targeting>>,
 }
@@ -37,7 +37,7 @@ pub(crate) struct Profile {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Listing {
     pub id: EngagementId,
-    pub number: u64,
+    pub campaign_number: u64,
     /// Whether the campaign counts the user as waiting although no delivery exists yet.
     pub is_waiting: bool,
 }
@@ -68,20 +68,20 @@ pub(crate) struct SignedOut {
 
 impl Profile {
     pub fn is_empty(&self) -> bool {
-        let has_merged = self.merged.is_some() || !self.merges.is_empty() || !self.other_keys.is_empty();
+        let has_merged = self.merged.is_some() || !self.merges.is_empty() || !self.key_aliases.is_empty();
         let is_targeted = self.tags.is_some() || !self.listed.is_empty() || self.targeting.is_some();
         !is_targeted && self.groups.is_empty() && self.signed_out.is_none() && !has_merged
     }
 
-    pub fn is_listed(&self, number: u64) -> bool {
-        self.listed.iter().any(|listing| listing.number == number)
+    pub fn is_listed(&self, campaign_number: u64) -> bool {
+        self.listed.iter().any(|listing| listing.campaign_number == campaign_number)
     }
 
     /// Returns the approximate memory use.
     pub fn bytes(&self) -> u64 {
         const PROFILE_BYTES: u64 = 128;
         let lists = self.listed.len() * size_of::<Listing>() + self.groups.len() * size_of::<GroupShown>();
-        let merges = self.merges.len() * size_of::<Merge>() + self.other_keys.len() * size_of::<OtherKey>();
+        let merges = self.merges.len() * size_of::<Merge>() + self.key_aliases.len() * size_of::<KeyAlias>();
         let moving = self.merged.iter().flat_map(|merged| &merged.moving).flatten().map(Moved::bytes).sum::<usize>();
         let targeting = self.targeting.as_deref().map_or(0, Targeting::bytes);
         PROFILE_BYTES + (lists + merges + moving) as u64 + self.tags.as_ref().map_or(0, Tags::bytes) + targeting
@@ -121,10 +121,10 @@ impl Profile {
     /// Removes expired entries.
     pub fn pass_time(&mut self, at: LedgerTime) {
         self.groups.retain(|known| known.last.1.plus(SPACING_MAX) > at);
-        self.signed_out = self.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT) > at);
-        self.merged.take_if(|merged| merged.moving.is_none() && merged.at.plus(LED_ON_FOR) <= at);
-        self.merges.retain(|merge| merge.stage != Stage::Over || merge.at.plus(LED_ON_FOR) > at);
-        self.other_keys.retain(|key| key.at.plus(LED_ON_FOR) > at);
+        self.signed_out = self.signed_out.filter(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION) > at);
+        self.merged.take_if(|merged| merged.moving.is_none() && merged.at.plus(REDIRECT_RETENTION) <= at);
+        self.merges.retain(|merge| merge.stage != Stage::Over || merge.at.plus(REDIRECT_RETENTION) > at);
+        self.key_aliases.retain(|key| key.at.plus(REDIRECT_RETENTION) > at);
         self.targeting.iter_mut().for_each(|targeting| targeting.pass_time(at));
     }
 
@@ -133,8 +133,12 @@ impl Profile {
         let groups = self.groups.iter().map(|known| known.last.1.plus(SPACING_MAX));
         let merged = self.merged.iter().filter(|merged| merged.moving.is_none()).map(|merged| merged.at);
         let merges = self.merges.iter().filter(|merge| merge.stage == Stage::Over).map(|merge| merge.at);
-        let redirected = merged.chain(merges).chain(self.other_keys.iter().map(|key| key.at)).map(|at| at.plus(LED_ON_FOR));
-        let signed_out = self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_KEPT));
+        let redirected = merged.chain(merges).chain(self.key_aliases.iter().map(|key| key.at)).map(|at| at.plus(REDIRECT_RETENTION));
+        let signed_out = self.signed_out.map(|signed_out| signed_out.at.plus(SIGN_OUT_RETENTION));
         groups.chain(signed_out).chain(redirected).chain(self.targeting.as_deref().and_then(Targeting::next_due)).min()
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::SIGN_OUT_RETENTION as SIGN_OUT_KEPT;

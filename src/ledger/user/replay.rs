@@ -83,12 +83,12 @@ impl Replay {
     pub fn insert(&mut self, delivery: Delivery) {
         self.bytes += delivery.bytes();
         self.copies += usize::from(delivery.is_of_campaign());
-        let place = self.deliveries.partition_point(|other| order(other) < order(&delivery));
+        let index = self.deliveries.partition_point(|other| order(other) < order(&delivery));
         if self.deliveries.len() == self.deliveries.capacity() {
             // Grow slowly, because most buffers stay unchanged for a long time.
             self.deliveries.reserve_exact(1 + self.deliveries.len() / 8);
         }
-        self.deliveries.insert(place, delivery);
+        self.deliveries.insert(index, delivery);
     }
 
     pub fn remove(&mut self, index: usize) -> Delivery {
@@ -104,7 +104,7 @@ impl Replay {
 
     /// Returns the index of the oldest direct publish without a holder.
     pub fn oldest_unheld(&self) -> Option<usize> {
-        let unheld = self.deliveries.iter().enumerate().filter(|(_, delivery)| delivery.is_unheld_publish());
+        let unheld = self.deliveries.iter().enumerate().filter(|(_, delivery)| delivery.is_droppable());
         unheld.min_by_key(|(_, delivery)| delivery.sequence).map(|(index, _)| index)
     }
 

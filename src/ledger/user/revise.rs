@@ -4,7 +4,7 @@ use super::context::Context;
 use super::delivery::{Delivery, buffered_bytes};
 use super::state::{MatchedDelivery, User};
 use crate::ledger::model::engagement::Engagement;
-use crate::ledger::model::reply::{Bound, PublishReply};
+use crate::ledger::model::reply::{ExceededLimit, PublishReply};
 use crate::ledger::storage::content::Content;
 
 impl User {
@@ -22,10 +22,10 @@ impl User {
         if engagement.revision == before.revision() {
             return None;
         }
-        let stays = (before.steps(), before.settle_on(), before.scope(), before.targets())
+        let has_same_flow = (before.steps(), before.settle_on(), before.scope(), before.targets())
             == (engagement.steps, engagement.settle_on, engagement.scope, engagement.targets);
         // A campaign's delivery changes only through an edit of the campaign.
-        if !stays || before.campaign().is_some() {
+        if !has_same_flow || before.campaign().is_some() {
             return Some(PublishReply::Different { window, state });
         }
         // A revision does not change the delivery's times, including its `ttl`.
@@ -35,7 +35,7 @@ impl User {
         // therefore not be in the total.
         let bytes = self.buffered_bytes().saturating_sub(buffered_bytes(before)) + buffered_bytes(&content);
         if bytes > context.settings.buffer_bytes_max && buffered_bytes(&content) > buffered_bytes(before) {
-            return Some(PublishReply::Full(Bound::BufferBytes));
+            return Some(PublishReply::Full(ExceededLimit::BufferBytes));
         }
         let content = context.recent.share(content);
         for spread in self.spreads.iter_mut().filter(|spread| spread.is_of(&engagement.id)) {
@@ -44,13 +44,13 @@ impl User {
         // A delivery from the previous window that is still on screen keeps its content.
         let (at, version) = (context.at, context.settings.version);
         let is_earlier = |delivery: &Delivery| {
-            delivery.window != window && delivery.is_past_its_time(at) && version.publish_ignores_overdue_deliveries()
+            delivery.window != window && delivery.is_overdue(at) && version.publish_ignores_overdue_deliveries()
         };
         let is_edited = |delivery: &Delivery| delivery.is_of(&engagement.id) && delivery.content != content && !is_earlier(delivery);
         while let Some(index) = self.replay.position(is_edited) {
             let mut delivery = self.replay.remove(index);
             delivery.replace_content(content.clone(), version);
-            self.tell_update(context, &mut delivery);
+            self.send_update(context, &mut delivery);
             self.replay.insert(delivery);
         }
         Some(PublishReply::Updated { window, state, step, closes_at })

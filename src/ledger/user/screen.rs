@@ -23,7 +23,7 @@ enum ShownStep {
 
 impl User {
     /// Sends the connection whatever it needs to match the ledger.
-    pub fn match_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
+    pub fn reconcile_screen(&mut self, context: &mut Context<'_>, attach: &Attach, arrival: Arrival) {
         for delivery in self.replay.iter_mut() {
             delivery.clear(&attach.device);
         }
@@ -31,17 +31,17 @@ impl User {
             self.release_unless_open(attach);
         }
         for (index, key) in attach.open.iter().enumerate() {
-            let told = match &attach.greeting {
+            let shown_step = match &attach.greeting {
                 // Treat a missing step as not sent. A redundant progress message is harmless.
                 Greeting::Again { steps, .. } => ShownStep::Step(steps.get(index).copied().unwrap_or(0)),
                 Greeting::Hello if arrival == Arrival::Repeated => ShownStep::Step(0),
                 Greeting::Hello => ShownStep::Unknown,
             };
-            self.reopen(context, attach, key, told);
-            self.tell_revision(context, attach, key, attach.revisions.get(index).copied().unwrap_or(0));
+            self.reopen(context, attach, key, shown_step);
+            self.send_update_if_behind(context, attach, key, attach.revisions.get(index).copied().unwrap_or(0));
         }
         if arrival != Arrival::New {
-            self.offer_lost(context, attach);
+            self.resend_lost_offers(context, attach);
         }
         self.replay.iter_mut().filter(|delivery| delivery.is_held_by(&attach.device)).for_each(Delivery::mark_content_sent);
     }
@@ -59,7 +59,7 @@ impl User {
     /// Deliveries beyond `max_in_flight` are released instead. An earlier connection may have allowed more. Deferred
     /// deliveries are released too, because a resent offer would bypass their group, and so are those whose window has
     /// closed, which may only stay on a screen.
-    fn offer_lost(&mut self, context: &mut Context<'_>, attach: &Attach) {
+    fn resend_lost_offers(&mut self, context: &mut Context<'_>, attach: &Attach) {
         let mut held_count = self.replay.iter().filter(|delivery| delivery.is_held_by(&attach.device)).count();
         for index in 0..self.replay.len() {
             let delivery = self.replay.get(index);
@@ -67,24 +67,24 @@ impl User {
             if is_open(attach, delivery) && !mutant!(HeldIsOfferedAgain) {
                 continue;
             }
-            let is_in_place = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
+            let may_show = attach.visibility == Visibility::Visible && self.is_off_other_screens(delivery);
             let is_deferred = holder.deferral.is_some();
-            let is_late = delivery.is_past_its_time(context.at) && context.settings.version.lost_offer_ends_with_window();
-            if delivery.is_for_active() && !is_in_place && !is_deferred {
+            let is_late = delivery.is_overdue(context.at) && context.settings.version.lost_offer_ends_with_window();
+            if delivery.is_single_holder() && !may_show && !is_deferred {
                 // The device never showed it and may not now, so the offer passes to the next device.
-                self.replay.get_mut(index).take_back_offer(&attach.device);
+                self.replay.get_mut(index).undo_offer(&attach.device);
             } else if is_deferred || is_late || holder.offer == 0 || held_count > usize::from(attach.max_in_flight) {
                 held_count -= 1;
                 self.replay.get_mut(index).release(&attach.device);
             } else {
                 let offer = delivery.offer_message(holder.offer, context);
-                context.tell(attach.connection, Action::Offer(Box::new(offer)));
+                context.send(attach.connection, Action::Offer(Box::new(offer)));
             }
         }
     }
 
     /// Handles a key that the device reports as open. The device either holds it from now on or is sent a withdraw.
-    fn reopen(&mut self, context: &mut Context<'_>, attach: &Attach, key: &Key, told: ShownStep) {
+    fn reopen(&mut self, context: &mut Context<'_>, attach: &Attach, key: &Key, shown_step: ShownStep) {
         let device = &attach.device;
         let Some(index) = self.replay.find(key, device) else {
             let state = self.settled.find(key, device).map_or(State::Expired, |record| record.state);
@@ -92,58 +92,58 @@ impl User {
         };
         let delivery = self.replay.get(index);
         if delivery.is_held_by(device) {
-            return tell_step(context, attach, delivery, told);
+            return send_progress_if_behind(context, attach, delivery, shown_step);
         }
         if !self.may_hold(context, attach, delivery) {
             // This withdraw may be lost too, so the device counts as a former holder until it reattaches.
-            self.replay.get_mut(index).part_from(device);
+            self.replay.get_mut(index).demote_holder(device);
             return withdraw(context, attach.connection, key, WithdrawReason::Moved);
         }
-        let is_moved = delivery.is_for_active() && !delivery.holders().is_empty();
+        let is_moved = delivery.is_single_holder() && !delivery.holders().is_empty();
         if is_moved {
-            self.move_here(context, index, key);
+            self.withdraw_from_holders(context, index, key);
         }
         let delivery = self.replay.get_mut(index);
         delivery.hold(device, 0);
-        let told = if is_moved && told == ShownStep::Unknown { ShownStep::Step(0) } else { told };
-        tell_step(context, attach, delivery, told);
+        let shown_step = if is_moved && shown_step == ShownStep::Unknown { ShownStep::Step(0) } else { shown_step };
+        send_progress_if_behind(context, attach, delivery, shown_step);
     }
 
     /// Sends an update if the payload has a newer revision than the client's.
-    fn tell_revision(&self, context: &mut Context<'_>, attach: &Attach, key: &Key, told: u64) {
+    fn send_update_if_behind(&self, context: &mut Context<'_>, attach: &Attach, key: &Key, client_revision: u64) {
         let held = self.replay.find(key, &attach.device).map(|index| self.replay.get(index));
-        if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > told) {
-            context.tell(attach.connection, update_of(delivery));
+        if let Some(delivery) = held.filter(|delivery| delivery.is_held_by(&attach.device) && delivery.content.revision() > client_revision) {
+            context.send(attach.connection, update_of(delivery));
         }
     }
 
     /// Returns whether the device may become the holder of a delivery that it shows but does not hold.
     fn may_hold(&self, context: &Context<'_>, attach: &Attach, delivery: &Delivery) -> bool {
-        if delivery.is_waiting(context.at) || delivery.is_past_its_time(context.at) || self.is_group_on_screen(delivery) {
+        if delivery.is_waiting(context.at) || delivery.is_overdue(context.at) || self.is_group_on_screen(delivery) {
             return false;
         }
         let filter = DeviceFilter::of(&delivery.content, context);
         if !filter.accepts(&attach.context) {
             return false;
         }
-        if !delivery.is_for_active() {
+        if !delivery.is_single_holder() {
             return true;
         }
         let is_active = filter.active(&self.devices).is_none_or(|active| active.id == attach.device);
         let holder = delivery.holders().first().and_then(|holder| self.devices.get(&holder.device));
         // Only a hidden holder yields, and only to a visible device.
-        let gives_way =
-            holder.is_none_or(|holder| holder.is_attached() && !holder.is_in_sight() && attach.visibility == Visibility::Visible);
-        is_active && gives_way
+        let holder_yields =
+            holder.is_none_or(|holder| holder.is_attached() && !holder.is_visible() && attach.visibility == Visibility::Visible);
+        is_active && holder_yields
     }
 
     /// Withdraws the delivery from its hidden holder, so that the attaching device can take it.
-    fn move_here(&mut self, context: &mut Context<'_>, index: usize, key: &Key) {
+    fn withdraw_from_holders(&mut self, context: &mut Context<'_>, index: usize, key: &Key) {
         for holder in self.replay.get(index).holders().to_vec() {
             if let Some(connection) = self.devices.connection_of(&holder.device) {
                 withdraw(context, connection, key, WithdrawReason::Moved);
             }
-            self.replay.get_mut(index).part_from(&holder.device);
+            self.replay.get_mut(index).demote_holder(&holder.device);
         }
     }
 }
@@ -153,21 +153,21 @@ fn is_open(attach: &Attach, delivery: &Delivery) -> bool {
 }
 
 /// Sends a progress message if another device may have advanced the delivery.
-fn tell_step(context: &mut Context<'_>, Attach { connection, device, .. }: &Attach, delivery: &Delivery, told: ShownStep) {
+fn send_progress_if_behind(context: &mut Context<'_>, Attach { connection, device, .. }: &Attach, delivery: &Delivery, shown_step: ShownStep) {
     let step = u32::from(delivery.step);
-    let is_behind = match told {
-        ShownStep::Step(told) => step > told,
+    let is_behind = match shown_step {
+        ShownStep::Step(shown_step) => step > shown_step,
         // While this device was offline, another may have held the delivery or sent a late ack for it.
-        ShownStep::Unknown if delivery.is_for_active() => delivery.is_brought_on_by_another(device),
+        ShownStep::Unknown if delivery.is_single_holder() => delivery.is_advanced_by_another(device),
         ShownStep::Unknown => step > 0 && delivery.device().is_none(),
     };
     if is_behind {
         let (id, data) = (delivery.id(), delivery.data().cloned());
-        context.tell(*connection, Action::Progress { id, window: delivery.window, step, data });
+        context.send(*connection, Action::Progress { id, window: delivery.window, step, data });
     }
 }
 
 fn withdraw(context: &mut Context<'_>, connection: ConnectionId, key: &Key, reason: WithdrawReason) {
     let at = context.at;
-    context.tell(connection, Action::Withdraw { id: key.id.clone(), window: key.window, reason, at });
+    context.send(connection, Action::Withdraw { id: key.id.clone(), window: key.window, reason, at });
 }

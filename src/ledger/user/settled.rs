@@ -53,8 +53,7 @@ impl_extensible!(
 /// A turn: one delivery of a campaign to one user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Turn {
-    /// The number of the campaign.
-    pub campaign: u64,
+    pub campaign_number: u64,
     /// The campaign's round when the delivery settled.
     pub round: u32,
     pub was_offered: bool,

@@ -46,9 +46,9 @@ impl Spread {
 
     /// Creates the delivery for a device, with the spread's position in the publish order.
     pub fn delivery(&self, device: &DeviceId) -> Delivery {
-        let touched = Some(Box::new(DeviceLinks::of(device)));
+        let links = Some(Box::new(DeviceLinks::of(device)));
         // `unseen` is reported per user, not per device.
-        Delivery { touched, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
+        Delivery { links, unseen_at: LedgerTime(0), ..self.clone().into_delivery() }
     }
 
     /// Converts the spread into a single user-scoped delivery.
@@ -66,10 +66,10 @@ impl Spread {
             state: State::Queued,
             step: 0,
             offers: 0,
-            touched: None,
+            links: None,
             unseen_at: unseen_at.unwrap_or_default(),
-            was_put_off: false,
-            brought_on_by: 0,
+            was_snoozed: false,
+            advanced_by: 0,
             corrections: 0,
             is_test: false,
             outdated_revision: 0,

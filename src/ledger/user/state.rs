@@ -14,7 +14,7 @@ use crate::ledger::model::effect::{Action, CloseReason, WithdrawReason};
 use crate::ledger::model::engagement::{Engagement, Scope};
 use crate::ledger::model::ids::{EngagementId, WindowId};
 use crate::ledger::model::limits::{BufferLimits, FOREVER_MAX, Overflow, Settings};
-use crate::ledger::model::reply::{Bound, EndState, PublishReply, State};
+use crate::ledger::model::reply::{ExceededLimit, EndState, PublishReply, State};
 use crate::ledger::model::time::LedgerTime;
 use crate::ledger::model::version::Version;
 use crate::ledger::model::window::Window;
@@ -25,7 +25,7 @@ use crate::ledger::targeting::device::DeviceFilter;
 
 /// Everything that the ledger stores about one user.
 ///
-/// The `serde(skip)` fields were added after rule version 1. Snapshots write them separately, see `NewerOfUser`.
+/// The `serde(skip)` fields were added after rule version 1. Snapshots write them separately, see `UserExtension`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct User {
     /// The session window, while one is open.
@@ -84,9 +84,9 @@ impl User {
     /// Returns whether the user is erased: only a sign-out, or merged IDs that still have to be erased, remain.
     pub fn is_forgotten(&self) -> bool {
         let has_data = !self.settled.is_empty() || !self.replay.is_empty() || !self.spreads.is_empty() || !self.devices.is_empty();
-        let is_left = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
+        let is_otherwise_empty = |profile: &Profile| Profile { signed_out: None, merges: Vec::new(), ..profile.clone() }.is_empty();
         let has_merged = |profile: &Profile| profile.merges.iter().any(|merge| !merge.is_forgotten());
-        !has_data && self.window.is_none() && self.profile.as_deref().is_some_and(|profile| is_left(profile) && !has_merged(profile))
+        !has_data && self.window.is_none() && self.profile.as_deref().is_some_and(|profile| is_otherwise_empty(profile) && !has_merged(profile))
     }
 
     /// Returns whether the user can be packed as a cold user: nothing is open or pending, and there are few records.
@@ -128,7 +128,7 @@ impl User {
     }
 
     /// Returns the limits of this user's replay buffer, which are higher after a merge.
-    pub fn room(&self, settings: &Settings) -> BufferLimits {
+    pub fn buffer_limits(&self, settings: &Settings) -> BufferLimits {
         let has_merged = self.profile.as_ref().is_some_and(|profile| !profile.merges.is_empty());
         if has_merged { settings.merged_buffer() } else { settings.buffer() }
     }
@@ -144,16 +144,16 @@ impl User {
     }
 
     /// Returns whether a publish must wait, because a merge in progress may bring the same engagement.
-    pub fn may_be_taking_in(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
-        let is_taking_in = context.settings.version.publish_waits_for_merge()
-            && self.takes_in_until(context.settings).is_some_and(|until| until > context.at);
-        is_taking_in && self.known(context, engagement).is_none()
+    pub fn must_wait_for_merge(&self, context: &Context<'_>, engagement: &Engagement) -> bool {
+        let is_merge_pending = context.settings.version.publish_waits_for_merge()
+            && self.merge_wait_until(context.settings).is_some_and(|until| until > context.at);
+        is_merge_pending && self.find_duplicate(context, engagement).is_none()
     }
 
     /// Decides a publish: revises or reports an existing delivery, rejects the publish if a limit is reached, or queues
     /// a new delivery and offers it if possible.
     pub fn publish(&mut self, context: &mut Context<'_>, engagement: &Engagement) -> PublishReply {
-        if let Some(known) = self.known(context, engagement) {
+        if let Some(known) = self.find_duplicate(context, engagement) {
             if let Some(reply) = self.revise(context, engagement, &known) {
                 return reply;
             }
@@ -170,8 +170,8 @@ impl User {
             };
         }
         let content = Content::of(engagement);
-        if let Err(bound) = self.make_room_for(context, buffered_bytes(&content), context.settings.buffer()) {
-            return PublishReply::Full(bound);
+        if let Err(limit) = self.reserve_buffer_space(context, buffered_bytes(&content), context.settings.buffer()) {
+            return PublishReply::Full(limit);
         }
         let session = self.ensure_window(context);
         let window = match engagement.window {
@@ -215,18 +215,18 @@ impl User {
     }
 
     /// Finds the existing delivery that a publish of `engagement` would duplicate.
-    fn known(&self, context: &Context<'_>, engagement: &Engagement) -> Option<MatchedDelivery> {
+    fn find_duplicate(&self, context: &Context<'_>, engagement: &Engagement) -> Option<MatchedDelivery> {
         let id = &engagement.id;
         if let Some(spread) = self.spreads.iter().find(|spread| spread.is_of(id)) {
-            let (state, step) = self.first_of_spread(spread);
+            let (state, step) = self.spread_progress(spread);
             let fingerprint = Some(spread.content.fingerprint());
             let open = spread.ended.is_none().then(|| spread.content.clone());
             return Some(MatchedDelivery { window: spread.window, closes_at: spread.closes_at, state, step, fingerprint, open });
         }
         // A device that still shows the previous window's delivery must not block the next one for other devices.
         let is_over = |delivery: &Delivery| {
-            let is_each = engagement.scope == Scope::Device && delivery.device().is_some();
-            is_each && delivery.is_past_its_time(context.at) && context.settings.version.publish_ignores_overdue_deliveries()
+            let is_per_device = engagement.scope == Scope::Device && delivery.device().is_some();
+            is_per_device && delivery.is_overdue(context.at) && context.settings.version.publish_ignores_overdue_deliveries()
         };
         if let Some(delivery) = self.replay.of(id).find(|delivery| !is_over(delivery)) {
             let Delivery { window, closes_at, state, step, .. } = *delivery;
@@ -242,10 +242,10 @@ impl User {
         }
         let carry = context.settings.window_carry;
         // A device-scoped record blocks a user-scoped publish, but not a device-scoped publish for the other devices.
-        let is_hit = |record: &Settled| {
+        let is_blocking_record = |record: &Settled| {
             record.times.is_blocking(context.at, carry) && (record.scope == Scope::User || engagement.scope == Scope::User)
         };
-        let Settled { window, times, state, step, fingerprint, .. } = self.settled.of(id).filter(is_hit).last()?;
+        let Settled { window, times, state, step, fingerprint, .. } = self.settled.of(id).filter(is_blocking_record).last()?;
         let is_open = times.is_in_open_window(context.at);
         let fingerprint = is_open.then_some(fingerprint).filter(|fingerprint| *fingerprint != REVISED);
         Some(MatchedDelivery { window, closes_at: times.closes_at, state, step: u32::from(step), fingerprint, open: None })
@@ -253,7 +253,7 @@ impl User {
 
     /// Returns the state and step of the first device to settle the spread, or else of the furthest open delivery, or
     /// else of the spread itself.
-    fn first_of_spread(&self, spread: &Spread) -> (State, u32) {
+    fn spread_progress(&self, spread: &Spread) -> (State, u32) {
         let id = spread.id();
         let live = self.replay.of(&id).filter(|delivery| delivery.window == spread.window).map(|d| (d.state, u32::from(d.step)));
         let settled = self.settled.of(&id).filter(|record| record.window == spread.window);
@@ -263,26 +263,26 @@ impl User {
     }
 
     /// Makes room for one more delivery, or returns the limit that it would exceed.
-    pub fn make_room_for(&mut self, context: &mut Context<'_>, bytes: u64, room: BufferLimits) -> Result<(), Bound> {
+    pub fn reserve_buffer_space(&mut self, context: &mut Context<'_>, bytes: u64, limits: BufferLimits) -> Result<(), ExceededLimit> {
         if context.bytes_left < bytes + DELIVERY_BYTES {
-            return Err(Bound::Ledger);
+            return Err(ExceededLimit::Ledger);
         }
-        self.make_record_room(context)?;
-        let (mut count_max, mut bytes_max) = (room.deliveries_max + u64::from(mutant!(BufferOneTooMany)), room.bytes_max);
-        if room.overflow == Overflow::DropOldest && context.settings.version.merge_doubles_buffer() {
+        self.reserve_record(context)?;
+        let (mut count_max, mut bytes_max) = (limits.deliveries_max + u64::from(mutant!(BufferOneTooMany)), limits.bytes_max);
+        if limits.overflow == Overflow::DropOldest && context.settings.version.merge_doubles_buffer() {
             // A merge can leave the buffer over its limit. Evict only enough for this delivery, not the whole excess.
             (count_max, bytes_max) = (count_max.max(self.buffered_count()), bytes_max.max(self.buffered_bytes()));
         }
         let fits =
-            |count: u64, held: u64| if count + 1 > count_max { Err(Bound::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) };
+            |count: u64, held: u64| if count + 1 > count_max { Err(ExceededLimit::BufferDeliveries) } else { fits_bytes(held + bytes, bytes_max) };
         let full = match fits(self.buffered_count(), self.buffered_bytes()) {
             Ok(()) => return Ok(()),
             Err(full) => full,
         };
-        if room.overflow == Overflow::Reject {
+        if limits.overflow == Overflow::Reject {
             return Err(full);
         }
-        let droppable: Vec<u64> = self.replay.iter().filter(|delivery| delivery.is_unheld_publish()).map(Delivery::bytes).collect();
+        let droppable: Vec<u64> = self.replay.iter().filter(|delivery| delivery.is_droppable()).map(Delivery::bytes).collect();
         // Deliveries on screen are never dropped. Drop nothing if dropping all the others would not be enough.
         fits(self.buffered_count() - droppable.len() as u64, self.buffered_bytes() - droppable.iter().sum::<u64>())?;
         while fits(self.buffered_count(), self.buffered_bytes()).is_err() {
@@ -292,7 +292,7 @@ impl User {
         Ok(())
     }
 
-    pub(crate) fn make_record_room(&mut self, context: &Context<'_>) -> Result<(), Bound> {
+    pub(crate) fn reserve_record(&mut self, context: &Context<'_>) -> Result<(), ExceededLimit> {
         let Settings { version, records_max, window_carry, .. } = *context.settings;
         let records_max = records_max as usize;
         if self.records_count(version) >= records_max {
@@ -300,11 +300,11 @@ impl User {
             let settled_max = (records_max + self.uncounted(version)).saturating_sub(others + 1);
             self.settled.make_room(settled_max, context.at, window_carry);
         }
-        if self.records_count(version) >= records_max { Err(Bound::Records) } else { Ok(()) }
+        if self.records_count(version) >= records_max { Err(ExceededLimit::Records) } else { Ok(()) }
     }
 
     /// Creates the delivery of every open spread for each attached device that it targets.
-    pub fn spread_out(&mut self, context: &mut Context<'_>) {
+    pub fn expand_spreads(&mut self, context: &mut Context<'_>) {
         for index in 0..self.spreads.len() {
             if self.spreads[index].ended.is_some() {
                 continue;
@@ -323,22 +323,22 @@ impl User {
                 }
                 let delivery = spread.delivery(&device);
                 // Without a record, the device could receive the delivery twice, so skip it.
-                if self.make_record_room(context).is_err() {
+                if self.reserve_record(context).is_err() {
                     continue;
                 }
                 self.spreads[index].has_deliveries = true;
-                self.insert_or_drop(context, delivery, self.room(context.settings));
+                self.insert_or_drop(context, delivery, self.buffer_limits(context.settings));
             }
         }
     }
 
     /// Inserts a delivery that was already accepted. If it does not fit, it settles immediately as dropped.
-    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, room: BufferLimits) {
-        let room =
-            if delivery.is_of_campaign() { self.make_room_for_copy(context) } else { self.make_room_for(context, delivery.bytes(), room) };
+    pub fn insert_or_drop(&mut self, context: &mut Context<'_>, delivery: Delivery, limits: BufferLimits) {
+        let reserved =
+            if delivery.is_of_campaign() { self.reserve_campaign_delivery(context) } else { self.reserve_buffer_space(context, delivery.bytes(), limits) };
         let (sequence, device) = (delivery.sequence, delivery.device().cloned());
         self.replay.insert(delivery);
-        if room.is_err() {
+        if reserved.is_err() {
             let index = self.replay.position(|delivery| delivery.sequence == sequence && delivery.device() == device.as_ref());
             let index = index.expect("the delivery was just inserted");
             self.settle(context, index, Ending::because(State::Dropped, Reason::BufferFull));
@@ -356,10 +356,10 @@ impl User {
     /// Stores the record of a settled delivery.
     pub fn remember(&mut self, record: &Settled, context: &Context<'_>) {
         self.settled.insert(record, context.settings.window_carry);
-        self.note_turn(record, context.at);
+        self.schedule_next_turn(record, context.at);
     }
 
-    fn note_turn(&mut self, record: &Settled, at: LedgerTime) {
+    fn schedule_next_turn(&mut self, record: &Settled, at: LedgerTime) {
         if record.turn.is_some() && !record.times.is_forever() && record.times.closes_at > at {
             let known = Some(self.next_turn_at).filter(|at| *at > LedgerTime(0));
             self.next_turn_at = known.map_or(record.times.closes_at, |known| known.min(record.times.closes_at));
@@ -367,23 +367,23 @@ impl User {
     }
 
     /// Re-evaluates campaigns when the window of a repeating campaign has closed.
-    pub fn pass_turns(&mut self, at: LedgerTime) {
+    pub fn process_due_turns(&mut self, at: LedgerTime) {
         if self.next_turn_at == LedgerTime(0) || self.next_turn_at > at {
             return;
         }
         self.evaluated_change = 0;
         self.next_turn_at = LedgerTime(0);
         let turns: Vec<Settled> = self.settled.iter().filter(|record| record.turn.is_some()).collect();
-        turns.iter().for_each(|record| self.note_turn(record, at));
+        turns.iter().for_each(|record| self.schedule_next_turn(record, at));
     }
 
     /// Notifies the holders and reports the outcome of a delivery that is not in the replay buffer. Stores no record.
     pub fn end(&mut self, context: &mut Context<'_>, delivery: &Delivery, ending: &Ending) {
         for holder in delivery.holders() {
-            if let Some(connection) = self.devices.connection_to_tell(&holder.device, ending.by.as_ref()) {
+            if let Some(connection) = self.devices.connection_to_notify(&holder.device, ending.by.as_ref()) {
                 let (id, window, at) = (delivery.id(), delivery.window, context.at);
                 let reason = if ending.reason == Some(Reason::Merged) { WithdrawReason::Moved } else { withdraw_reason(ending.state) };
-                context.tell(connection, Action::Withdraw { id, window, reason, at });
+                context.send(connection, Action::Withdraw { id, window, reason, at });
             }
         }
         context.campaigns.count(&delivery.content, |totals| totals.moved(delivery.state, ending.state));
@@ -435,22 +435,22 @@ impl User {
     /// Allows an engagement to be delivered again. Withdraws open deliveries and removes the records, so that the next
     /// publish is new and gets an unused window ID.
     pub fn reset(&mut self, context: &mut Context<'_>, id: &EngagementId) {
-        let (mut is_told, mut had_ended) = (false, false);
+        let (mut is_reported, mut had_ended) = (false, false);
         for spread in self.spreads.extract_if(.., |spread| spread.is_of(id)) {
             if spread.is_waiting() {
                 let about = OutcomeSubject::engagement(id.clone(), Some(spread.window));
                 context.report(OutcomeKind::Withdrawn, OutcomeSubject { reason: Some(Reason::Reset), ..about });
-                is_told = true;
+                is_reported = true;
             } else {
                 had_ended = true;
             }
         }
         while let Some(index) = self.replay.position(|delivery| delivery.is_of(id)) {
             self.settle(context, index, Ending::because(State::Withdrawn, Reason::Reset));
-            is_told = true;
+            is_reported = true;
         }
         had_ended |= self.settled.of(id).next().is_some();
-        if had_ended && !is_told && context.settings.version.reset_always_reports_outcome() {
+        if had_ended && !is_reported && context.settings.version.reset_always_reports_outcome() {
             // Readers of the outcome feed also need to learn that the earlier delivery no longer counts.
             context.report(
                 OutcomeKind::Withdrawn,
@@ -468,10 +468,10 @@ impl User {
         let profile = self.profile.get_or_insert_default();
         let before = profile.signed_out.map_or(before, |earlier| earlier.before.max(before));
         profile.signed_out = Some(SignedOut { before, at: context.at });
-        let gone: Vec<_> = self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
-        for device in gone {
+        let signed_out_devices: Vec<_> = self.devices.iter().filter(|device| device.issued_at < before).map(|device| device.id.clone()).collect();
+        for device in signed_out_devices {
             if let Some(connection) = self.devices.connection_of(&device) {
-                context.tell(connection, Action::Close(CloseReason::SignedOut));
+                context.send(connection, Action::Close(CloseReason::SignedOut));
             }
             self.drop_device(&device);
         }
@@ -483,7 +483,7 @@ impl User {
     }
 
     /// Drops the state that is needed only while the user has a device, and the profile if it is empty.
-    pub fn tidy(&mut self, version: Version) {
+    pub fn drop_unused_state(&mut self, version: Version) {
         if self.devices.is_empty() {
             self.tags_issued_at = 0;
             let needs_tags = version.stores_responses() && self.may_respond();
@@ -502,7 +502,7 @@ impl User {
     /// Erases the user: closes all connections and drops all deliveries and records.
     pub fn forget(&mut self, context: &mut Context<'_>) {
         for device in self.devices.iter().filter(|device| device.is_attached()) {
-            context.tell(device.connection, Action::Close(CloseReason::Forgotten));
+            context.send(device.connection, Action::Close(CloseReason::Forgotten));
         }
         self.devices = Devices::default();
         while !self.replay.is_empty() {
@@ -522,8 +522,8 @@ impl User {
     }
 }
 
-fn fits_bytes(bytes: u64, bytes_max: u64) -> Result<(), Bound> {
-    if bytes > bytes_max { Err(Bound::BufferBytes) } else { Ok(()) }
+fn fits_bytes(bytes: u64, bytes_max: u64) -> Result<(), ExceededLimit> {
+    if bytes > bytes_max { Err(ExceededLimit::BufferBytes) } else { Ok(()) }
 }
 
 /// Returns the reason sent to a holder when a delivery reaches `state` without that holder's ack.

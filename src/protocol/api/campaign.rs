@@ -42,7 +42,7 @@ pub const USERS_MAX: usize = 10_000;
 /// Limits on an audience's tags: keys, values per key, and total bytes.
 const KEYS_MAX: usize = 16;
 const VALUES_MAX: usize = 100;
-const WORDS_MAX_BYTES: usize = 2 * 1024;
+const TAG_VALUES_MAX_BYTES: usize = 2 * 1024;
 /// The allowed range of a `stop_after` count.
 const GOAL: RangeInclusive<i64> = 1..=9_007_199_254_740_991;
 
@@ -57,15 +57,15 @@ pub fn read(body: &[u8], id: &EngagementId) -> Result<(CampaignSpec, Vec<Fault>)
 /// Like [`read`], and also accepts links with one of `link_schemes`.
 pub(crate) fn read_with_schemes(body: &[u8], id: &EngagementId, link_schemes: &[String]) -> Result<(CampaignSpec, Vec<Fault>), BodyError> {
     let fields = Fields::read(body, FIELDS)?;
-    let of_it = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is required"))?;
-    let engagement = Fields::read(of_it.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|of_it| {
-        if of_it.word("mode", &[("standard", true), ("fire_and_forget", false)])? == Some(false) {
+    let engagement_fields = fields.raw("engagement").ok_or_else(|| BodyError::bad("engagement", "is required"))?;
+    let engagement = Fields::read(engagement_fields.get().as_bytes(), ENGAGEMENT_FIELDS).and_then(|engagement_fields| {
+        if engagement_fields.word("mode", &[("standard", true), ("fire_and_forget", false)])? == Some(false) {
             return Err(BodyError::bad("mode", "must be \"standard\", because a campaign reaches each user once; hint: omit it"));
         }
-        if of_it.word("scope", &[("user", Scope::User), ("device", Scope::Device)])? == Some(Scope::Device) {
+        if engagement_fields.word("scope", &[("user", Scope::User), ("device", Scope::Device)])? == Some(Scope::Device) {
             return Err(BodyError::bad("scope", "must be \"user\", because a campaign reaches each user once; hint: omit it"));
         }
-        Ok((engagement_of(&of_it, id.clone(), Purpose::Campaign, link_schemes)?, not_before(&of_it)?))
+        Ok((engagement_of(&engagement_fields, id.clone(), Purpose::Campaign, link_schemes)?, not_before(&engagement_fields)?))
     });
     let (starts_at, ends_at) = (start(&fields)?, time(&fields, "ends_at")?);
     if let (Some(starts_at), Some(ends_at)) = (starts_at, ends_at)
@@ -136,19 +136,19 @@ fn audience_of(audience: &RawValue) -> Result<Audience, BodyError> {
     let mut required = BTreeMap::new();
     for (key, values) in tags {
         let values = if let Value::Array(values) = values { values.as_slice() } else { std::slice::from_ref(values) };
-        let words: Option<BTreeSet<String>> = values.iter().map(word).collect();
-        let words = words.ok_or_else(|| BodyError::bad("audience.tags", "has a value that is not a string"))?;
-        if words.is_empty() {
+        let strings: Option<BTreeSet<String>> = values.iter().map(word).collect();
+        let strings = strings.ok_or_else(|| BodyError::bad("audience.tags", "has a value that is not a string"))?;
+        if strings.is_empty() {
             return Err(BodyError::bad("audience.tags", "has a key without values, which no user can match"));
         }
-        required.insert(key.clone(), words);
+        required.insert(key.clone(), strings);
     }
     if required.is_empty() {
         return Err(BodyError::bad("audience.tags", "has no keys; hint: \"audience\":\"everyone\""));
     }
-    let bytes: usize = required.iter().flat_map(|(key, words)| words.iter().chain([key])).map(String::len).sum();
-    if required.len() > KEYS_MAX || required.values().any(|words| words.len() > VALUES_MAX) || bytes > WORDS_MAX_BYTES {
-        let must = format!("is limited to {KEYS_MAX} keys, {VALUES_MAX} values per key and {WORDS_MAX_BYTES} bytes in total");
+    let bytes: usize = required.iter().flat_map(|(key, strings)| strings.iter().chain([key])).map(String::len).sum();
+    if required.len() > KEYS_MAX || required.values().any(|strings| strings.len() > VALUES_MAX) || bytes > TAG_VALUES_MAX_BYTES {
+        let must = format!("is limited to {KEYS_MAX} keys, {VALUES_MAX} values per key and {TAG_VALUES_MAX_BYTES} bytes in total");
         return Err(BodyError::TooLarge { field: "audience.tags".to_owned(), must });
     }
     Ok(Audience::Tags(required))

@@ -134,11 +134,11 @@ mod tests {
         }
 
         #[test]
-        fn corrupted_cursor_is_rejected_or_canonical(cursor in cursor(), place: prop::sample::Index, byte in 33u8..127) {
+        fn corrupted_cursor_is_rejected_or_canonical(cursor in cursor(), index: prop::sample::Index, byte in 33u8..127) {
             let shard_count = u16::try_from(cursor.positions.len()).unwrap();
             let mut text = cursor.to_string().into_bytes();
-            let place = place.index(text.len());
-            text[place] = byte;
+            let index = index.index(text.len());
+            text[index] = byte;
             let text = String::from_utf8(text).unwrap();
             if let Ok(read) = Cursor::parse(&text, shard_count) {
                 prop_assert_eq!(read.to_string(), text);

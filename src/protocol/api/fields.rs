@@ -93,7 +93,7 @@ impl<'a> Fields<'a> {
             Category::Data => BodyError::Malformed("the body must be a JSON object".to_owned()),
             _ => BodyError::Malformed(format!("the body is not JSON: {error}")),
         })?;
-        match object.refused {
+        match object.rejected {
             Some(error) => Err(error),
             None => Ok(Fields { values: object.values }),
         }
@@ -229,9 +229,9 @@ fn is_null(value: &RawValue) -> bool {
 }
 
 /// An object's fields and its first field error. The error is deferred so that syntax errors take precedence.
-struct HeldObject<'a> {
+struct ParsedObject<'a> {
     values: Vec<(&'static str, &'a RawValue)>,
-    refused: Option<BodyError>,
+    rejected: Option<BodyError>,
 }
 
 struct ObjectSeed {
@@ -239,30 +239,30 @@ struct ObjectSeed {
 }
 
 impl<'de> DeserializeSeed<'de> for ObjectSeed {
-    type Value = HeldObject<'de>;
+    type Value = ParsedObject<'de>;
     fn deserialize<D: Deserializer<'de>>(self, json: D) -> Result<Self::Value, D::Error> {
         json.deserialize_map(self)
     }
 }
 
 impl<'de> Visitor<'de> for ObjectSeed {
-    type Value = HeldObject<'de>;
+    type Value = ParsedObject<'de>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let mut object = HeldObject { values: Vec::with_capacity(self.known.len()), refused: None };
+        let mut object = ParsedObject { values: Vec::with_capacity(self.known.len()), rejected: None };
         while let Some(key) = map.next_key::<String>()? {
             let Some(name) = self.known.iter().find(|known| **known == key) else {
                 map.next_value::<IgnoredAny>()?;
-                object.refused.get_or_insert_with(|| unknown(&key, self.known));
+                object.rejected.get_or_insert_with(|| unknown(&key, self.known));
                 continue;
             };
             let value = map.next_value::<&RawValue>()?;
             if object.values.iter().any(|(known, _)| known == name) {
-                object.refused.get_or_insert_with(|| BodyError::bad(*name, "appears more than once"));
+                object.rejected.get_or_insert_with(|| BodyError::bad(*name, "appears more than once"));
             } else {
                 object.values.push((name, value));
             }

@@ -1,16 +1,20 @@
 //! Strict parsing of HTTP API request bodies. An error names the unknown field or the allowed range.
 //!
-//! Start with [`publish`], which parses a single publish. [`many`] parses batch publishes, and [`campaign`] parses
+//! Start with [`publish`], which parses a single publish. [`bulk`] parses batch publishes, and [`campaign`] parses
 //! campaigns. All three use the object reader in [`fields`] and hash the content with [`fingerprint`]. [`cursor`]
 //! encodes positions in the outcome feed.
 
 pub mod fields;
 pub mod fingerprint;
 pub mod publish;
-pub mod many;
+pub mod bulk;
 pub mod campaign;
 pub mod targeting;
 pub mod cursor;
 pub(crate) mod analytics;
 #[cfg(test)]
 mod tests;
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::bulk as many;

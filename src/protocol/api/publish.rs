@@ -178,18 +178,18 @@ pub(super) fn engagement_of(
     let steps = fields.integer("steps", STEPS)?.map(|steps| u8::try_from(steps).expect("STEPS fits"));
     let settle_on = fields.word("settle_on", &[("shown", SettleOn::Shown), ("completed", SettleOn::Completed)])?;
     let kind = kinds::read_with_schemes(&meaning, link_schemes);
-    let drawn = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
-    let derived = drawn.filter(|_| purpose == Purpose::Campaign);
-    let steps = steps.or(derived.map(|drawn| drawn.steps)).unwrap_or(1);
+    let view = kind.as_ref().and_then(|read| read.as_ref().ok()).copied();
+    let derived = view.filter(|_| purpose == Purpose::Campaign);
+    let steps = steps.or(derived.map(|view| view.steps)).unwrap_or(1);
     let settle_on =
-        settle_on.or(derived.map(|drawn| drawn.settle_on)).unwrap_or(if steps == 1 { SettleOn::Shown } else { SettleOn::Completed });
-    let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, |drawn| drawn.misfits(steps, settle_on)));
+        settle_on.or(derived.map(|view| view.settle_on)).unwrap_or(if steps == 1 { SettleOn::Shown } else { SettleOn::Completed });
+    let mut warnings = kind.map_or(Vec::new(), |read| read.map_or_else(|faults| faults, |view| view.misfits(steps, settle_on)));
     if let (Purpose::Campaign, Some(Fault { field, must })) = (purpose, warnings.first()) {
         return Err(BodyError::bad(field, must));
     }
-    warnings.extend(drawn.and_then(|drawn| drawn.loss(settle_on)));
+    warnings.extend(view.and_then(|view| view.loss(settle_on)));
     warnings.extend(kinds::misspelt(&meaning));
-    if drawn.is_some() {
+    if view.is_some() {
         warnings.extend(kinds::unmatchable(&meaning));
     }
     let is_forever = match fields.text("window").ok().flatten() {
@@ -237,7 +237,7 @@ pub(super) fn engagement_of(
 /// Returns the equivalent engagement with the other spelling of "immediately": `not_before` of 0 or absent. The two
 /// have different fingerprints, and logs contain both. Returns `None` if `not_before` is a real time.
 #[must_use]
-pub fn in_other_words(engagement: &Engagement) -> Option<Engagement> {
+pub fn equivalent_form(engagement: &Engagement) -> Option<Engagement> {
     let not_before = match engagement.not_before {
         None => Some(LedgerTime(0)),
         Some(LedgerTime(0)) => None,
@@ -308,8 +308,12 @@ fn payload(raw: Option<&RawValue>) -> Result<(Payload, Value), BodyError> {
         return Err(BodyError::TooLarge { field: "payload".to_owned(), must });
     }
     let meaning = serde_json::from_str(text).map_err(|error| BodyError::bad("payload", format!("is not valid JSON: {error}")))?;
-    if !json::is_sound(text) {
+    if !json::is_portable(text) {
         return Err(BodyError::bad("payload", format!("is nested too deeply; the limit is {} levels", json::DEPTH_MAX)));
     }
     Ok((Payload(Bytes::copy_from_slice(text.as_bytes())), meaning))
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::equivalent_form as in_other_words;

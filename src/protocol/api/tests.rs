@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::campaign;
 use super::fields::BodyError;
-use super::many::{ITEMS_MAX, Item, Many};
-use super::publish::{Publish, in_other_words};
+use super::bulk::{ITEMS_MAX, Item, BulkPublish};
+use super::publish::{Publish, equivalent_form};
 use crate::ledger::model::engagement::{Engagement, PAYLOAD_MAX_BYTES, Scope, SettleOn, Targets};
 use crate::ledger::model::ids::EngagementId;
 use crate::ledger::model::time::{LedgerTime, Millis};
@@ -38,7 +38,7 @@ fn accepted(fields: &Value) -> Engagement {
 }
 
 /// Asserts that a body is rejected with this code and field.
-fn refused(body: &[u8], code: Code, field: Option<&str>) {
+fn assert_rejected(body: &[u8], code: Code, field: Option<&str>) {
     let shown = String::from_utf8_lossy(&body[..body.len().min(200)]).into_owned();
     let error = Publish::read(body, WINDOW_LENGTH).expect_err(&shown);
     assert_eq!((error.code(), error.field()), (code, field), "{shown}: {error}");
@@ -47,8 +47,8 @@ fn refused(body: &[u8], code: Code, field: Option<&str>) {
     }
 }
 
-fn refused_field(name: &str, value: &Value) {
-    refused(with(&json!({ name: value })).to_string().as_bytes(), Code::BadRequest, Some(name));
+fn assert_rejected_field(name: &str, value: &Value) {
+    assert_rejected(with(&json!({ name: value })).to_string().as_bytes(), Code::BadRequest, Some(name));
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn ranges_are_inclusive_and_enforced() {
             accepted(&json!({ name: value }));
         }
         for value in beyond {
-            refused_field(name, &value);
+            assert_rejected_field(name, &value);
         }
     }
     assert_eq!(accepted(&json!({"window": "366d"})).window, Some(Millis(366 * DAY)));
@@ -108,17 +108,17 @@ fn ranges_are_inclusive_and_enforced() {
 fn invalid_values_name_their_field() {
     for name in ["steps", "priority", "max_offers", "not_before"] {
         for value in [json!("1"), json!(1.5), json!(1.0), json!(true), json!([1]), json!({}), json!(1e300)] {
-            refused_field(name, &value);
+            assert_rejected_field(name, &value);
         }
     }
     for name in ["window", "ttl", "snooze"] {
         for value in [json!("2"), json!(""), json!("1h30m"), json!("-1s"), json!(60), json!(["1s"])] {
-            refused_field(name, &value);
+            assert_rejected_field(name, &value);
         }
     }
     for name in ["settle_on", "scope", "targets", "mode"] {
         for value in [json!("Shown"), json!("users"), json!(""), json!(1), json!(false)] {
-            refused_field(name, &value);
+            assert_rejected_field(name, &value);
         }
     }
     let range = read(&with(&json!({"steps": 101}))).unwrap_err().to_string();
@@ -182,9 +182,9 @@ fn campaign_accepts_zero_start_but_not_zero_end() {
 #[test]
 fn zero_and_absent_not_before_convert_both_ways() {
     let (zero, none) = (accepted(&json!({"not_before": 0})), accepted(&json!({})));
-    assert_eq!(in_other_words(&zero).as_ref(), Some(&none));
-    assert_eq!(in_other_words(&none), Some(zero));
-    assert_eq!(in_other_words(&accepted(&json!({"not_before": 1_700_000_000_000_u64}))), None);
+    assert_eq!(equivalent_form(&zero).as_ref(), Some(&none));
+    assert_eq!(equivalent_form(&none), Some(zero));
+    assert_eq!(equivalent_form(&accepted(&json!({"not_before": 1_700_000_000_000_u64}))), None);
 }
 
 #[test]
@@ -198,13 +198,13 @@ fn null_counts_as_absent() {
 
 #[test]
 fn id_is_required_and_validated() {
-    refused(br#"{"payload":1}"#, Code::BadRequest, Some("id"));
-    refused(br#"{"id":null,"payload":1}"#, Code::BadRequest, Some("id"));
+    assert_rejected(br#"{"payload":1}"#, Code::BadRequest, Some("id"));
+    assert_rejected(br#"{"id":null,"payload":1}"#, Code::BadRequest, Some("id"));
     for id in ["".to_owned(), "x".repeat(129), "a\u{0}b".to_owned(), "tab\t".to_owned(), "ä".repeat(65)] {
-        refused(json!({"id": id, "payload": 1}).to_string().as_bytes(), Code::BadRequest, Some("id"));
+        assert_rejected(json!({"id": id, "payload": 1}).to_string().as_bytes(), Code::BadRequest, Some("id"));
     }
-    refused(br#"{"id":7,"payload":1}"#, Code::BadRequest, Some("id"));
-    refused(br#"{"id":"\ud800","payload":1}"#, Code::BadRequest, Some("id"));
+    assert_rejected(br#"{"id":7,"payload":1}"#, Code::BadRequest, Some("id"));
+    assert_rejected(br#"{"id":"\ud800","payload":1}"#, Code::BadRequest, Some("id"));
     for id in ["x".repeat(128), "ä".repeat(64), "a/b c?d%2F".to_owned()] {
         assert_eq!(standard(read(&json!({"id": id, "payload": 1}))).id.as_str(), id);
     }
@@ -212,7 +212,7 @@ fn id_is_required_and_validated() {
 
 #[test]
 fn payload_is_required_and_may_be_any_json() {
-    refused(br#"{"id":"a"}"#, Code::BadRequest, Some("payload"));
+    assert_rejected(br#"{"id":"a"}"#, Code::BadRequest, Some("payload"));
     for payload in ["null", "false", "0", "\"\"", "[]", "{}", "[ 1 , {\"b\" : 2,\n\"a\":1} ]"] {
         let engagement = standard(Publish::read(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), WINDOW_LENGTH));
         assert_eq!(&engagement.payload.0[..], payload.as_bytes(), "the payload is kept verbatim");
@@ -223,13 +223,13 @@ fn payload_is_required_and_may_be_any_json() {
 fn payload_is_limited_to_16_kib() {
     let body = |bytes: usize| format!("{{\"id\":\"a\",\"payload\":\"{}\"}}", "x".repeat(bytes - 2));
     assert_eq!(standard(Publish::read(body(PAYLOAD_MAX_BYTES).as_bytes(), WINDOW_LENGTH)).payload.0.len(), 16 * 1024);
-    refused(body(PAYLOAD_MAX_BYTES + 1).as_bytes(), Code::TooLarge, Some("payload"));
+    assert_rejected(body(PAYLOAD_MAX_BYTES + 1).as_bytes(), Code::TooLarge, Some("payload"));
 }
 
 #[test]
 fn non_portable_payload_is_rejected() {
     for payload in [r#""\ud800""#, "1e999", r#"{"a":"\udc00x"}"#] {
-        refused(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), Code::BadRequest, Some("payload"));
+        assert_rejected(format!("{{\"id\":\"a\",\"payload\":{payload}}}").as_bytes(), Code::BadRequest, Some("payload"));
     }
 }
 
@@ -237,7 +237,7 @@ fn non_portable_payload_is_rejected() {
 fn deep_json_is_rejected_in_any_field() {
     for depth in [200, 8_000] {
         let deep = format!("{}{}", "[".repeat(depth), "]".repeat(depth));
-        refused(format!("{{\"id\":\"a\",\"payload\":{deep}}}").as_bytes(), Code::BadRequest, Some("payload"));
+        assert_rejected(format!("{{\"id\":\"a\",\"payload\":{deep}}}").as_bytes(), Code::BadRequest, Some("payload"));
     }
     let endless = "[".repeat(2_000_000);
     for body in [
@@ -246,17 +246,17 @@ fn deep_json_is_rejected_in_any_field() {
         format!("{{\"payload\":{endless}"),
         format!("{{\"other\":{}", "{\"a\":".repeat(500_000)),
     ] {
-        refused(body.as_bytes(), Code::BadRequest, None);
+        assert_rejected(body.as_bytes(), Code::BadRequest, None);
     }
     let closed = format!("{{\"id\":\"a\",\"steps\":{}{},\"payload\":1}}", "[".repeat(500_000), "]".repeat(500_000));
-    refused(closed.as_bytes(), Code::BadRequest, Some("steps"));
+    assert_rejected(closed.as_bytes(), Code::BadRequest, Some("steps"));
 }
 
 #[test]
 fn unknown_fields_are_rejected_by_name() {
-    refused(with(&json!({"stepz": 1})).to_string().as_bytes(), Code::UnknownField, Some("stepz"));
-    refused(with(&json!({"user": "u1"})).to_string().as_bytes(), Code::UnknownField, Some("user"));
-    refused(with(&json!({"": 1})).to_string().as_bytes(), Code::UnknownField, Some(""));
+    assert_rejected(with(&json!({"stepz": 1})).to_string().as_bytes(), Code::UnknownField, Some("stepz"));
+    assert_rejected(with(&json!({"user": "u1"})).to_string().as_bytes(), Code::UnknownField, Some("user"));
+    assert_rejected(with(&json!({"": 1})).to_string().as_bytes(), Code::UnknownField, Some(""));
     let long = "x".repeat(1_000);
     let error = read(&with(&json!({ long: 1 }))).unwrap_err();
     assert!(error.field().is_some_and(|field| field.len() == 64), "the echoed name is truncated");
@@ -264,8 +264,8 @@ fn unknown_fields_are_rejected_by_name() {
 
 #[test]
 fn duplicate_field_is_rejected() {
-    refused(br#"{"id":"a","payload":1,"id":"a"}"#, Code::BadRequest, Some("id"));
-    refused(br#"{"id":"a","payload":1,"payload":1}"#, Code::BadRequest, Some("payload"));
+    assert_rejected(br#"{"id":"a","payload":1,"id":"a"}"#, Code::BadRequest, Some("id"));
+    assert_rejected(br#"{"id":"a","payload":1,"payload":1}"#, Code::BadRequest, Some("payload"));
 }
 
 #[test]
@@ -287,7 +287,7 @@ fn non_object_body_is_rejected() {
         b"\xef\xbb\xbf{\"id\":\"a\",\"payload\":1}",
     ];
     for body in bodies {
-        refused(body, Code::BadRequest, None);
+        assert_rejected(body, Code::BadRequest, None);
     }
 }
 
@@ -302,7 +302,7 @@ fn fire_and_forget_rejects_other_options() {
         "steps": 1, "settle_on": "shown", "scope": "user", "window": "2m", "ttl": "1s", "not_before": 0, "priority": 0, "max_offers": 0, "snooze": "1h",
     });
     for (name, value) in others.as_object().unwrap() {
-        refused(with(&json!({"mode": "fire_and_forget", name: value})).to_string().as_bytes(), Code::BadRequest, Some(name));
+        assert_rejected(with(&json!({"mode": "fire_and_forget", name: value})).to_string().as_bytes(), Code::BadRequest, Some(name));
     }
 }
 
@@ -372,7 +372,7 @@ type Read = Result<String, (Code, String)>;
 
 fn many(body: &Value) -> Result<Vec<Read>, (Code, Option<String>)> {
     let text = body.to_string();
-    let many = Many::read(text.as_bytes(), WINDOW_LENGTH).map_err(|error| (error.code(), error.field().map(str::to_owned)))?;
+    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH).map_err(|error| (error.code(), error.field().map(str::to_owned)))?;
     Ok(many
         .items()
         .map(|item| match item.publish {
@@ -418,7 +418,7 @@ fn item_errors_have_field_paths() {
 #[test]
 fn invalid_item_keeps_user_and_id() {
     let text = json!({"items": [{"user": "u1", "id": "b", "payload": 1, "steps": 0}, {"user": 1, "id": "b", "payload": 1}]}).to_string();
-    let many = Many::read(text.as_bytes(), WINDOW_LENGTH).unwrap();
+    let many = BulkPublish::read(text.as_bytes(), WINDOW_LENGTH).unwrap();
     let named: Vec<_> = many.items().map(|item| (item.user.map(|user| user.to_string()), item.id.map(|id| id.to_string()))).collect();
     assert_eq!(named, [(Some("u1".to_owned()), Some("b".to_owned())), (None, Some("b".to_owned()))]);
 }
@@ -453,7 +453,7 @@ fn batch_is_limited_to_10000_items() {
 #[test]
 fn item_with_unknown_field_keeps_user_and_id() {
     let body = br#"{"items":[{"user":"u1","id":"nps","payload":1,"stepz":2},{"user":7,"id":"a","payload":1,"x":1}]}"#;
-    let many = Many::read(body, WINDOW_LENGTH).unwrap();
+    let many = BulkPublish::read(body, WINDOW_LENGTH).unwrap();
     let items: Vec<_> = many.items().collect();
     let named = |item: &Item| (item.user.as_ref().map(ToString::to_string), item.id.as_ref().map(ToString::to_string));
     assert_eq!(named(&items[0]), (Some("u1".to_owned()), Some("nps".to_owned())));

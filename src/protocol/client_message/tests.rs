@@ -4,7 +4,7 @@ use super::*;
 use crate::ledger::model::ids::DeviceId;
 use crate::protocol::frame;
 
-fn one(text: &str) -> Result<ClientMessage, Refusal> {
+fn one(text: &str) -> Result<ClientMessage, Rejection> {
     let mut messages = frame::parse(text).expect("the frame is JSON");
     assert_eq!(messages.len(), 1);
     messages.remove(0)
@@ -84,7 +84,7 @@ fn invalid_ack_does_not_fail_hello() {
     let text = r#"{"type":"hello","device":"d","acks":[{"id":"a","window":"w1","step":1},{"id":"b","window":"no","step":1},{"id":"","window":"w1","step":1},7],
         "open":[{"id":"tour","window":"w2"},{"id":"tour","window":"?"}]}"#;
     let Ok(ClientMessage::Hello(hello)) = one(text) else { panic!("expected a hello") };
-    let codes: Vec<_> = hello.acks.iter().map(|ack| ack.ack.as_ref().err().map(|refusal| refusal.code)).collect();
+    let codes: Vec<_> = hello.acks.iter().map(|ack| ack.ack.as_ref().err().map(|rejection| rejection.code)).collect();
     assert_eq!(codes, [None, Some(Code::UnknownDelivery), Some(Code::BadMessage), Some(Code::BadMessage)]);
     assert_eq!(hello.acks[1].ack.as_ref().unwrap_err().id.as_deref(), Some("b"));
     assert_eq!(hello.open, [key("tour", "w2")]);
@@ -92,13 +92,13 @@ fn invalid_ack_does_not_fail_hello() {
 
 #[test]
 fn error_identifies_message() {
-    let refusal = one(r#"{"type":"ack","id":"nps","window":"w1","step":"two","ref":7}"#).unwrap_err();
+    let rejection = one(r#"{"type":"ack","id":"nps","window":"w1","step":"two","ref":7}"#).unwrap_err();
     assert_eq!(
-        (refusal.code, refusal.reference, refusal.id.as_deref(), refusal.window.as_deref()),
+        (rejection.code, rejection.reference, rejection.id.as_deref(), rejection.window.as_deref()),
         (Code::BadMessage, Some(7), Some("nps"), Some("w1"))
     );
-    let refusal = one(r#"{"type":"dance","ref":1,"id":5}"#).unwrap_err();
-    assert_eq!((refusal.code, refusal.reference, refusal.id), (Code::BadMessage, Some(1), None));
+    let rejection = one(r#"{"type":"dance","ref":1,"id":5}"#).unwrap_err();
+    assert_eq!((rejection.code, rejection.reference, rejection.id), (Code::BadMessage, Some(1), None));
 }
 
 #[test]

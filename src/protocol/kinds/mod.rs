@@ -17,7 +17,7 @@ mod tests;
 use serde_json::Value;
 
 use crate::ledger::model::engagement::SettleOn;
-use object::{Faults, PlacedObject};
+use object::{Faults, PayloadObject};
 pub use pages::unmatchable;
 
 /// A problem that prevents the views from rendering a payload as intended.
@@ -37,7 +37,7 @@ impl std::fmt::Display for Fault {
 
 /// The engagement options that a valid payload implies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Drawn {
+pub struct BuiltInView {
     /// A survey has a step for each question, a tour one for each stop.
     pub steps: u8,
     /// The default for `settle_on`.
@@ -46,16 +46,16 @@ pub struct Drawn {
     is_answered: bool,
 }
 
-impl Drawn {
+impl BuiltInView {
     /// A message that is finished after one view or one click.
-    fn message(settle_on: SettleOn) -> Drawn {
-        Drawn { steps: 1, settle_on, is_answered: false }
+    fn message(settle_on: SettleOn) -> BuiltInView {
+        BuiltInView { steps: 1, settle_on, is_answered: false }
     }
 
     /// A survey or tour with `count` questions or stops.
-    fn steps(count: usize) -> Drawn {
+    fn steps(count: usize) -> BuiltInView {
         let steps = u8::try_from(count).expect("the list length is validated");
-        Drawn { steps, settle_on: SettleOn::Completed, is_answered: true }
+        BuiltInView { steps, settle_on: SettleOn::Completed, is_answered: true }
     }
 
     /// Returns the engagement options that conflict with the payload.
@@ -89,10 +89,10 @@ const KINDS: [&str; 5] = ["banner", "toast", "modal", "survey", "tour"];
 #[must_use]
 pub fn misspelt(payload: &Value) -> Option<Fault> {
     let kind = payload.get("kind")?.as_str()?;
-    let meant = KINDS.into_iter().find(|known| *known != kind && kind.trim().eq_ignore_ascii_case(known))?;
+    let intended = KINDS.into_iter().find(|known| *known != kind && kind.trim().eq_ignore_ascii_case(known))?;
     Some(Fault {
         field: "payload.kind".to_owned(),
-        must: format!("is not a built-in kind and is left to your app's handlers; the built-in views render \"{meant}\""),
+        must: format!("is not a built-in kind and is left to your app's handlers; the built-in views render \"{intended}\""),
     })
 }
 
@@ -100,10 +100,10 @@ pub fn misspelt(payload: &Value) -> Option<Fault> {
 #[must_use]
 pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
-    let has_moved = |place: usize, id: &str| before.iter().position(|known| *known == id).is_some_and(|earlier| earlier != place);
-    let place = now.iter().enumerate().position(|(place, id)| has_moved(place, id))?;
+    let has_moved = |index: usize, id: &str| before.iter().position(|known| *known == id).is_some_and(|earlier| earlier != index);
+    let index = now.iter().enumerate().position(|(index, id)| has_moved(index, id))?;
     Some(Fault {
-        field: format!("payload.questions[{place}]"),
+        field: format!("payload.questions[{index}]"),
         must: "has moved, so users in progress may see a question twice or miss one; hint: PUT the questions in their original order"
             .to_owned(),
     })
@@ -113,9 +113,9 @@ pub fn reordered(before: &Value, now: &Value) -> Option<Fault> {
 #[must_use]
 pub fn replaced(before: &Value, now: &Value) -> Option<Fault> {
     let (before, now) = (survey::question_ids(before), survey::question_ids(now));
-    let (place, (earlier, _)) = before.iter().zip(&now).enumerate().find(|(_, (_, id))| !before.contains(id))?;
+    let (index, (earlier, _)) = before.iter().zip(&now).enumerate().find(|(_, (_, id))| !before.contains(id))?;
     Some(Fault {
-        field: format!("payload.questions[{place}]"),
+        field: format!("payload.questions[{index}]"),
         must: format!(
             "replaces `{earlier}`: users who answered `{earlier}` are not asked this question, and their answers stay under the old ID; hint: keep the ID if it is the same question"
         ),
@@ -137,13 +137,13 @@ pub fn answer_names(payload: &Value) -> Vec<String> {
 /// # Errors
 /// All problems found, up to a limit.
 #[must_use]
-pub fn read(payload: &Value) -> Option<Result<Drawn, Vec<Fault>>> {
+pub fn read(payload: &Value) -> Option<Result<BuiltInView, Vec<Fault>>> {
     read_with_schemes(payload, &[])
 }
 
 /// Like [`read`], and also accepts links with one of `link_schemes`.
-pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Option<Result<Drawn, Vec<Fault>>> {
-    type Read = fn(&PlacedObject<'_>, &[String], &mut Faults) -> Drawn;
+pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Option<Result<BuiltInView, Vec<Fault>>> {
+    type Read = fn(&PayloadObject<'_>, &[String], &mut Faults) -> BuiltInView;
     let (known, read): (&[&str], Read) = match payload.get("kind")?.as_str()? {
         "banner" | "toast" | "modal" => (message::FIELDS, message::read),
         "survey" => (survey::FIELDS, survey::read),
@@ -151,7 +151,11 @@ pub(crate) fn read_with_schemes(payload: &Value, link_schemes: &[String]) -> Opt
         _ => return None,
     };
     let mut faults = Faults::default();
-    let drawn = PlacedObject::read(payload, "payload", known, &mut faults).map(|object| read(&object, link_schemes, &mut faults));
+    let view = PayloadObject::read(payload, "payload", known, &mut faults).map(|object| read(&object, link_schemes, &mut faults));
     let faults: Vec<Fault> = faults.into();
-    Some(drawn.filter(|_| faults.is_empty()).ok_or(faults))
+    Some(view.filter(|_| faults.is_empty()).ok_or(faults))
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::BuiltInView as Drawn;

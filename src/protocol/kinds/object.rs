@@ -33,7 +33,7 @@ impl From<Faults> for Vec<Fault> {
 }
 
 /// An object and its path in the payload.
-pub(super) struct PlacedObject<'a> {
+pub(super) struct PayloadObject<'a> {
     path: String,
     fields: &'a Map<String, Value>,
 }
@@ -49,9 +49,9 @@ pub(super) enum Length {
     Text = 1_000,
 }
 
-impl<'a> PlacedObject<'a> {
+impl<'a> PayloadObject<'a> {
     /// Reads an object and reports fields that are not in `known`. Returns `None` if the value is not an object.
-    pub(super) fn read(value: &'a Value, path: &str, known: &[&str], faults: &mut Faults) -> Option<PlacedObject<'a>> {
+    pub(super) fn read(value: &'a Value, path: &str, known: &[&str], faults: &mut Faults) -> Option<PayloadObject<'a>> {
         let Some(fields) = value.as_object() else {
             faults.add(path, "must be an object");
             return None;
@@ -60,7 +60,7 @@ impl<'a> PlacedObject<'a> {
             let shown: String = name.chars().take(NAME_SHOWN_MAX).collect();
             faults.add(format!("{path}.{shown}"), format!("is not a known field; hint: expected one of {}", known.join(", ")));
         }
-        Some(PlacedObject { path: path.to_owned(), fields })
+        Some(PayloadObject { path: path.to_owned(), fields })
     }
 
     /// Returns the path of a field.
@@ -73,7 +73,7 @@ impl<'a> PlacedObject<'a> {
     }
 
     /// Records a problem with a field.
-    pub(super) fn refuse(&self, name: &str, must: impl Into<String>, faults: &mut Faults) {
+    pub(super) fn reject(&self, name: &str, must: impl Into<String>, faults: &mut Faults) {
         faults.add(self.path_of(name), must);
     }
 
@@ -81,12 +81,12 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn string(&self, name: &str, faults: &mut Faults) -> Option<&'a str> {
         let value = self.fields.get(name)?;
         if value.as_str().is_none() {
-            self.refuse(name, "must be a string", faults);
+            self.reject(name, "must be a string", faults);
         }
         value.as_str()
     }
 
-    /// Validates an optional string or map of translations. Use [`PlacedObject::needs`] to require the field.
+    /// Validates an optional string or map of translations. Use [`PayloadObject::require`] to require the field.
     pub(super) fn texts(&self, name: &str, length: Length, faults: &mut Faults) {
         match self.fields.get(name) {
             None => {}
@@ -102,15 +102,15 @@ impl<'a> PlacedObject<'a> {
                 }
             }
             Some(_) => {
-                self.refuse(name, "must be a string, or an object with one string per language: {\"en\":\"…\",\"de\":\"…\"}", faults)
+                self.reject(name, "must be a string, or an object with one string per language: {\"en\":\"…\",\"de\":\"…\"}", faults)
             }
         }
     }
 
     /// Reports each of these fields that is missing.
-    pub(super) fn needs(&self, names: &[&str], faults: &mut Faults) {
+    pub(super) fn require(&self, names: &[&str], faults: &mut Faults) {
         for name in names.iter().filter(|name| !self.has(name)) {
-            self.refuse(name, "is required", faults);
+            self.reject(name, "is required", faults);
         }
     }
 
@@ -118,18 +118,18 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn word(&self, name: &str, words: &[&str], faults: &mut Faults) -> Option<&'a str> {
         let found = self.fields.get(name)?.as_str().filter(|word| words.contains(word));
         if found.is_none() {
-            self.refuse(name, format!("must be one of {}", words.join(", ")), faults);
+            self.reject(name, format!("must be one of {}", words.join(", ")), faults);
         }
         found
     }
 
     /// Reads a boolean that defaults to `unsaid`.
-    pub(super) fn is(&self, name: &str, unsaid: Flag, faults: &mut Faults) -> bool {
+    pub(super) fn is(&self, name: &str, default: Flag, faults: &mut Faults) -> bool {
         match self.fields.get(name) {
-            None => unsaid == Flag::On,
+            None => default == Flag::On,
             Some(Value::Bool(flag)) => *flag,
             Some(_) => {
-                self.refuse(name, "must be true or false", faults);
+                self.reject(name, "must be true or false", faults);
                 false
             }
         }
@@ -139,7 +139,7 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn integer(&self, name: &str, range: RangeInclusive<i64>, faults: &mut Faults) -> Option<i64> {
         let found = self.fields.get(name)?.as_i64().filter(|number| range.contains(number));
         if found.is_none() {
-            self.refuse(name, format!("must be an integer from {} to {}", range.start(), range.end()), faults);
+            self.reject(name, format!("must be an integer from {} to {}", range.start(), range.end()), faults);
         }
         found
     }
@@ -148,7 +148,7 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn list(&self, name: &str, lengths: RangeInclusive<usize>, faults: &mut Faults) -> Vec<(String, &'a Value)> {
         let Some(value) = self.fields.get(name) else { return Vec::new() };
         let Some(list) = value.as_array().filter(|list| lengths.contains(&list.len())) else {
-            self.refuse(name, format!("must be an array of {} to {} entries", lengths.start(), lengths.end()), faults);
+            self.reject(name, format!("must be an array of {} to {} entries", lengths.start(), lengths.end()), faults);
             return Vec::new();
         };
         list.iter().enumerate().map(|(index, value)| (format!("{}[{index}]", self.path_of(name)), value)).collect()
@@ -160,7 +160,7 @@ impl<'a> PlacedObject<'a> {
         if is_name(id) {
             return Some(id);
         }
-        self.refuse(
+        self.reject(
             "id",
             "must start with a lower-case letter and have at most 32 characters from a-z, 0-9 and _, because it is the key for answers",
             faults,
@@ -169,11 +169,11 @@ impl<'a> PlacedObject<'a> {
     }
 
     /// Validates the fields common to all kinds.
-    pub(super) fn looks(&self, faults: &mut Faults) {
+    pub(super) fn check_appearance(&self, faults: &mut Faults) {
         self.texts("title", Length::Title, faults);
         self.texts("text", Length::Text, faults);
         if self.string("lang", faults).is_some_and(|lang| !is_language(lang)) {
-            self.refuse("lang", "is not a language tag; hint: \"en\" or \"pt-BR\"", faults);
+            self.reject("lang", "is not a language tag; hint: \"en\" or \"pt-BR\"", faults);
         }
         self.word("slot", &["top", "bottom", "corner", "center"], faults);
         self.page(faults);
@@ -183,7 +183,7 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn page(&self, faults: &mut Faults) {
         let Some(path) = self.string("where", faults) else { return };
         if !path.starts_with(['/', '*']) || path.chars().count() > TARGET_MAX {
-            self.refuse(
+            self.reject(
                 "where",
                 format!("must be a path of up to {TARGET_MAX} characters, with * as a wildcard; hint: \"/reports/*\", without a host"),
                 faults,
@@ -195,7 +195,7 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn target(&self, faults: &mut Faults) {
         let Some(target) = self.string("target", faults) else { return };
         if target.is_empty() || target.chars().count() > TARGET_MAX {
-            self.refuse("target", format!("must be a CSS selector of up to {TARGET_MAX} characters"), faults);
+            self.reject("target", format!("must be a CSS selector of up to {TARGET_MAX} characters"), faults);
         }
     }
 
@@ -203,7 +203,7 @@ impl<'a> PlacedObject<'a> {
     pub(super) fn href(&self, link_schemes: &[String], faults: &mut Faults) {
         if self.string("href", faults).is_some_and(|href| !links::is_allowed(href, link_schemes)) {
             let must = "must be a relative link or start with https:, http:, mailto: or tel:, without spaces; hint: an operator can allow an app's own scheme in `views.link_schemes`";
-            self.refuse("href", must, faults);
+            self.reject("href", must, faults);
         }
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::Drawn;
-use super::object::{Faults, Flag, Length, PlacedObject, is_name};
+use super::BuiltInView;
+use super::object::{Faults, Flag, Length, PayloadObject, is_name};
 
 pub(super) const FIELDS: &[&str] = &["kind", "title", "text", "lang", "slot", "where", "closable", "questions", "thanks"];
 
@@ -24,11 +24,11 @@ const TYPES: [(&str, &[&str]); 5] = [
     ("info", &["href", "button"]),
 ];
 
-pub(super) fn read(survey: &PlacedObject<'_>, link_schemes: &[String], faults: &mut Faults) -> Drawn {
-    survey.looks(faults);
+pub(super) fn read(survey: &PayloadObject<'_>, link_schemes: &[String], faults: &mut Faults) -> BuiltInView {
+    survey.check_appearance(faults);
     survey.is("closable", Flag::On, faults);
     survey.texts("thanks", Length::Text, faults);
-    survey.needs(&["questions"], faults);
+    survey.require(&["questions"], faults);
     let questions = survey.list("questions", 1..=20, faults);
     let ids: Vec<Option<&str>> = questions.iter().map(|(_, question)| question.get("id")?.as_str()).collect();
     for (index, (path, question)) in questions.iter().enumerate() {
@@ -37,7 +37,7 @@ pub(super) fn read(survey: &PlacedObject<'_>, link_schemes: &[String], faults: &
         }
         read_question(question, path, &ids[index + 1..], link_schemes, faults);
     }
-    Drawn::steps(questions.len())
+    BuiltInView::steps(questions.len())
 }
 
 fn questions(survey: &Value) -> &[Value] {
@@ -54,8 +54,8 @@ pub(super) fn question_ids(payload: &Value) -> Vec<&str> {
 pub(super) fn answer_names(survey: &Value) -> Vec<String> {
     let of = |question: &Value| {
         let id = question["id"].as_str()?;
-        let own_words = (question["other"] == true).then(|| format!("{id}.{OTHER}"));
-        Some([Some(id.to_owned()), own_words])
+        let other_answer = (question["other"] == true).then(|| format!("{id}.{OTHER}"));
+        Some([Some(id.to_owned()), other_answer])
     };
     questions(survey).iter().filter_map(of).flatten().flatten().chain([LANG.to_owned()]).collect()
 }
@@ -74,10 +74,10 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
         return faults.add(format!("{path}.type"), must);
     };
     let known: Vec<&str> = COMMON.iter().chain(*fields).copied().collect();
-    let Some(question) = PlacedObject::read(question, path, &known, faults) else { return };
-    question.needs(&["id", "title"], faults);
+    let Some(question) = PayloadObject::read(question, path, &known, faults) else { return };
+    question.require(&["id", "title"], faults);
     if question.id(faults) == Some(END) {
-        question.refuse("id", "cannot be `end`, which is reserved for ending the survey in `next`", faults);
+        question.reject("id", "cannot be `end`, which is reserved for ending the survey in `next`", faults);
     }
     question.texts("title", Length::Title, faults);
     question.texts("text", Length::Text, faults);
@@ -97,12 +97,12 @@ fn read_question<'a>(question: &'a Value, path: &str, later: &[Option<&str>], li
         }
     };
     for (path, next) in question.list("next", 0..=20, faults) {
-        let Some(next) = PlacedObject::read(next, &path, &["is", "min", "max", "skipped", "to"], faults) else { continue };
+        let Some(next) = PayloadObject::read(next, &path, &["is", "min", "max", "skipped", "to"], faults) else { continue };
         read_next(&next, &answers, later, faults);
     }
 }
 
-fn read_rating<'a>(rating: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a> {
+fn read_rating<'a>(rating: &PayloadObject<'a>, faults: &mut Faults) -> Answers<'a> {
     let look = rating.word("look", &["numbers", "stars", "faces"], faults);
     let score = rating.word("score", &["nps", "csat", "ces"], faults);
     let (from, to) = (rating.integer("from", 0..=1, faults), rating.integer("to", 2..=10, faults));
@@ -112,15 +112,15 @@ fn read_rating<'a>(rating: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a
         Some(_) => (1, 5),
         None => (from.unwrap_or(1), to.unwrap_or(5)),
     };
-    for (name, said, meant) in [("from", from, least), ("to", to, most)] {
-        if said.is_some_and(|said| said != meant) {
-            rating.refuse(name, format!("must be {meant} with this `score`; hint: omit it"), faults);
+    for (name, given, expected) in [("from", from, least), ("to", to, most)] {
+        if given.is_some_and(|given| given != expected) {
+            rating.reject(name, format!("must be {expected} with this `score`; hint: omit it"), faults);
         }
     }
     match look {
-        Some("stars") if least == 0 => rating.refuse("look", "cannot be \"stars\" if the scale starts at 0", faults),
+        Some("stars") if least == 0 => rating.reject("look", "cannot be \"stars\" if the scale starts at 0", faults),
         Some("faces") if least == 0 || most > 5 => {
-            rating.refuse("look", "can be \"faces\" only if the scale starts at 1 and ends at 5 or lower", faults)
+            rating.reject("look", "can be \"faces\" only if the scale starts at 1 and ends at 5 or lower", faults)
         }
         _ => {}
     }
@@ -129,40 +129,40 @@ fn read_rating<'a>(rating: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a
     Answers::Numbers
 }
 
-fn read_choices<'a>(question: &PlacedObject<'a>, faults: &mut Faults) -> Answers<'a> {
-    question.needs(&["choices"], faults);
+fn read_choices<'a>(question: &PayloadObject<'a>, faults: &mut Faults) -> Answers<'a> {
+    question.require(&["choices"], faults);
     question.is("shuffle", Flag::Off, faults);
     let mut ids = BTreeSet::new();
     if question.is("other", Flag::Off, faults) {
         ids.insert(OTHER);
     }
     for (path, choice) in question.list("choices", 2..=20, faults) {
-        let Some(choice) = PlacedObject::read(choice, &path, &["id", "text"], faults) else { continue };
-        choice.needs(&["id", "text"], faults);
+        let Some(choice) = PayloadObject::read(choice, &path, &["id", "text"], faults) else { continue };
+        choice.require(&["id", "text"], faults);
         choice.texts("text", Length::Title, faults);
         if choice.id(faults).is_some_and(|id| !ids.insert(id)) {
-            choice.refuse("id", "duplicates the ID of another choice", faults);
+            choice.reject("id", "duplicates the ID of another choice", faults);
         }
     }
     let count = i64::try_from(ids.len()).unwrap_or(i64::MAX).max(1);
     let (min, max) = (question.integer("min", 0..=count, faults), question.integer("max", 1..=count, faults));
     if min.zip(max).is_some_and(|(min, max)| min > max) {
-        question.refuse("min", "must not exceed `max`", faults);
+        question.reject("min", "must not exceed `max`", faults);
     }
     Answers::Choices(ids)
 }
 
-fn read_next(next: &PlacedObject<'_>, answers: &Answers<'_>, later: &[Option<&str>], faults: &mut Faults) {
-    next.needs(&["to"], faults);
+fn read_next(next: &PayloadObject<'_>, answers: &Answers<'_>, later: &[Option<&str>], faults: &mut Faults) {
+    next.require(&["to"], faults);
     if next.string("to", faults).is_some_and(|to| to != END && !later.contains(&Some(to))) {
-        next.refuse("to", "must be the ID of a later question, or \"end\"", faults);
+        next.reject("to", "must be the ID of a later question, or \"end\"", faults);
     }
     let known = match answers {
         Answers::Choices(ids) => Some(ids),
         Answers::Numbers | Answers::Others => None,
     };
     if next.has("is") && known.is_none() {
-        next.refuse("is", "applies only to questions with choices", faults);
+        next.reject("is", "applies only to questions with choices", faults);
     }
     for (path, choice) in next.list("is", 1..=21, faults) {
         let is_known = choice.as_str().is_some_and(|id| is_name(id) && known.is_none_or(|known| known.contains(id)));
@@ -172,12 +172,12 @@ fn read_next(next: &PlacedObject<'_>, answers: &Answers<'_>, later: &[Option<&st
     }
     let (min, max) = (next.integer("min", 0..=10, faults), next.integer("max", 0..=10, faults));
     for name in ["min", "max"].into_iter().filter(|name| next.has(name) && !matches!(answers, Answers::Numbers)) {
-        next.refuse(name, "applies only to rating questions", faults);
+        next.reject(name, "applies only to rating questions", faults);
     }
     if min.zip(max).is_some_and(|(min, max)| min > max) {
-        next.refuse("min", "must not exceed `max`", faults);
+        next.reject("min", "must not exceed `max`", faults);
     }
     if next.has("skipped") && !next.is("skipped", Flag::Off, faults) {
-        next.refuse("skipped", "must be true; hint: omit it", faults);
+        next.reject("skipped", "must be true; hint: omit it", faults);
     }
 }

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::{Drawn, answer_names, misspelt, read, reordered, replaced};
+use super::{BuiltInView, answer_names, misspelt, read, reordered, replaced};
 use crate::ledger::model::engagement::SettleOn;
 
-fn drawn(payload: &Value) -> Drawn {
+fn view_of(payload: &Value) -> BuiltInView {
     read(payload).expect("the kind is known").unwrap_or_else(|faults| panic!("{payload}: {faults:?}"))
 }
 
@@ -31,7 +31,7 @@ fn survey_has_one_step_per_question() {
         {"id": "why", "type": "text", "title": "What is missing?", "optional": true, "next": [{"skipped": true, "to": "end"}]},
         {"id": "more", "type": "info", "title": "There is a page on it", "href": "/help?x=1:2"}
     ]});
-    let read = drawn(&survey);
+    let read = view_of(&survey);
     assert_eq!((read.steps, read.settle_on), (4, SettleOn::Completed));
     assert!(read.misfits(4, SettleOn::Completed).is_empty());
     let misfits: Vec<String> = read.misfits(1, SettleOn::Shown).into_iter().map(|fault| fault.field).collect();
@@ -40,17 +40,17 @@ fn survey_has_one_step_per_question() {
 
 #[test]
 fn message_settles_on_click_only_with_buttons() {
-    assert_eq!(drawn(&json!({"kind": "banner", "title": "Maintenance"})).settle_on, SettleOn::Shown);
+    assert_eq!(view_of(&json!({"kind": "banner", "title": "Maintenance"})).settle_on, SettleOn::Shown);
     let asks = json!({"kind": "modal", "text": "New terms", "closable": false, "buttons": [{"text": "I agree"}, {"text": "Read", "href": "https://engage.example/terms", "does": "dismiss"}]});
-    assert_eq!(drawn(&asks).settle_on, SettleOn::Completed);
-    assert!(drawn(&asks).misfits(1, SettleOn::Shown).is_empty());
+    assert_eq!(view_of(&asks).settle_on, SettleOn::Completed);
+    assert!(view_of(&asks).misfits(1, SettleOn::Shown).is_empty());
 }
 
 #[test]
 fn push_requires_top_slot() {
-    drawn(&json!({"kind": "banner", "title": "A", "push": true}));
-    drawn(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));
-    drawn(&json!({"kind": "toast", "title": "A", "push": false}));
+    view_of(&json!({"kind": "banner", "title": "A", "push": true}));
+    view_of(&json!({"kind": "toast", "title": "A", "slot": "top", "push": true}));
+    view_of(&json!({"kind": "toast", "title": "A", "push": false}));
     assert_eq!(fields(&json!({"kind": "banner", "title": "A", "push": "yes"})), ["payload.push"]);
     assert_eq!(fields(&json!({"kind": "banner", "title": "A", "slot": "bottom", "push": true})), ["payload.push"]);
     assert_eq!(fields(&json!({"kind": "toast", "title": "A", "push": true})), ["payload.push"]);
@@ -58,7 +58,7 @@ fn push_requires_top_slot() {
 
 #[test]
 fn uncounted_clicks_produce_warning() {
-    let banner = |buttons: Value| drawn(&json!({"kind": "banner", "title": "Dark mode", "buttons": buttons}));
+    let banner = |buttons: Value| view_of(&json!({"kind": "banner", "title": "Dark mode", "buttons": buttons}));
     let with_button = banner(json!([{"text": "Try it"}]));
     assert_eq!(with_button.loss(SettleOn::Shown).expect("clicks are lost").field, "settle_on");
     assert_eq!((with_button.loss(SettleOn::Completed), banner(json!([])).loss(SettleOn::Shown)), (None, None));
@@ -89,8 +89,8 @@ fn faults_have_field_paths() {
         question.as_object_mut().expect("an object").extend(more.as_object().expect("an object").clone());
         json!({"kind": "survey", "questions": [question, {"id": "b", "type": "text", "title": "B"}]})
     };
-    let at = |place: &str| vec![format!("payload.questions[0].{place}")];
-    for (payload, place) in [
+    let at = |field: &str| vec![format!("payload.questions[0].{field}")];
+    for (payload, field) in [
         (question(json!({"titel": "x"})), "titel"),
         (question(json!({"id": "end"})), "id"),
         (question(json!({"id": "Nps"})), "id"),
@@ -109,7 +109,7 @@ fn faults_have_field_paths() {
             "choices[0].id",
         ),
     ] {
-        assert_eq!(fields(&payload), at(place), "{payload}");
+        assert_eq!(fields(&payload), at(field), "{payload}");
     }
     assert_eq!(fields(&json!({"kind": "survey"})), ["payload.questions"]);
     assert_eq!(fields(&json!({"kind": "toast"})), ["payload.title"]);
@@ -134,7 +134,7 @@ fn links_cannot_run_code() {
         "tel:+49",
         "//engage.example",
     ] {
-        drawn(&banner(good));
+        view_of(&banner(good));
     }
     for bad in [
         "javascript:alert(1)",

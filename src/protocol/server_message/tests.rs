@@ -72,8 +72,8 @@ fn confirm_echoes_ref() {
 #[test]
 fn welcome_keeps_ack_order() {
     let (user, device) = (UserId::parse("ü\"1").unwrap(), DeviceId::parse("d1").unwrap());
-    let refused = Refusal::new(Code::UnknownDelivery, "x").with_key("b", "no");
-    let acks = [(Answer::Confirm(confirm()), Some(41)), (Answer::Error(refused), None)];
+    let rejected = Rejection::new(Code::UnknownDelivery, "x").with_key("b", "no");
+    let acks = [(AckResponse::Confirm(confirm()), Some(41)), (AckResponse::Error(rejected), None)];
     let welcome = Welcome {
         user: &user,
         device: &device,
@@ -110,15 +110,15 @@ fn other_messages_match_protocol() {
     assert_eq!(written(&pong), r#"{"type":"pong","ref":9,"server_time":3}"#);
     let bye = ServerMessage::Bye(Bye { code: Code::Draining, reason: "going", after_ms: 800 });
     assert_eq!(written(&bye), r#"{"type":"bye","code":"draining","reason":"going","reconnect":true,"after_ms":800}"#);
-    let refusal = Refusal::new(Code::Unavailable, "later").with_reference(Some(7)).with_key("nps", window_id());
+    let rejection = Rejection::new(Code::Unavailable, "later").with_reference(Some(7)).with_key("nps", window_id());
     let error = r#"{"type":"error","code":"unavailable","message":"later","retry":true,"ref":7,"id":"nps","window":"w1a"}"#;
-    assert_eq!(written(&ServerMessage::Error(&refusal)), error);
+    assert_eq!(written(&ServerMessage::Error(&rejection)), error);
     assert_eq!(written(&ServerMessage::CaughtUp), r#"{"type":"caught_up"}"#);
 }
 
 #[test]
 fn client_input_is_escaped() {
-    let refusal = Refusal::new(Code::BadMessage, "no").with_key("a\"\\\n\u{1}ä😀", "w");
-    let value: Value = serde_json::from_str(&written(&ServerMessage::Error(&refusal))).unwrap();
+    let rejection = Rejection::new(Code::BadMessage, "no").with_key("a\"\\\n\u{1}ä😀", "w");
+    let value: Value = serde_json::from_str(&written(&ServerMessage::Error(&rejection))).unwrap();
     assert_eq!(value["id"], "a\"\\\n\u{1}ä😀");
 }

@@ -12,7 +12,7 @@ use crate::ledger::campaign::tags::{Tags, TagsError};
 use crate::ledger::model::ids::{DeviceId, IdError, UserId};
 
 /// Timestamps in this range are assumed to be ms by mistake (the years 2001 to 5138). Larger values mean "never".
-const MS_TAKEN_FOR_S: Range<f64> = 1e12..1e14;
+const LIKELY_MILLISECONDS: Range<f64> = 1e12..1e14;
 
 /// Validates `claims` at `now_wall_ms`.
 pub(super) fn read(claims: &Value, rules: &Rules, now_wall_ms: u64) -> Result<Claims, TokenError> {
@@ -91,7 +91,7 @@ fn time_ms(claims: &Value, claim: &'static str) -> Result<Option<u64>, TokenErro
 }
 
 fn is_in_ms(time: &Value) -> bool {
-    time.as_f64().is_some_and(|time| MS_TAKEN_FOR_S.contains(&time))
+    time.as_f64().is_some_and(|time| LIKELY_MILLISECONDS.contains(&time))
 }
 
 /// Parses the tags. A key has any number of values. Numbers and booleans are converted to strings.

@@ -79,7 +79,7 @@ fn verify(claims: &Value) -> Result<Claims, TokenError> {
     Verifier::from_secret(SECRET).unwrap().verify(&signed(Algorithm::HS256, &EncodingKey::from_secret(SECRET), claims), NOW_MS)
 }
 
-fn by_hand(header: &Value, claims: &Value, signature: &str) -> String {
+fn raw_token(header: &Value, claims: &Value, signature: &str) -> String {
     format!("{}.{}.{signature}", BASE64.encode(header.to_string()), BASE64.encode(claims.to_string()))
 }
 
@@ -218,7 +218,7 @@ fn forged_token_is_rejected() {
 fn token_cannot_choose_algorithm() {
     let secret = Verifier::from_secret(SECRET).unwrap();
     for algorithm in ["none", "None", "NONE", "HS257"] {
-        assert_eq!(secret.verify(&by_hand(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Malformed));
+        assert_eq!(secret.verify(&raw_token(&json!({"alg": algorithm, "typ": "JWT"}), &good(), ""), NOW_MS), Err(TokenError::Malformed));
     }
     let key = EncodingKey::from_secret(SECRET);
     assert_eq!(secret.verify(&signed(Algorithm::HS512, &key, &good()), NOW_MS), Err(TokenError::Algorithm(Algorithm::HS512)));

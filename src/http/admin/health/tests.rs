@@ -172,9 +172,9 @@ fn health_for(shards: Vec<ShardStatus>, reasons: Vec<&'static str>) -> web::Data
 
 async fn get(health: &web::Data<Health>, path: &str) -> (StatusCode, String) {
     let app = test::init_service(App::new().app_data(health.clone()).configure(routes)).await;
-    let answer = test::call_service(&app, test::TestRequest::get().uri(path).to_request()).await;
-    let status = answer.status();
-    (status, String::from_utf8(test::read_body(answer).await.to_vec()).unwrap())
+    let response = test::call_service(&app, test::TestRequest::get().uri(path).to_request()).await;
+    let status = response.status();
+    (status, String::from_utf8(test::read_body(response).await.to_vec()).unwrap())
 }
 
 #[actix_web::test]
@@ -187,13 +187,13 @@ async fn healthy_node_is_ready() {
 #[actix_web::test]
 async fn unready_node_reports_reason_and_stays_live() {
     let failed = ShardStatus { is_fatal: true, ..owned(1) };
-    for (status, reasons, said) in
+    for (status, reasons, expected) in
         [(owned(1), vec!["shard 7 has no owner"], "shard 7 has no owner"), (failed, Vec::new(), "shard 1 has failed")]
     {
         let health = health_for(vec![owned(0), status], reasons);
         let (status, body) = get(&health, "/readyz").await;
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
-        assert!(body.contains(said) && body.contains("\"code\":\"unavailable\"") && !body.contains("shard 0"), "{body}");
+        assert!(body.contains(expected) && body.contains("\"code\":\"unavailable\"") && !body.contains("shard 0"), "{body}");
         assert_eq!(get(&health, "/healthz").await.0, StatusCode::OK);
     }
 }

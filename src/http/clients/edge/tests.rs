@@ -60,9 +60,9 @@ fn node(ledger: Arc<FakeLedger>, limits: Limits) -> Node {
     let edge = Edge { sessions, connections: Arc::clone(&connections), keys, limits: Arc::clone(&limits), events };
     let origins = vec!["https://app.example.com".to_owned()];
     let data = web::Data::new(ClientEdge::new(Arc::new(edge), Arc::clone(&registry) as Arc<dyn Users>, origins));
-    let place = Arc::clone(&registry);
+    let registry_slot = Arc::clone(&registry);
     let routes = move |app: &mut web::ServiceConfig| {
-        place.place(Arbiter::current());
+        registry_slot.place(Arbiter::current());
         app.app_data(data.clone()).configure(routes);
     };
     let listener = server::bind(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
@@ -87,26 +87,26 @@ impl Node {
     async fn open(&self) -> Socket {
         let mut request = format!("ws://{}/v1/connect", self.address).into_client_request().unwrap();
         request.headers_mut().insert("Sec-WebSocket-Protocol", "other, engage.v1.json".parse().unwrap());
-        let (socket, answer) = connect_async(request).await.unwrap();
-        assert_eq!(answer.headers()["Sec-WebSocket-Protocol"], "engage.v1.json");
+        let (socket, response) = connect_async(request).await.unwrap();
+        assert_eq!(response.headers()["Sec-WebSocket-Protocol"], "engage.v1.json");
         socket
     }
 
     async fn hello(&self, device: &str) -> Socket {
         let mut socket = self.open().await;
-        say(&mut socket, &json!({"type": "hello", "token": token(60), "device": device})).await;
-        assert_eq!(hear(&mut socket).await["type"], "welcome");
+        send(&mut socket, &json!({"type": "hello", "token": token(60), "device": device})).await;
+        assert_eq!(receive(&mut socket).await["type"], "welcome");
         socket
     }
 
     /// Attempts an upgrade with this header and returns the status.
-    async fn refused(&self, name: &'static str, value: &str) -> u16 {
+    async fn rejection_status(&self, name: &'static str, value: &str) -> u16 {
         let mut request = format!("ws://{}/v1/connect", self.address).into_client_request().unwrap();
         request.headers_mut().insert(name, value.parse().unwrap());
         match connect_async(request).await {
-            Err(WsError::Http(answer)) => {
-                assert_eq!(answer.headers()["content-type"], "application/problem+json");
-                answer.status().as_u16()
+            Err(WsError::Http(response)) => {
+                assert_eq!(response.headers()["content-type"], "application/problem+json");
+                response.status().as_u16()
             }
             Ok(_) => 101,
             Err(other) => panic!("{other}"),
@@ -124,7 +124,7 @@ impl Node {
     }
 }
 
-async fn say(socket: &mut Socket, message: &Value) {
+async fn send(socket: &mut Socket, message: &Value) {
     socket.send(Message::text(message.to_string())).await.unwrap();
 }
 
@@ -137,7 +137,7 @@ async fn next(socket: &mut Socket) -> Message {
 }
 
 /// Returns the next frame that is not a ping.
-async fn hear(socket: &mut Socket) -> Value {
+async fn receive(socket: &mut Socket) -> Value {
     loop {
         match next(socket).await {
             Message::Text(text) => return serde_json::from_str(&text).unwrap(),
@@ -178,18 +178,18 @@ async fn websocket_handles_hello_ack_ping_and_close() {
     let mut socket = node.hello("d1").await;
     let messages =
         json!([{"type": "ack", "id": "a", "window": "w1", "step": 1, "ref": 7}, {"type": "dance", "ref": 8}, {"type": "ping", "ref": 9}]);
-    say(&mut socket, &messages).await;
-    let mut answers: Vec<Value> = Vec::new();
-    while answers.len() < 3 {
+    send(&mut socket, &messages).await;
+    let mut responses: Vec<Value> = Vec::new();
+    while responses.len() < 3 {
         // The responses can be batched into frames in any way.
-        match hear(&mut socket).await {
-            Value::Array(list) => answers.extend(list),
-            one => answers.push(one),
+        match receive(&mut socket).await {
+            Value::Array(list) => responses.extend(list),
+            one => responses.push(one),
         }
     }
-    answers.sort_by_key(|answer| answer["ref"].as_i64());
-    assert_eq!((&answers[0]["type"], &answers[0]["state"]), (&json!("confirm"), &json!("in_progress")));
-    assert_eq!((&answers[1]["code"], &answers[2]["type"]), (&json!("bad_message"), &json!("pong")));
+    responses.sort_by_key(|response| response["ref"].as_i64());
+    assert_eq!((&responses[0]["type"], &responses[0]["state"]), (&json!("confirm"), &json!("in_progress")));
+    assert_eq!((&responses[1]["code"], &responses[2]["type"]), (&json!("bad_message"), &json!("pong")));
     socket.close(None).await.unwrap();
     until("the ledger records the detach", || node.departures() == [Departure::Closed]).await;
     until("the connection is removed", || node.connections.count() == 0).await;
@@ -230,7 +230,7 @@ async fn fragmented_message_is_reassembled() {
     socket.send(Message::Ping("p".into())).await.unwrap();
     socket.send(part(r#"ng","ref":1}"#, Data::Continue, true)).await.unwrap();
     assert_eq!(next(&mut socket).await, Message::Pong("p".into()));
-    assert_eq!(hear(&mut socket).await["type"], "pong");
+    assert_eq!(receive(&mut socket).await["type"], "pong");
 }
 
 #[actix_web::test]
@@ -251,7 +251,7 @@ async fn first_message_must_be_valid_hello() {
     ];
     for (message, code, close) in cases {
         let mut socket = node.open().await;
-        say(&mut socket, &message).await;
+        send(&mut socket, &message).await;
         let (last, closed) = end(&mut socket).await;
         assert_eq!((last["code"].as_str().unwrap(), closed), (code, close), "{message}");
     }
@@ -277,7 +277,7 @@ async fn missing_hello_is_reported_before_other_errors() {
     ];
     for (message, text) in cases {
         let mut socket = node.open().await;
-        say(&mut socket, &message).await;
+        send(&mut socket, &message).await;
         let (last, closed) = end(&mut socket).await;
         assert_eq!((last["code"].as_str(), last["message"].as_str(), closed), (Some("bad_message"), Some(text), 4400), "{message}");
     }
@@ -292,56 +292,56 @@ async fn connection_closes_unless_token_is_renewed() {
     // Token expiry follows the wall clock. This leaves at least 5 s for both hellos and the renewal.
     let short_lived = token(6);
     for (socket, device) in [(&mut renewed, "d1"), (&mut expiring, "d2")] {
-        say(socket, &json!({"type": "hello", "token": short_lived, "device": device})).await;
-        assert_eq!(hear(socket).await["type"], "welcome");
+        send(socket, &json!({"type": "hello", "token": short_lived, "device": device})).await;
+        assert_eq!(receive(socket).await["type"], "welcome");
     }
-    say(&mut renewed, &json!({"type": "token", "token": token(60)})).await;
+    send(&mut renewed, &json!({"type": "token", "token": token(60)})).await;
     let (last, closed) = end(&mut expiring).await;
     assert_eq!((last["code"].as_str().unwrap(), closed), ("token_expired", 4401));
-    say(&mut renewed, &json!({"type": "ping"})).await;
-    assert_eq!(hear(&mut renewed).await["type"], "pong");
+    send(&mut renewed, &json!({"type": "ping"})).await;
+    assert_eq!(receive(&mut renewed).await["type"], "pong");
     let foreign = mint_hs256(SECRET, &user("u2"), None, clock::wall_ms() / 1000 + 60).unwrap();
-    say(&mut renewed, &json!({"type": "token", "token": foreign})).await;
+    send(&mut renewed, &json!({"type": "token", "token": foreign})).await;
     assert_eq!(end(&mut renewed).await.1, 4403);
 }
 
 #[actix_web::test]
 async fn upgrade_is_validated() {
     let node = node(FakeLedger::agreeable(), Limits { connections_max: 3, ..Limits::default() });
-    assert_eq!(node.refused("Origin", "https://evil.example.com").await, 403);
-    assert_eq!(node.refused("Origin", "https://app.example.com.evil.com").await, 403);
-    assert_eq!(node.refused("Origin", "null").await, 403);
-    assert_eq!(node.refused("Sec-WebSocket-Protocol", "mqtt").await, 400);
-    assert_eq!(node.refused("Authorization", "Bearer x.y.z").await, 401);
-    assert_eq!(node.refused("Authorization", &format!("Basic {}", token(60))).await, 401);
-    assert_eq!(node.refused("Origin", "https://app.example.com").await, 101);
-    assert_eq!(node.refused("Origin", &format!("http://{}", node.address)).await, 101);
+    assert_eq!(node.rejection_status("Origin", "https://evil.example.com").await, 403);
+    assert_eq!(node.rejection_status("Origin", "https://app.example.com.evil.com").await, 403);
+    assert_eq!(node.rejection_status("Origin", "null").await, 403);
+    assert_eq!(node.rejection_status("Sec-WebSocket-Protocol", "mqtt").await, 400);
+    assert_eq!(node.rejection_status("Authorization", "Bearer x.y.z").await, 401);
+    assert_eq!(node.rejection_status("Authorization", &format!("Basic {}", token(60))).await, 401);
+    assert_eq!(node.rejection_status("Origin", "https://app.example.com").await, 101);
+    assert_eq!(node.rejection_status("Origin", &format!("http://{}", node.address)).await, 101);
     let mut request = format!("ws://{}/v1/connect", node.address).into_client_request().unwrap();
     request.headers_mut().insert("Authorization", format!("Bearer {}", token(60)).parse().unwrap());
     until("a connection slot is free", || node.connections.count() == 0).await;
     let (mut socket, _) = connect_async(request).await.unwrap();
-    say(&mut socket, &json!({"type": "hello", "device": "d1"})).await;
-    assert_eq!(hear(&mut socket).await["user"], "u1");
+    send(&mut socket, &json!({"type": "hello", "device": "d1"})).await;
+    assert_eq!(receive(&mut socket).await["user"], "u1");
     let _others = (node.open().await, node.open().await);
-    assert_eq!(node.refused("X-Any", "x").await, 503);
+    assert_eq!(node.rejection_status("X-Any", "x").await, 503);
     assert_eq!(reqwest::get(format!("http://{}/v1/connect", node.address)).await.unwrap().status(), 503);
 }
 
 #[actix_web::test]
 async fn stream_serves_connection_over_sse() {
     let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 100, ..Limits::default() });
-    let mut answer = node.post("/v1/stream", &json!({"type": "hello", "token": token(60), "device": "d1"})).await;
-    assert_eq!((answer.status().as_u16(), answer.headers()["content-type"].to_str().unwrap()), (200, "text/event-stream"));
+    let mut response = node.post("/v1/stream", &json!({"type": "hello", "token": token(60), "device": "d1"})).await;
+    assert_eq!((response.status().as_u16(), response.headers()["content-type"].to_str().unwrap()), (200, "text/event-stream"));
     // A heartbeat may precede the welcome or share its chunk.
     let mut text = String::new();
     while !(text.contains("data: ") && text.ends_with("\n\n:\n\n")) {
-        text.push_str(std::str::from_utf8(&answer.chunk().await.unwrap().unwrap()).unwrap());
+        text.push_str(std::str::from_utf8(&response.chunk().await.unwrap().unwrap()).unwrap());
     }
     let events: Vec<&str> = text.split_terminator("\n\n").filter(|event| *event != ":").collect();
     let [welcome] = events[..] else { panic!("{text:?}") };
     let welcome: Value = serde_json::from_str(welcome.strip_prefix("data: ").unwrap()).unwrap();
     assert_eq!(welcome["type"], "welcome");
-    drop(answer);
+    drop(response);
     until("the ledger records the detach", || node.departures() == [Departure::Lost]).await;
     for (body, status) in [(json!({"type": "ping"}), 400), (json!({"type": "hello", "device": "d"}), 401), (json!("x".repeat(70_000)), 413)]
     {
@@ -353,9 +353,9 @@ async fn stream_serves_connection_over_sse() {
 async fn wrong_method_returns_405_with_allow() {
     let node = agreeable();
     for (path, allow) in [("/v1/connect", "GET, HEAD"), ("/v1/stream", "POST, OPTIONS"), ("/v1/messages", "POST, OPTIONS")] {
-        let answer = reqwest::Client::new().put(format!("http://{}{path}", node.address)).send().await.unwrap();
-        assert_eq!((answer.status().as_u16(), answer.headers()["allow"].to_str().unwrap()), (405, allow));
-        let problem: Value = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
+        let response = reqwest::Client::new().put(format!("http://{}{path}", node.address)).send().await.unwrap();
+        assert_eq!((response.status().as_u16(), response.headers()["allow"].to_str().unwrap()), (405, allow));
+        let problem: Value = serde_json::from_str(&response.text().await.unwrap()).unwrap();
         assert_eq!(problem["code"], "method_not_allowed");
     }
 }
@@ -368,9 +368,9 @@ async fn client_routes_reject_dry_run() {
     let hello = json!({"type": "hello", "token": token(60), "device": "d1", "acks": [ack]});
     let messages = json!({"token": token(60), "device": "d1", "messages": [{"type": "ack", "id": "a", "window": "w1", "step": 1}]});
     for (path, body) in [("/v1/stream", hello), ("/v1/messages", messages)] {
-        let answer = node.post(&format!("{path}?dry_run=true"), &body).await;
-        assert_eq!(answer.status().as_u16(), 400, "{path}");
-        let problem: Value = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
+        let response = node.post(&format!("{path}?dry_run=true"), &body).await;
+        assert_eq!(response.status().as_u16(), 400, "{path}");
+        let problem: Value = serde_json::from_str(&response.text().await.unwrap()).unwrap();
         assert_eq!(problem["code"], "unknown_field");
     }
     assert!(node.ledger.commands().is_empty());
@@ -386,13 +386,13 @@ async fn posted_messages_get_responses_in_order() {
         {"type": "seen", "id": "flash"},
         {"type": "dismiss", "id": "c", "window": "w1", "ref": 3},
     ]);
-    let answer = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
-    assert_eq!(answer.status().as_u16(), 200);
-    let answers: Vec<Value> = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
-    let told: Vec<_> =
-        answers.iter().map(|answer| (answer["type"].as_str().unwrap(), answer["code"].as_str(), answer["ref"].as_i64())).collect();
+    let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
+    assert_eq!(response.status().as_u16(), 200);
+    let responses: Vec<Value> = serde_json::from_str(&response.text().await.unwrap()).unwrap();
+    let summary: Vec<_> =
+        responses.iter().map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["ref"].as_i64())).collect();
     assert_eq!(
-        told,
+        summary,
         [
             ("confirm", None, Some(1)),
             ("error", Some("unknown_delivery"), Some(2)),
@@ -413,26 +413,26 @@ async fn posts_without_owner_get_retryable_error() {
     let node = agreeable();
     node.owners.set(None);
     let messages = json!([{"type": "visible", "visible": false}, {"type": "token", "token": token(90)}, {"type": "ping", "ref": 1}]);
-    let answer = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
-    let answers: Vec<Value> = serde_json::from_str(&answer.text().await.unwrap()).unwrap();
-    let told: Vec<_> =
-        answers.iter().map(|answer| (answer["type"].as_str().unwrap(), answer["code"].as_str(), answer["retry"].as_bool())).collect();
-    assert_eq!(told, [("error", Some("unavailable"), Some(true)), ("error", Some("unavailable"), Some(true)), ("pong", None, None)]);
+    let response = node.post("/v1/messages", &json!({"token": token(60), "device": "d1", "messages": messages})).await;
+    let responses: Vec<Value> = serde_json::from_str(&response.text().await.unwrap()).unwrap();
+    let summary: Vec<_> =
+        responses.iter().map(|response| (response["type"].as_str().unwrap(), response["code"].as_str(), response["retry"].as_bool())).collect();
+    assert_eq!(summary, [("error", Some("unavailable"), Some(true)), ("error", Some("unavailable"), Some(true)), ("pong", None, None)]);
 }
 
 #[actix_web::test]
 async fn allowed_origin_gets_cors_headers() {
     let node = agreeable();
-    let ask = |origin: &'static str| {
+    let preflight = |origin: &'static str| {
         let request = reqwest::Client::new().request(reqwest::Method::OPTIONS, format!("http://{}/v1/messages", node.address));
         request.header("Origin", origin).send()
     };
-    let allowed = ask("https://app.example.com").await.unwrap();
+    let allowed = preflight("https://app.example.com").await.unwrap();
     assert_eq!(
         (allowed.status().as_u16(), &allowed.headers()["access-control-allow-origin"]),
         (204, &"https://app.example.com".parse().unwrap())
     );
-    assert_eq!(ask("https://evil.example.com").await.unwrap().status(), 403);
+    assert_eq!(preflight("https://evil.example.com").await.unwrap().status(), 403);
     let url = format!("http://{}/v1/messages", node.address);
     let refused = reqwest::Client::new().post(url).header("Origin", "https://app.example.com").body("{}").send().await.unwrap();
     assert_eq!((refused.status().as_u16(), refused.headers().contains_key("access-control-allow-origin")), (400, true));
@@ -518,7 +518,7 @@ async fn drain_sends_bye_to_all_clients() {
     }
     assert!(stream.text().await.unwrap().contains("\"draining\""));
     assert_eq!(cut_count.await.unwrap(), 0);
-    assert_eq!(node.refused("X-Any", "x").await, 503);
+    assert_eq!(node.rejection_status("X-Any", "x").await, 503);
     until("the ledger records all detaches", || node.departures().len() == 51).await;
     assert!(node.departures().iter().all(|departure| *departure == Departure::Lost));
 }
@@ -527,20 +527,20 @@ async fn drain_sends_bye_to_all_clients() {
 async fn heartbeat_closes_only_silent_clients() {
     // A client has one heartbeat interval to respond. The second ping is sent only if it responded to the first.
     let node = node(FakeLedger::agreeable(), Limits { heartbeat_ms: 3_000, close_timeout_ms: 200, ..Limits::default() });
-    let mut answering = node.hello("d1").await;
+    let mut responsive = node.hello("d1").await;
     // This client never reads, so it never responds to a ping.
     let _silent = node.hello("d2").await;
     let reading = actix_rt::spawn(async move {
         let mut pings = 0;
         while pings < 2 {
-            if let Message::Ping(_) = next(&mut answering).await {
+            if let Message::Ping(_) = next(&mut responsive).await {
                 pings += 1;
             }
         }
-        answering
+        responsive
     });
     until("the silent client is disconnected", || node.departures() == [Departure::Lost]).await;
-    let mut answering = reading.await.unwrap();
-    say(&mut answering, &json!({"type": "ping"})).await;
-    assert_eq!(hear(&mut answering).await["type"], "pong");
+    let mut responsive = reading.await.unwrap();
+    send(&mut responsive, &json!({"type": "ping"})).await;
+    assert_eq!(receive(&mut responsive).await["type"], "pong");
 }

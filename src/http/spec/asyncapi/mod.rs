@@ -126,13 +126,13 @@ fn operations() -> Value {
     let client = || schemas::from_client().into_iter().map(|(name, _)| name);
     let server = || schemas::from_server().into_iter().map(|(name, _)| name);
     let post = || json!({"http": {"method": "POST", "bindingVersion": "0.3.0"}});
-    let answered = json!({"channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Answers"])});
+    let reply = json!({"channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Answers"])});
     json!({
         "hear": {"action": "receive", "title": "Client messages", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", client())},
         "say": {"action": "send", "title": "Server messages", "channel": {"$ref": "#/channels/connect"}, "messages": of_channel("connect", server())},
         "open": {"action": "receive", "title": "Hello that opens a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", ["Hello"]), "bindings": post()},
         "stream": {"action": "send", "title": "Server messages on a stream", "channel": {"$ref": "#/channels/stream"}, "messages": of_channel("stream", server())},
-        "post": {"action": "receive", "title": "Posted client messages", "channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Post"]), "reply": answered, "bindings": post()},
+        "post": {"action": "receive", "title": "Posted client messages", "channel": {"$ref": "#/channels/messages"}, "messages": of_channel("messages", ["Post"]), "reply": reply, "bindings": post()},
     })
 }
 
@@ -166,11 +166,11 @@ mod tests {
         let closes = document["channels"]["connect"][CLOSES].as_array().unwrap();
         for code in Code::ALL {
             let meaning = code.meaning();
-            let told = closes.iter().find(|close| close["codes"].as_array().unwrap().iter().any(|it| it["code"] == meaning.name));
-            assert_eq!(told.map(|close| close["close"].as_u64().unwrap()), meaning.close.map(u64::from), "{}", meaning.name);
-            let words = &document["components"]["schemas"]["ClientCode"]["enum"];
-            let is_told = words.as_array().unwrap().iter().any(|word| word == meaning.name);
-            assert!(is_told || meaning.close.is_none(), "{} ends connections", meaning.name);
+            let documented = closes.iter().find(|close| close["codes"].as_array().unwrap().iter().any(|it| it["code"] == meaning.name));
+            assert_eq!(documented.map(|close| close["close"].as_u64().unwrap()), meaning.close.map(u64::from), "{}", meaning.name);
+            let values = &document["components"]["schemas"]["ClientCode"]["enum"];
+            let is_documented = values.as_array().unwrap().iter().any(|word| word == meaning.name);
+            assert!(is_documented || meaning.close.is_none(), "{} ends connections", meaning.name);
         }
     }
 

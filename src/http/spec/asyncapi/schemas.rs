@@ -5,7 +5,7 @@
 use serde_json::{Map, Value, json};
 
 use super::codes;
-use crate::http::spec::openapi::words;
+use crate::http::spec::openapi::enums;
 use crate::ledger::model::engagement::STEPS_MAX;
 use crate::ledger::targeting::device::{CONTEXT_KEYS_MAX, CONTEXT_MAX_BYTES};
 use crate::protocol::frame::FRAME_MESSAGES_MAX;
@@ -23,7 +23,7 @@ pub(super) fn reference(name: &str) -> Value {
 pub fn all() -> Map<String, Value> {
     let mut all: Map<String, Value> =
         from_client().into_iter().chain(from_server()).chain(parts()).map(|(name, schema)| (name.to_owned(), schema)).collect();
-    all.extend(words::of_messages().into_iter().map(|(name, words)| (name.to_owned(), json!(words))));
+    all.extend(enums::of_messages().into_iter().map(|(name, values)| (name.to_owned(), json!(values))));
     all.insert("ClientMessage".to_owned(), one_of("A client message.", &from_client()));
     all.insert("ServerMessage".to_owned(), one_of("A server message.", &from_server()));
     all
@@ -132,7 +132,7 @@ fn parts() -> Vec<(&'static str, Value)> {
 fn hello() -> Value {
     let fields = json!({
         "token": optional(token()),
-        "device": about(words::device_id(), "Device ID, generated and stored by the client."),
+        "device": about(enums::device_id(), "Device ID, generated and stored by the client."),
         "visible": {"type": ["boolean", "null"], "description": "Whether the app is visible. Defaults to `true`."},
         "max_in_flight": {"type": ["integer", "null"], "minimum": 1, "maximum": MAX_IN_FLIGHT_MAX, "description": format!("Maximum number of unsettled offers on the connection. Defaults to {MAX_IN_FLIGHT_DEFAULT}.")},
         "acks": {"type": ["array", "null"], "maxItems": HELLO_KEYS_MAX, "items": reference("HelloAck"), "description": "Acks that have not been confirmed yet. A rejected ack gets an `error` at the same position in the welcome."},
@@ -147,9 +147,9 @@ fn hello() -> Value {
 
 fn track() -> Value {
     let fields = json!({
-        "event": about(words::id(), "The event's name."),
+        "event": about(enums::id(), "The event's name."),
         "properties": {"type": ["object", "null"], "description": "Values for a trigger's `match`, up to 4 KiB."},
-        "id": optional(about(words::id(), "An event sent again with the same name and ID within 24 hours counts once.")),
+        "id": optional(about(enums::id(), "An event sent again with the same name and ID within 24 hours counts once.")),
         "ref": optional(number_of_client()),
     });
     message("track", &["event"], fields)
@@ -168,7 +168,7 @@ fn post() -> Value {
     let messages: Vec<Value> = from_client().iter().map(|(name, _)| *name).filter(|name| *name != "Hello").map(reference).collect();
     let fields = json!({
         "token": optional(token()),
-        "device": about(words::device_id(), "Device ID, generated and stored by the client."),
+        "device": about(enums::device_id(), "Device ID, generated and stored by the client."),
         "messages": {"type": "array", "maxItems": FRAME_MESSAGES_MAX, "items": {"oneOf": messages}, "description": "A rejected message gets an `error` at its position in the response."},
     });
     object("Client messages sent without a connection.", &["device", "messages"], fields)
@@ -177,7 +177,7 @@ fn post() -> Value {
 fn welcome() -> Value {
     let fields = json!({
         "user": id(),
-        "device": words::device_id(),
+        "device": enums::device_id(),
         "connection": {"type": "string", "description": "Connection ID. Never reused."},
         "node": {"type": "string", "description": "The node that serves the connection."},
         "window": reference("Window"),
@@ -289,7 +289,7 @@ fn about(schema: impl serde::Serialize, description: &str) -> Value {
 }
 
 fn id() -> Value {
-    json!(words::id())
+    json!(enums::id())
 }
 
 fn window_id() -> Value {

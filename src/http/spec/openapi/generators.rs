@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema as _;
 
-use super::{schemas as described, words};
+use super::{schemas as described, enums};
 
 /// Extension for the schema of each item in a streamed body. OpenAPI 3.2 has `itemSchema`, but 3.1 has no equivalent.
 pub const ITEM_SCHEMA: &str = "x-item-schema";
@@ -61,7 +61,7 @@ fn finish_response(status: &str, response: &mut Value) {
 }
 
 fn finish_schemas(schemas: &mut Map<String, Value>) {
-    schemas.extend(words::of_api().into_iter().map(|(name, words)| (name.to_owned(), json!(words))));
+    schemas.extend(enums::of_api().into_iter().map(|(name, values)| (name.to_owned(), json!(values))));
     // An item is a publish plus a user. Copy the fields, because an `allOf` of two closed objects matches nothing.
     let mut item = schemas["Publish"].clone();
     let of_item = &schemas["Item"];

@@ -1,9 +1,9 @@
 //! The OpenAPI 3.1 document: every route with its requests, responses and errors. It is generated from the handlers and
 //! response types, and a test checks it against the route table.
 
-pub mod words;
+pub mod enums;
 pub mod schemas;
-mod others;
+mod extra_routes;
 mod generators;
 
 use std::sync::OnceLock;
@@ -81,17 +81,17 @@ use crate::http::problem;
         backup::shard,
         metrics::figures,
         replicas::replicas,
-        others::connect,
-        others::stream,
-        others::messages,
-        others::healthz,
-        others::readyz,
-        others::metrics,
-        others::openapi,
-        others::asyncapi,
-        others::console,
-        others::views,
-        others::engagement_schema,
+        extra_routes::connect,
+        extra_routes::stream,
+        extra_routes::messages,
+        extra_routes::healthz,
+        extra_routes::readyz,
+        extra_routes::metrics,
+        extra_routes::openapi,
+        extra_routes::asyncapi,
+        extra_routes::console,
+        extra_routes::views,
+        extra_routes::engagement_schema,
     ),
     components(schemas(schemas::Problem, delivery_responses::OutcomeLine)),
     modifiers(&Keys, &Problems),
@@ -240,11 +240,11 @@ fn operations(document: &mut utoipa::openapi::OpenApi) -> impl Iterator<Item = &
 /// Returns the serialized document.
 fn text() -> &'static Bytes {
     static TEXT: OnceLock<Bytes> = OnceLock::new();
-    TEXT.get_or_init(|| Bytes::from(whole().to_string()))
+    TEXT.get_or_init(|| Bytes::from(build_document().to_string()))
 }
 
 /// Builds the complete document, including the client message schemas shared with AsyncAPI.
-fn whole() -> Value {
+fn build_document() -> Value {
     let mut document = serde_json::to_value(Document::openapi()).expect("strings and numbers always serialize");
     if let Some(schemas) = document["components"]["schemas"].as_object_mut() {
         schemas.extend(asyncapi::schemas::all());
@@ -444,3 +444,7 @@ mod tests {
         assert!(found.len() > 10 && found.iter().all(is_named), "{found:?}");
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::enums as words;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 
-use super::words;
+use super::enums;
 
 /// An engagement and its delivery options. `null` is the same as omitting a field, except for `payload`.
 #[derive(Deserialize, ToSchema)]
@@ -18,18 +18,18 @@ pub struct Publish {
     /// Engagement ID chosen by the publisher, 1 to 128 bytes.
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     id: String,
-    #[schema(schema_with = words::payload, required = true)]
+    #[schema(schema_with = enums::payload, required = true)]
     payload: String,
     /// Number of steps. Defaults to 1.
     #[schema(minimum = 1, maximum = 100)]
     steps: Option<u8>,
-    #[schema(schema_with = words::settle_on_option)]
+    #[schema(schema_with = enums::settle_on_option)]
     settle_on: Option<String>,
-    #[schema(schema_with = words::scope_option)]
+    #[schema(schema_with = enums::scope_option)]
     scope: Option<String>,
-    #[schema(schema_with = words::targets_option)]
+    #[schema(schema_with = enums::targets_option)]
     targets: Option<String>,
-    #[schema(schema_with = words::mode_option)]
+    #[schema(schema_with = enums::mode_option)]
     mode: Option<String>,
     /// How long the engagement can be delivered: 1s to 366d, or `forever`. Defaults to `window.length`.
     #[schema(pattern = r"^((0|[1-9][0-9]*)(ms|s|m|h|d)|forever)$", examples("90s", "24h", "forever"))]
@@ -62,7 +62,7 @@ pub struct Publish {
     /// Records an `unseen` outcome if the engagement has not been shown this long after it became eligible.
     #[schema(pattern = r"^(0|[1-9][0-9]*)(ms|s|m|h|d)$", examples("5m"))]
     unseen_after: Option<String>,
-    #[schema(schema_with = words::show_on_option)]
+    #[schema(schema_with = enums::show_on_option)]
     show_on: Option<String>,
 }
 
@@ -71,9 +71,9 @@ pub struct Publish {
 #[serde(deny_unknown_fields)]
 pub struct Campaign {
     /// The engagement delivered to each user: a publish without `id`. `window` defaults to `forever`.
-    #[schema(schema_with = words::campaign_engagement)]
+    #[schema(schema_with = enums::campaign_engagement)]
     engagement: String,
-    #[schema(schema_with = words::audience)]
+    #[schema(schema_with = enums::audience)]
     audience: String,
     /// Start time, in milliseconds since the Unix epoch. 0 means immediately.
     #[schema(minimum = 0, maximum = 253_402_300_799_999_i64)]
@@ -106,7 +106,7 @@ pub struct Trigger {
     #[schema(min_length = 1, max_length = 128, pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")]
     event: String,
     #[serde(rename = "match")]
-    #[schema(schema_with = words::condition_option)]
+    #[schema(schema_with = enums::condition_option)]
     condition: Option<String>,
     /// The number of matching events needed. Defaults to 1.
     #[schema(minimum = 1, maximum = 1000)]
@@ -289,10 +289,10 @@ pub struct ItemResult {
     /// `null` if the item's engagement ID is invalid.
     #[schema(required = true)]
     id: Option<String>,
-    #[schema(schema_with = words::item_status, required = true)]
+    #[schema(schema_with = enums::item_status, required = true)]
     status: String,
     window: Option<String>,
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     state: Option<String>,
     /// The highest confirmed step of the existing delivery.
     step: Option<u32>,
@@ -300,7 +300,7 @@ pub struct ItemResult {
     closes_at: Option<u64>,
     /// Number of devices that a fire-and-forget publish was sent to.
     devices: Option<u32>,
-    #[schema(schema_with = words::code_option)]
+    #[schema(schema_with = enums::code_option)]
     code: Option<String>,
     /// For `error`: a human-readable description.
     detail: Option<String>,
@@ -376,7 +376,7 @@ pub struct Webhook {
     #[schema(max_length = 2048, examples("https://app.example/hooks/engage"))]
     url: String,
     /// Outcome types to send. Defaults to all.
-    #[schema(schema_with = words::outcomes)]
+    #[schema(schema_with = enums::outcomes)]
     outcomes: Option<Vec<String>>,
     /// Only send outcomes with these campaign or engagement IDs. By default there is no filter.
     #[schema(max_items = 100)]
@@ -428,7 +428,7 @@ pub struct Problem {
     /// Human-readable description of the error.
     detail: String,
     /// Stable error code.
-    #[schema(schema_with = words::code, required = true)]
+    #[schema(schema_with = enums::code, required = true)]
     code: String,
     /// Path of the offending field in the request body.
     field: Option<String>,
@@ -436,7 +436,7 @@ pub struct Problem {
     user: Option<String>,
     id: Option<String>,
     window: Option<String>,
-    #[schema(schema_with = words::state)]
+    #[schema(schema_with = enums::state)]
     state: Option<String>,
     /// For `buffer_full`: the configuration key of the limit.
     bound: Option<String>,
@@ -456,7 +456,7 @@ pub struct Problem {
 /// Result of a health check.
 #[derive(ToSchema)]
 pub struct Health {
-    #[schema(schema_with = words::health, required = true)]
+    #[schema(schema_with = enums::health, required = true)]
     status: String,
 }
 
@@ -464,7 +464,7 @@ pub struct Health {
 #[derive(ToSchema)]
 pub struct ClientEvent {
     /// A `ServerFrame`: one server message or an array of messages.
-    #[schema(schema_with = words::json_text, required = true)]
+    #[schema(schema_with = enums::json_text, required = true)]
     data: String,
 }
 
@@ -476,6 +476,6 @@ pub struct OutcomeEvent {
     /// `error` if the feed ends with an error. `data` is then a problem document.
     event: Option<String>,
     /// An outcome.
-    #[schema(schema_with = words::json_text, required = true)]
+    #[schema(schema_with = enums::json_text, required = true)]
     data: String,
 }

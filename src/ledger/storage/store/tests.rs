@@ -86,11 +86,11 @@ impl Shard {
     fn check(&self, numbers: &BTreeSet<u64>) {
         let mut ids: Vec<_> = numbers.iter().map(|number| id(*number)).collect();
         ids.sort_by_key(|id| (bucket_of(id), id.clone()));
-        let found: Vec<_> = self.store.iter().map(|kept| kept.id().clone()).collect();
+        let found: Vec<_> = self.store.iter().map(|stored| stored.id().clone()).collect();
         assert!(found == ids && self.store.len() == ids.len());
         for number in numbers.iter().step_by(7) {
-            let kept = self.store.get(&id(*number)).expect("the user is stored");
-            assert_eq!(*kept.user(CARRY), settled_user(*number));
+            let stored = self.store.get(&id(*number)).expect("the user is stored");
+            assert_eq!(*stored.user(CARRY), settled_user(*number));
         }
         let mut expected = Expiry::default();
         expected.follow(Some(self.store.dues()));
@@ -140,10 +140,10 @@ fn hot_and_cold_users_are_found_in_order() {
 #[test]
 fn iter_after_resumes_at_the_next_user() {
     let shard = Shard::of(numbers(1_200).into_iter());
-    let all: Vec<_> = shard.store.iter().map(|kept| kept.id().clone()).collect();
-    for place in (0..all.len()).step_by(59) {
-        let behind: Vec<_> = shard.store.iter_after(Some(&all[place])).take(100).map(|kept| kept.id().clone()).collect();
-        assert_eq!(behind, all[place + 1..].iter().take(100).cloned().collect::<Vec<_>>());
+    let all: Vec<_> = shard.store.iter().map(|stored| stored.id().clone()).collect();
+    for index in (0..all.len()).step_by(59) {
+        let following: Vec<_> = shard.store.iter_after(Some(&all[index])).take(100).map(|stored| stored.id().clone()).collect();
+        assert_eq!(following, all[index + 1..].iter().take(100).cloned().collect::<Vec<_>>());
     }
 }
 
@@ -153,7 +153,7 @@ fn view_is_unchanged_when_users_are_loaded() {
     let mut shard = Shard::of(numbers.iter().copied());
     let view = shard.store.clone();
     numbers.into_iter().step_by(5).filter_map(|number| shard.load(number).map(std::mem::take)).count();
-    assert!(view.iter().all(|kept| !kept.user(CARRY).is_empty()));
+    assert!(view.iter().all(|stored| !stored.user(CARRY).is_empty()));
 }
 
 #[test]

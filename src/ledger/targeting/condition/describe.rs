@@ -68,8 +68,8 @@ impl Test {
                 [only] => one(only),
                 scalars => format!("one of {}", quote(&Value::List(scalars.into()))),
             },
-            Test::Compare(relation, scalar) => format!("{} {}", relation.words(), one(scalar)),
-            Test::Version { relation, operand, .. } => format!("{} version {}", relation.words(), shorten(operand)),
+            Test::Compare(relation, scalar) => format!("{} {}", relation.phrase(), one(scalar)),
+            Test::Version { relation, operand, .. } => format!("{} version {}", relation.phrase(), shorten(operand)),
             Test::OlderThan(span) => format!("a date more than {} ago", duration::format(*span)),
             Test::NewerThan(span) => format!("a date less than {} ago", duration::format(*span)),
         };
@@ -78,7 +78,7 @@ impl Test {
 }
 
 impl Relation {
-    fn words(self) -> &'static str {
+    fn phrase(self) -> &'static str {
         match self {
             Relation::Less => "less than",
             Relation::AtMost => "at most",

@@ -24,14 +24,14 @@ async fn protected_routes_return_401_without_valid_key() {
         for authorization in ["", "Bearer", "Bearer wrong-key", "Basic admin-key", "admin-key"] {
             let request =
                 TestRequest::with_uri(&path(entry.path)).method(entry.method.clone()).insert_header((AUTHORIZATION, authorization));
-            let answer = send(&node, request).await;
-            answer.problem(401, "unauthorized");
-            assert_eq!(answer.header("www-authenticate"), "Bearer realm=\"engage\"");
+            let response = send(&node, request).await;
+            response.problem(401, "unauthorized");
+            assert_eq!(response.header("www-authenticate"), "Bearer realm=\"engage\"");
         }
-        let answer = send(&node, TestRequest::with_uri(&path(entry.path)).method(entry.method.clone())).await;
-        answer.problem(401, "unauthorized");
+        let response = send(&node, TestRequest::with_uri(&path(entry.path)).method(entry.method.clone())).await;
+        response.problem(401, "unauthorized");
     }
-    assert!(node.users.asked.lock().unwrap().is_empty());
+    assert!(node.users.received.lock().unwrap().is_empty());
 }
 
 #[actix_web::test]
@@ -42,11 +42,11 @@ async fn wrong_role_returns_403() {
         let Access::Roles(roles) = entry.access else { continue };
         for (role, key) in keys {
             let request = TestRequest::with_uri(&path(entry.path)).method(entry.method.clone());
-            let answer = send(&node, request.insert_header((AUTHORIZATION, format!("Bearer {key}")))).await;
+            let response = send(&node, request.insert_header((AUTHORIZATION, format!("Bearer {key}")))).await;
             if role == Role::Admin || roles.contains(&role) || (role == Role::Editor && roles.contains(&Role::Read)) {
-                assert!(![401, 403].contains(&answer.status.as_u16()), "{role:?} {} {}", entry.method, entry.path);
+                assert!(![401, 403].contains(&response.status.as_u16()), "{role:?} {} {}", entry.method, entry.path);
             } else {
-                let problem = answer.problem(403, "forbidden");
+                let problem = response.problem(403, "forbidden");
                 assert!(problem["detail"].as_str().unwrap().contains(roles[0].as_str()), "{problem}");
             }
         }
@@ -83,8 +83,8 @@ async fn role_permissions_match_documentation() {
         "POST /v1/batch",
     ];
     let key = ["GET /v1/key"];
-    let people = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
-    let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], people[0], people[1]];
+    let user_routes = ["POST /v1/users/{user}/sign-out", "POST /v1/users/{user}/merge"];
+    let of_one = [writes[0], reads[0], reads[1], writes[1], writes[2], reads[2], writes[3], user_routes[0], user_routes[1]];
     assert_eq!(may(Role::Publish), [&of_one[..], &targeting, &campaigns, &of_editors, &key].concat());
     let outcomes =
         ["GET /v1/outcomes", "GET /v1/outcomes/readers", "POST /v1/outcomes/readers/{name}", "DELETE /v1/outcomes/readers/{name}"];
@@ -133,15 +133,15 @@ async fn unsupported_dry_run_is_rejected() {
         let parameters = &document["paths"][entry.path][entry.method.as_str().to_lowercase()]["parameters"];
         let can_be_tried = parameters.as_array().into_iter().flatten().any(|parameter| parameter["name"] == "dry_run");
         for name in ["dry_run", "dryRun", "dry-run"] {
-            let answer = send(&node, admin(entry.method.clone(), &format!("{}?{name}=true", path(entry.path)))).await;
+            let response = send(&node, admin(entry.method.clone(), &format!("{}?{name}=true", path(entry.path)))).await;
             if can_be_tried && name == "dry_run" {
-                assert_ne!(answer.json()["code"], "unknown_field", "{} {}", entry.method, entry.path);
+                assert_ne!(response.json()["code"], "unknown_field", "{} {}", entry.method, entry.path);
             } else {
-                assert_eq!(answer.problem(400, "unknown_field")["field"], name, "{} {}", entry.method, entry.path);
+                assert_eq!(response.problem(400, "unknown_field")["field"], name, "{} {}", entry.method, entry.path);
             }
         }
     }
-    assert!(node.users.asked.lock().unwrap().is_empty());
+    assert!(node.users.received.lock().unwrap().is_empty());
     let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
     let put = |query: &str| admin(Method::PUT, &format!("/v1/campaigns/nps?{query}")).set_json(&spec);
     send(&node, put("dry_run")).await.problem(400, "unknown_field");
@@ -155,12 +155,12 @@ async fn unknown_route_returns_404_and_wrong_method_405() {
     for path in ["/", "/v1", "/v1/users/", "/v1/users//engagements", "/v1/users/u1/engagements/a/b", "/v2/users/u1"] {
         send(&node, admin(Method::GET, path)).await.problem(404, "not_found");
     }
-    let answer = send(&node, admin(Method::PUT, "/v1/users/u1/engagements")).await;
-    answer.problem(405, "method_not_allowed");
-    assert_eq!(answer.header(ALLOW.as_str()), "POST, GET, HEAD");
-    let answer = send(&node, admin(Method::GET, "/v1/engagements")).await;
-    answer.problem(405, "method_not_allowed");
-    assert_eq!(answer.header(ALLOW.as_str()), "POST");
+    let response = send(&node, admin(Method::PUT, "/v1/users/u1/engagements")).await;
+    response.problem(405, "method_not_allowed");
+    assert_eq!(response.header(ALLOW.as_str()), "POST, GET, HEAD");
+    let response = send(&node, admin(Method::GET, "/v1/engagements")).await;
+    response.problem(405, "method_not_allowed");
+    assert_eq!(response.header(ALLOW.as_str()), "POST");
 }
 
 /// `Allow` is built from the registered routes, so this compares the document with what is really served.
@@ -171,9 +171,9 @@ async fn documented_methods_match_allow_header() {
     let paths = document["paths"].as_object().unwrap();
     assert!(paths.len() > 10);
     for (template, methods) in paths {
-        let answer = send(&node, admin(Method::TRACE, &path(template))).await;
-        answer.problem(405, "method_not_allowed");
-        let allowed: BTreeSet<String> = answer
+        let response = send(&node, admin(Method::TRACE, &path(template))).await;
+        response.problem(405, "method_not_allowed");
+        let allowed: BTreeSet<String> = response
             .header(ALLOW.as_str())
             .split(", ")
             .filter(|method| !["OPTIONS", "HEAD"].contains(method))
@@ -189,15 +189,15 @@ async fn oversized_body_returns_413() {
     let node = node_with(Bounds { body_max_bytes: 100, batch_max_bytes: 200, ..Bounds::default() });
     let long = |bytes: usize| json!({"id": "nps", "payload": "x".repeat(bytes)}).to_string();
     for path in ["/v1/users/u1/engagements", "/v1/engagements"] {
-        let told = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json")).insert_header(("content-length", 300));
-        send(&node, told.set_payload(long(300))).await.problem(413, "too_large");
-        let untold = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json"));
-        send(&node, untold.set_payload(long(300))).await.problem(413, "too_large");
+        let with_length = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json")).insert_header(("content-length", 300));
+        send(&node, with_length.set_payload(long(300))).await.problem(413, "too_large");
+        let without_length = admin(Method::POST, path).insert_header((CONTENT_TYPE, "application/json"));
+        send(&node, without_length.set_payload(long(300))).await.problem(413, "too_large");
     }
-    let answer =
+    let response =
         send(&node, admin(Method::POST, "/v1/users/u1/engagements").set_json(json!({"id": "a", "payload": 1, "more": "x".repeat(90)})))
             .await;
-    answer.problem(413, "too_large");
+    response.problem(413, "too_large");
 }
 
 #[actix_web::test]
@@ -240,16 +240,16 @@ async fn malformed_or_deep_json_returns_400() {
 #[actix_web::test]
 async fn concurrent_requests_are_limited() {
     let node = node_with(Bounds { requests_max: 0, ..Bounds::default() });
-    let answer = send(&node, admin(Method::GET, "/v1/users/u1")).await;
-    answer.problem(429, "rate_limited");
-    assert_eq!(answer.header("retry-after"), "1");
+    let response = send(&node, admin(Method::GET, "/v1/users/u1")).await;
+    response.problem(429, "rate_limited");
+    assert_eq!(response.header("retry-after"), "1");
     let node = node_with(Bounds { batches_max: 0, ..Bounds::default() });
     send(&node, admin(Method::POST, "/v1/engagements").set_json(json!({"items": []}))).await.problem(429, "rate_limited");
 }
 
 #[actix_web::test]
 async fn openapi_document_is_public() {
-    let answer = send(&node(), TestRequest::with_uri("/openapi.json")).await;
-    assert_eq!((answer.status.as_u16(), answer.header("content-type")), (200, "application/json"));
-    assert_eq!(answer.json()["openapi"], "3.1.0");
+    let response = send(&node(), TestRequest::with_uri("/openapi.json")).await;
+    assert_eq!((response.status.as_u16(), response.header("content-type")), (200, "application/json"));
+    assert_eq!(response.json()["openapi"], "3.1.0");
 }

@@ -49,8 +49,8 @@ async fn partial_commit_is_reported_as_uncertain() {
         let spec = json!({"engagement": {"payload": {}}, "audience": "everyone"});
         let problem = send(&node, admin(Method::PUT, "/v1/campaigns/nps").set_json(spec)).await.problem(503, "unavailable");
         assert!(problem["detail"].as_str().unwrap().contains(advice), "shard {shard}: {problem}");
-        let is_made = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
-        assert_eq!(is_made, shard != 0);
+        let exists = send(&node, admin(Method::GET, "/v1/campaigns/nps")).await.status == 200;
+        assert_eq!(exists, shard != 0);
     }
 }
 

@@ -36,9 +36,9 @@ impl Post for ToTest {
     }
 
     async fn post(&self, outgoing: Outgoing) -> Result<Received, String> {
-        let (answer, answered) = oneshot::channel();
-        self.0.send((outgoing, answer)).map_err(|_| "the receiver is gone".to_owned())?;
-        answered.await.map_err(|_| "no response".to_owned())
+        let (respond, response) = oneshot::channel();
+        self.0.send((outgoing, respond)).map_err(|_| "the receiver is gone".to_owned())?;
+        response.await.map_err(|_| "no response".to_owned())
     }
 }
 
@@ -52,13 +52,13 @@ impl Receiver {
 
     /// Accepts the next message and returns the engagement IDs of its outcomes.
     async fn take(&mut self) -> Vec<String> {
-        self.answer(204).await
+        self.respond(204).await
     }
 
     /// Like `take`, but responds with `status`.
-    async fn answer(&mut self, status: u16) -> Vec<String> {
-        let (outgoing, answer) = self.next().await;
-        answer.send(Received { status, retry_after: None }).expect("the sender is waiting");
+    async fn respond(&mut self, status: u16) -> Vec<String> {
+        let (outgoing, respond) = self.next().await;
+        respond.send(Received { status, retry_after: None }).expect("the sender is waiting");
         outcomes_of(&outgoing).iter().map(|outcome| outcome["id"].as_str().unwrap().to_owned()).collect()
     }
 }
@@ -69,12 +69,12 @@ fn outcomes_of(outgoing: &Outgoing) -> Vec<Value> {
 }
 
 /// A callback that runs after a note is committed and before its writer gets the result.
-type Then = Box<dyn FnOnce() -> Result<(), CallError> + Send>;
+type AfterCommit = Box<dyn FnOnce() -> Result<(), CallError> + Send>;
 
 /// Wraps the fake actors and runs a callback after the first note.
 struct Interrupted {
     users: Arc<FakeUsers>,
-    then: Mutex<Option<Then>>,
+    then: Mutex<Option<AfterCommit>>,
 }
 
 #[async_trait]
@@ -154,7 +154,7 @@ async fn replay_skips_expired_outcomes() {
     assert_eq!(reader.after, 1, "outcomes to replay are retained");
     node.read.change(|facts| {
         facts.logs[1].dropped = 3;
-        facts.logs[1].kept.drain(..3);
+        facts.logs[1].retained.drain(..3);
     });
     assert_eq!(receiver.take().await, ["a4", "b2"]);
 }
@@ -170,11 +170,11 @@ async fn rejected_batch_blocks_only_until_it_expires() {
     node.read.happened("a", "next", 2);
     node.read.happened("bb", "last", 3);
     for _ in 0..2 {
-        assert_eq!(receiver.answer(400).await, ["refused"]);
+        assert_eq!(receiver.respond(400).await, ["refused"]);
     }
     node.read.change(|facts| {
         facts.logs[1].dropped = 1;
-        facts.logs[1].kept.drain(..1);
+        facts.logs[1].retained.drain(..1);
     });
     assert_eq!([receiver.take().await, receiver.take().await].concat(), ["next", "last"]);
 }
@@ -187,12 +187,12 @@ async fn retry_omits_erased_user() {
     tokio::spawn(hooks.tend());
     node.read.happened("a", "other", 1);
     node.read.happened("a", "nps", 2);
-    let (first, answer) = receiver.next().await;
+    let (first, respond) = receiver.next().await;
     assert_eq!(outcomes_of(&first)[0]["user"], "a");
     // This outcome arrives before the retry, but belongs to the next message.
     node.read.happened("bb", "nps", 1);
-    node.read.change(|facts| facts.logs[1].kept[1].is_anonymous = true);
-    answer.send(Received { status: 503, retry_after: None }).unwrap();
+    node.read.change(|facts| facts.logs[1].retained[1].is_anonymous = true);
+    respond.send(Received { status: 503, retry_after: None }).unwrap();
     let (again, _answer) = receiver.next().await;
     let outcomes = outcomes_of(&again);
     assert_eq!((&again.id, outcomes.len(), &outcomes[0]["user"]), (&first.id, 1, &Value::Null));
@@ -227,8 +227,8 @@ async fn concurrent_creates_return_one_valid_secret() {
     let (hooks, mut receiver) = hooks_of(&node);
     let name = crm();
     let (one, other) = tokio::join!(hooks.put(&name, spec(&[])), hooks.put(&name, spec(&[])));
-    let told: Vec<Secret> = [one, other].into_iter().filter_map(|made| made.unwrap().1).collect();
-    let [secret] = &told[..] else { panic!("{} callers received a secret", told.len()) };
+    let secrets: Vec<Secret> = [one, other].into_iter().filter_map(|created| created.unwrap().1).collect();
+    let [secret] = &secrets[..] else { panic!("{} callers received a secret", secrets.len()) };
     assert_signs(secret, hooks, &mut receiver).await;
 }
 
@@ -248,12 +248,12 @@ async fn assert_signs(secret: &Secret, hooks: Arc<Hooks>, receiver: &mut Receive
 async fn create_returns_secret_if_shard_fails_after_commit() {
     let node = node();
     let read = Arc::clone(&node.read);
-    let its_answer_is_lost: Then = Box::new(|| Err(CallError::Unknown));
-    let nothing_can_be_read: Then = Box::new(move || {
+    let lose_reply: AfterCommit = Box::new(|| Err(CallError::Unknown));
+    let fail_reads: AfterCommit = Box::new(move || {
         read.change(|facts| facts.is_down = true);
         Ok(())
     });
-    for then in [its_answer_is_lost, nothing_can_be_read] {
+    for then in [lose_reply, fail_reads] {
         let users = Interrupted { users: node.users.clone(), then: Mutex::new(Some(then)) };
         let (hooks, mut receiver) = hooks_by(&node, Arc::new(users));
         let (status, secret) = hooks.put(&crm(), spec(&[])).await.unwrap();
@@ -287,9 +287,9 @@ async fn put_during_delete_creates_new_webhook() {
     hooks.put(&name, spec(&[])).await.unwrap();
     node.read.happened("a", "before", 1);
     // `join` polls the delete first at each step.
-    let (ended, made) = futures_util::future::join(hooks.end(&name), hooks.put(&name, spec(&[]))).await;
+    let (ended, created) = futures_util::future::join(hooks.end(&name), hooks.put(&name, spec(&[]))).await;
     ended.unwrap();
-    let (status, secret) = made.unwrap();
+    let (status, secret) = created.unwrap();
     assert!(secret.is_some(), "the creator receives the secret");
     assert_eq!(status.hook.cursor, Cursor::new(ShardId(0), vec![0, 1, 0]).to_string(), "the new webhook starts at the end of the feed");
 }
@@ -323,11 +323,11 @@ async fn retry_keeps_id_during_cluster_secret_rotation() {
     hooks.put(&crm(), spec(&[])).await.unwrap();
     tokio::spawn(Arc::clone(&hooks).tend());
     node.read.happened("a", "nps", 1);
-    let (first, answer) = receiver.next().await;
-    answer.send(Received { status: 503, retry_after: None }).unwrap();
+    let (first, respond) = receiver.next().await;
+    respond.send(Received { status: 503, retry_after: None }).unwrap();
     hooks.take_cluster_secrets(&all(&["new", "old"]));
-    let (second, answer) = receiver.next().await;
-    answer.send(Received { status: 503, retry_after: None }).unwrap();
+    let (second, respond) = receiver.next().await;
+    respond.send(Received { status: 503, retry_after: None }).unwrap();
     hooks.take_cluster_secrets(&all(&["new"]));
     let (third, _answer) = receiver.next().await;
     assert_eq!((&second.id, &third.id), (&first.id, &first.id));

@@ -17,41 +17,41 @@ use crate::ports::ReadError;
 ///
 /// # Errors
 /// [`ReadError`].
-pub(crate) async fn completed(
+pub(crate) async fn fill_from_outcomes(
     api: &Api,
     (user, id): (&UserId, &EngagementId),
-    remembered: Option<EngagementView>,
+    ledger_view: Option<EngagementView>,
 ) -> Result<Option<EngagementView>, ReadError> {
-    if remembered.as_ref().is_some_and(is_whole) {
-        return Ok(remembered);
+    if ledger_view.as_ref().is_some_and(is_complete) {
+        return Ok(ledger_view);
     }
     let past = api.read.past(user, id).await?;
     // Most users have at most one other ID, and the ledger limits the number.
     let others = join_all(past.other_ids.iter().map(|other| api.read.past(other, id))).await;
-    let others: Vec<PastView> = match &remembered {
+    let others: Vec<PastView> = match &ledger_view {
         // The ledger's view is still valid if some shards cannot be read.
         Some(_) => others.into_iter().flatten().collect(),
         None => others.into_iter().collect::<Result<_, _>>()?,
     };
     let earlier = others.into_iter().flat_map(|other| other.timeline);
-    Ok(match remembered {
+    Ok(match ledger_view {
         Some(EngagementView { deliveries, timeline }) => {
             let is_shown = |outcome: &Outcome| deliveries.iter().any(|delivery| outcome.window == Some(delivery.window));
-            let timeline = in_order(earlier.filter(is_shown).chain(timeline));
+            let timeline = sorted_by_time(earlier.filter(is_shown).chain(timeline));
             Some(EngagementView { deliveries, timeline })
         }
-        None => rebuild(in_order(earlier.chain(past.timeline)), past.remembered_since),
+        None => rebuild(sorted_by_time(earlier.chain(past.timeline)), past.remembered_since),
     })
 }
 
 /// Returns whether the timeline covers every delivery from its publish onwards.
-fn is_whole(view: &EngagementView) -> bool {
+fn is_complete(view: &EngagementView) -> bool {
     let is_publish_of =
         |outcome: &Outcome, delivery: &DeliveryView| outcome.what == OutcomeKind::Published && outcome.window == Some(delivery.window);
     view.deliveries.iter().all(|delivery| view.timeline.iter().any(|outcome| is_publish_of(outcome, delivery)))
 }
 
-fn in_order(outcomes: impl Iterator<Item = Outcome>) -> Vec<Outcome> {
+fn sorted_by_time(outcomes: impl Iterator<Item = Outcome>) -> Vec<Outcome> {
     let mut outcomes: Vec<Outcome> = outcomes.collect();
     outcomes.sort_by_key(|outcome| outcome.at);
     outcomes
@@ -62,7 +62,7 @@ fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<E
     // Ignore everything before the last reset.
     let reset = timeline.iter().rposition(|outcome| outcome.reason == Some(Reason::Reset));
     timeline.drain(..reset.map_or(0, |index| index + 1));
-    let last = timeline.iter().rfind(|outcome| end_of(outcome).is_some())?;
+    let last = timeline.iter().rfind(|outcome| final_state(outcome).is_some())?;
     // A reset leaves no outcome if nothing was open. The ledger would still have a delivery that settled this recently,
     // so it must have been reset.
     if last.at > remembered_since {
@@ -70,10 +70,10 @@ fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<E
     }
     let window = last.window?;
     timeline.retain(|outcome| outcome.window == Some(window));
-    let ends: Vec<(&Outcome, State)> = timeline.iter().filter_map(|outcome| Some((outcome, end_of(outcome)?))).collect();
+    let ends: Vec<(&Outcome, State)> = timeline.iter().filter_map(|outcome| Some((outcome, final_state(outcome)?))).collect();
     // With device scope each device has its own final outcome, and that outcome names the device even if the user did
     // not cause it.
-    let is_each = ends.len() > 1 || ends.iter().any(|(end, _)| end.device.is_some() && end.reason.is_some());
+    let is_per_device = ends.len() > 1 || ends.iter().any(|(end, _)| end.device.is_some() && end.reason.is_some());
     // The real step count is unknown, so use the highest step seen.
     let steps = timeline.iter().map(|outcome| outcome.step).max().unwrap_or_default().max(1);
     let delivery = |(end, state): (&Outcome, State)| DeliveryView {
@@ -82,7 +82,7 @@ fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<E
         id: end.id.clone(),
         window,
         device: end.device.clone(),
-        scope: if is_each { Scope::Device } else { Scope::User },
+        scope: if is_per_device { Scope::Device } else { Scope::User },
         state,
         reason: end.reason,
         step: end.step,
@@ -97,7 +97,7 @@ fn rebuild(mut timeline: Vec<Outcome>, remembered_since: LedgerTime) -> Option<E
 
 /// Returns the final state if this outcome ended a delivery. The copy that a merge discarded is ignored in favour of
 /// the surviving copy.
-fn end_of(outcome: &Outcome) -> Option<State> {
+fn final_state(outcome: &Outcome) -> Option<State> {
     match outcome.what {
         _ if outcome.reason == Some(Reason::Merged) => None,
         OutcomeKind::Completed => Some(State::Completed),

@@ -22,7 +22,7 @@ pub struct FakeMembers {
     pub view: Mutex<ClusterView>,
     /// The error returned when `n2` is drained or removed. Other node names are unknown.
     pub rejection: Mutex<Option<MembershipError>>,
-    pub asked: Mutex<Vec<String>>,
+    pub received: Mutex<Vec<String>>,
 }
 
 pub fn node_of(id: u64) -> NodeView {
@@ -61,13 +61,13 @@ impl Default for FakeMembers {
             zones: Vec::new(),
             health: ClusterHealth::of(Vec::new()),
         };
-        FakeMembers { view: Mutex::new(view), rejection: Mutex::new(None), asked: Mutex::new(Vec::new()) }
+        FakeMembers { view: Mutex::new(view), rejection: Mutex::new(None), received: Mutex::new(Vec::new()) }
     }
 }
 
 impl FakeMembers {
-    fn answer(&self, verb: &str, name: &str) -> Result<(), MembershipError> {
-        self.asked.lock().unwrap().push(format!("{verb} {name}"));
+    fn respond(&self, verb: &str, name: &str) -> Result<(), MembershipError> {
+        self.received.lock().unwrap().push(format!("{verb} {name}"));
         if name != "n2" {
             return Err(MembershipError::Unknown);
         }
@@ -90,11 +90,11 @@ impl Members for FakeMembers {
     }
 
     async fn drain(&self, name: &str) -> Result<(), MembershipError> {
-        self.answer("drain", name)
+        self.respond("drain", name)
     }
 
     async fn remove(&self, name: &str) -> Result<(), MembershipError> {
-        self.answer("remove", name)
+        self.respond("remove", name)
     }
 }
 

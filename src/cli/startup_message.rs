@@ -48,7 +48,7 @@ impl Greeting<'_> {
         ] {
             text += &format!("\n  {} {command}", self.program);
         }
-        let key = if self.has_made_key() { "the API key from that file" } else { "one of your API keys" };
+        let key = if self.has_generated_key() { "the API key from that file" } else { "one of your API keys" };
         text + &format!(
             "\n\nor open the console with {key}:\n\n  {0}/console\n  {0}/console#campaigns   create a survey and read its answers",
             self.url
@@ -56,9 +56,9 @@ impl Greeting<'_> {
     }
 
     /// Whether the node uses the API key that it generated.
-    fn has_made_key(&self) -> bool {
-        let made = secrets::read(&self.config.node.data_dir).ok().flatten();
-        made.is_none_or(|made| made.auth.api_keys == self.config.auth.api_keys)
+    fn has_generated_key(&self) -> bool {
+        let generated = secrets::read(&self.config.node.data_dir).ok().flatten();
+        generated.is_none_or(|generated| generated.auth.api_keys == self.config.auth.api_keys)
     }
 
     /// Returns the options that select this node and its files. Another terminal has the same working directory, but

@@ -63,12 +63,12 @@ async fn user_includes_shard_owner_window_devices_and_buffer() {
     node.read.change(|facts| {
         facts.users.insert(user(), UserView { window: Some(window), devices, buffered_count: 3, buffered_bytes: 700 });
     });
-    let answer = send(&node, admin(Method::GET, "/v1/users/u1")).await;
+    let response = send(&node, admin(Method::GET, "/v1/users/u1")).await;
     let expected = json!({
         "user": "u1", "shard": 2, "owner": "n3", "window": {"id": "w1a", "opened_at": 5, "closes_at": 9},
         "devices": [{"device": "d1", "node": "n2", "visible": true, "connected_at": 6}], "buffered": {"deliveries": 3, "bytes": 700},
     });
-    assert_eq!((answer.status.as_u16(), answer.json()), (200, expected));
+    assert_eq!((response.status.as_u16(), response.json()), (200, expected));
     send(&node, admin(Method::GET, "/v1/users/u2")).await.problem(404, "not_found");
 }
 
@@ -145,9 +145,9 @@ async fn engagement_includes_timeline() {
     hold(&node, vec![open_delivery(1, "nps")]);
     node.read.happened("u1", "nps", 11);
     node.read.happened("u1", "other", 12);
-    let answer = send(&node, admin(Method::GET, "/v1/users/u1/engagements/nps")).await.json();
-    assert_eq!(answer["timeline"], json!([{"at": 11, "outcome": "offered", "device": "d1", "step": 0, "reason": null}]));
-    assert_eq!((&answer["state"], answer.get("deliveries")), (&json!("in_progress"), None));
+    let response = send(&node, admin(Method::GET, "/v1/users/u1/engagements/nps")).await.json();
+    assert_eq!(response["timeline"], json!([{"at": 11, "outcome": "offered", "device": "d1", "step": 0, "reason": null}]));
+    assert_eq!((&response["state"], response.get("deliveries")), (&json!("in_progress"), None));
     send(&node, admin(Method::GET, "/v1/users/u1/engagements/none")).await.problem(404, "not_found");
 }
 
@@ -156,10 +156,10 @@ async fn device_scoped_engagement_lists_all_deliveries() {
     let node = node();
     let of = |name: &str| DeliveryView { scope: Scope::Device, device: Some(device(name)), ..open_delivery(1, "nps") };
     hold(&node, vec![of("d1"), of("d2")]);
-    let answer = send(&node, admin(Method::GET, "/v1/users/u1/engagements/nps")).await.json();
-    let devices: Vec<_> = answer["deliveries"].as_array().unwrap().iter().map(|delivery| delivery["device"].as_str().unwrap()).collect();
+    let response = send(&node, admin(Method::GET, "/v1/users/u1/engagements/nps")).await.json();
+    let devices: Vec<_> = response["deliveries"].as_array().unwrap().iter().map(|delivery| delivery["device"].as_str().unwrap()).collect();
     assert_eq!(devices, ["d1", "d2"]);
-    assert_eq!(answer["deliveries"][0].get("targets"), None, "targets do not apply to device scope");
+    assert_eq!(response["deliveries"][0].get("targets"), None, "targets do not apply to device scope");
 }
 
 #[actix_web::test]
@@ -167,9 +167,9 @@ async fn failed_read_returns_503() {
     let node = node();
     node.read.change(|facts| facts.is_down = true);
     for path in ["/v1/users/u1", "/v1/users/u1/engagements", "/v1/users/u1/engagements/nps", "/v1/outcomes"] {
-        let answer = send(&node, admin(Method::GET, path)).await;
-        answer.problem(503, "unavailable");
-        assert_eq!(answer.header("retry-after"), "1", "{path}");
+        let response = send(&node, admin(Method::GET, path)).await;
+        response.problem(503, "unavailable");
+        assert_eq!(response.header("retry-after"), "1", "{path}");
     }
 }
 
@@ -185,7 +185,7 @@ async fn query_parameters_are_validated() {
         ("after=w1", "bad_request", "after"),
         ("limits=1", "unknown_field", "limits"),
     ] {
-        let answer = send(&node, admin(Method::GET, &format!("/v1/users/u1/engagements?{query}"))).await;
-        assert_eq!(answer.problem(400, code)["field"], field, "{query}");
+        let response = send(&node, admin(Method::GET, &format!("/v1/users/u1/engagements?{query}"))).await;
+        assert_eq!(response.problem(400, code)["field"], field, "{query}");
     }
 }

@@ -6,7 +6,7 @@ use super::code::Code;
 
 /// An `error` for a client, with the known details of the message that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
+pub struct Rejection {
     pub code: Code,
     /// Human-readable. Never includes client input.
     pub message: Cow<'static, str>,
@@ -17,25 +17,29 @@ pub struct Refusal {
     pub window: Option<String>,
 }
 
-impl Refusal {
+impl Rejection {
     /// Creates an error that refers to no particular message.
     #[must_use]
-    pub fn new(code: Code, message: impl Into<Cow<'static, str>>) -> Refusal {
-        Refusal { code, message: message.into(), reference: None, id: None, window: None }
+    pub fn new(code: Code, message: impl Into<Cow<'static, str>>) -> Rejection {
+        Rejection { code, message: message.into(), reference: None, id: None, window: None }
     }
 
     /// Sets the client's `ref`.
     #[must_use]
-    pub fn with_reference(mut self, reference: Option<i64>) -> Refusal {
+    pub fn with_reference(mut self, reference: Option<i64>) -> Rejection {
         self.reference = reference;
         self
     }
 
     /// Sets the delivery's key.
     #[must_use]
-    pub fn with_key(mut self, id: impl ToString, window: impl ToString) -> Refusal {
+    pub fn with_key(mut self, id: impl ToString, window: impl ToString) -> Rejection {
         self.id = Some(id.to_string());
         self.window = Some(window.to_string());
         self
     }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::Rejection as Refusal;

@@ -17,9 +17,9 @@ const REMOVE: &str = "/v1/cluster/nodes/n2";
 #[actix_web::test]
 async fn cluster_lists_nodes_and_shards() {
     let node = node();
-    let answer = send(&node, admin(Method::GET, "/v1/cluster")).await;
-    assert_eq!(answer.status, 200);
-    let cluster = answer.json();
+    let response = send(&node, admin(Method::GET, "/v1/cluster")).await;
+    assert_eq!(response.status, 200);
+    let cluster = response.json();
     assert_eq!(cluster["cluster_id"], "c1");
     assert_eq!(cluster["health"], json!({"state": "healthy", "problems": []}));
     assert_eq!(
@@ -42,9 +42,9 @@ async fn cluster_lists_nodes_and_shards() {
 #[actix_web::test]
 async fn figures_are_null_for_unreachable_nodes() {
     let node = node();
-    let answer = send(&node, admin(Method::GET, "/v1/cluster/figures")).await;
-    assert_eq!((answer.status.as_u16(), answer.header("cache-control")), (200, "no-store"));
-    let figures = answer.json();
+    let response = send(&node, admin(Method::GET, "/v1/cluster/figures")).await;
+    assert_eq!((response.status.as_u16(), response.header("cache-control")), (200, "no-store"));
+    let figures = response.json();
     assert_eq!(figures["node"], "n1");
     assert_eq!(figures["bounds_seconds"].as_array().map(Vec::len), Some(17));
     let second = &figures["nodes"][1];
@@ -64,10 +64,10 @@ async fn figures_are_null_for_unreachable_nodes() {
 #[actix_web::test]
 async fn replicas_include_state_hashes() {
     let node = node();
-    let answer = send(&node, admin(Method::GET, "/v1/cluster/replicas")).await;
+    let response = send(&node, admin(Method::GET, "/v1/cluster/replicas")).await;
     let expected = json!({"node": "n1", "replicas": [{"shard": 2, "applied_index": 90, "state_hash": "00000000000000ab"}]});
-    assert_eq!((answer.status.as_u16(), answer.json()), (200, expected));
-    assert_eq!(answer.header("cache-control"), "no-store");
+    assert_eq!((response.status.as_u16(), response.json()), (200, expected));
+    assert_eq!(response.header("cache-control"), "no-store");
     node.members.view.lock().unwrap().shards.clear();
     let problem = send(&node, admin(Method::GET, "/v1/cluster/replicas")).await.problem(503, "unavailable");
     assert!(problem["detail"].as_str().unwrap().starts_with("shard 3 is busy"), "{problem}");
@@ -97,7 +97,7 @@ async fn drain_and_remove_are_idempotent() {
         let removed = send(&node, admin(Method::DELETE, REMOVE)).await;
         assert_eq!((removed.status.as_u16(), removed.json()), (202, json!({"name": "n2", "state": "leaving"})));
     }
-    assert_eq!(*node.members.asked.lock().unwrap(), ["drain n2", "remove n2", "drain n2", "remove n2"]);
+    assert_eq!(*node.members.received.lock().unwrap(), ["drain n2", "remove n2", "drain n2", "remove n2"]);
 }
 
 #[actix_web::test]
@@ -109,14 +109,14 @@ async fn rejected_membership_change_has_reason_and_hint() {
         (MembershipError::WouldLoseMajority { shard: ShardId(5) }, 409, "loses_majority", "shard 5"),
         (MembershipError::Unavailable, 503, "unavailable", "hint: try again"),
     ];
-    for (error, status, code, said) in cases {
+    for (error, status, code, expected) in cases {
         *node.members.rejection.lock().unwrap() = Some(error);
         for (method, path) in [(Method::POST, DRAIN), (Method::DELETE, REMOVE)] {
-            let answer = send(&node, admin(method, path)).await;
-            let problem = answer.problem(status, code);
+            let response = send(&node, admin(method, path)).await;
+            let problem = response.problem(status, code);
             let detail = problem["detail"].as_str().unwrap();
-            assert!(detail.starts_with("node n2: ") && detail.contains(said), "{detail}");
-            assert_eq!(answer.headers.contains_key("retry-after"), status == 503);
+            assert!(detail.starts_with("node n2: ") && detail.contains(expected), "{detail}");
+            assert_eq!(response.headers.contains_key("retry-after"), status == 503);
         }
     }
     send(&node, admin(Method::POST, "/v1/cluster/nodes/n%209/drain")).await.problem(404, "not_found");

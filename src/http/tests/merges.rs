@@ -19,7 +19,7 @@ fn user(name: &str) -> UserId {
 const UNDONE: &str = "the request was not applied";
 const IN_DOUBT: &str = "may or may not have been applied";
 
-async fn refusal(node: &FakeNode, request: TestRequest) -> String {
+async fn error_detail(node: &FakeNode, request: TestRequest) -> String {
     send(node, request).await.problem(503, "unavailable")["detail"].as_str().unwrap().to_owned()
 }
 
@@ -27,17 +27,17 @@ async fn refusal(node: &FakeNode, request: TestRequest) -> String {
 async fn partial_merge_is_reported_as_uncertain() {
     let node = node();
     let merge = || admin(Method::POST, "/v1/users/ann/merge").set_json(json!({"from": "anon"}));
-    let before = refusal(&node, merge()).await;
+    let before = error_detail(&node, merge()).await;
     assert!(before.contains(UNDONE), "{before}");
-    node.users.will_answer(Ok(Reply::Merge(MergeReply::Taken(0))));
-    let after = refusal(&node, merge()).await;
+    node.users.will_reply(Ok(Reply::Merge(MergeReply::Taken(0))));
+    let after = error_detail(&node, merge()).await;
     assert!(after.contains(IN_DOUBT), "{after}");
 }
 
 #[actix_web::test]
 async fn merge_over_id_limit_is_rejected() {
     let node = node();
-    node.users.will_answer(Ok(Reply::Merge(MergeReply::Full)));
+    node.users.will_reply(Ok(Reply::Merge(MergeReply::Full)));
     let merge = admin(Method::POST, "/v1/users/ann/merge").set_json(json!({"from": "anon"}));
     send(&node, merge).await.problem(409, "too_many");
 }
@@ -46,11 +46,11 @@ async fn merge_over_id_limit_is_rejected() {
 async fn partial_erase_is_reported_as_uncertain() {
     let node = node();
     let forget = || admin(Method::DELETE, "/v1/users/ann");
-    let before = refusal(&node, forget()).await;
+    let before = error_detail(&node, forget()).await;
     assert!(before.contains(UNDONE), "{before}");
     let begin = Command::Merge { user: user("ann"), other: user("anon"), step: MergeStep::Begin };
     node.read.change(|facts| drop(facts.ledger.apply(begin, LedgerTime(1))));
-    node.users.will_answer(Ok(Reply::Done));
-    let after = refusal(&node, forget()).await;
+    node.users.will_reply(Ok(Reply::Done));
+    let after = error_detail(&node, forget()).await;
     assert!(after.contains(IN_DOUBT), "{after}");
 }

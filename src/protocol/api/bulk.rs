@@ -17,11 +17,11 @@ use super::publish::{ITEM_FIELDS, Publish};
 /// Maximum number of users or items per body.
 pub const ITEMS_MAX: usize = 10_000;
 
-const MANY_FIELDS: &[&str] = &["users", "engagement", "items"];
+const BULK_FIELDS: &[&str] = &["users", "engagement", "items"];
 
 /// A body whose items have not been parsed yet.
 #[derive(Debug)]
-pub enum Many<'a> {
+pub enum BulkPublish<'a> {
     /// One engagement for all users, with its warnings.
     Users { users: Vec<&'a RawValue>, publish: Publish, warnings: Vec<Fault> },
     /// A separate engagement per item. `window_length` is the default window.
@@ -37,18 +37,18 @@ pub struct Item {
     pub publish: Result<(UserId, Publish), BodyError>,
 }
 
-impl<'a> Many<'a> {
+impl<'a> BulkPublish<'a> {
     /// Parses the outer body. `window_length` is the default window.
     ///
     /// # Errors
     /// [`BodyError`], which names the field.
-    pub fn read(text: &'a [u8], window_length: Millis) -> Result<Many<'a>, BodyError> {
-        Many::read_with_schemes(text, window_length, &[])
+    pub fn read(text: &'a [u8], window_length: Millis) -> Result<BulkPublish<'a>, BodyError> {
+        BulkPublish::read_with_schemes(text, window_length, &[])
     }
 
-    /// Like [`Many::read`], and also accepts links with one of `link_schemes`.
-    pub(crate) fn read_with_schemes(text: &'a [u8], window_length: Millis, link_schemes: &'a [String]) -> Result<Many<'a>, BodyError> {
-        let fields = Fields::read(text, MANY_FIELDS)?;
+    /// Like [`BulkPublish::read`], and also accepts links with one of `link_schemes`.
+    pub(crate) fn read_with_schemes(text: &'a [u8], window_length: Millis, link_schemes: &'a [String]) -> Result<BulkPublish<'a>, BodyError> {
+        let fields = Fields::read(text, BULK_FIELDS)?;
         let users = fields.list("users", ITEMS_MAX)?;
         let items = fields.list("items", ITEMS_MAX)?;
         match (users, fields.raw("engagement"), items) {
@@ -56,11 +56,11 @@ impl<'a> Many<'a> {
                 let read = Publish::read_with_schemes(engagement.get().as_bytes(), window_length, link_schemes);
                 let mut publish = read.map_err(|error| error.under("engagement"))?.under(|| "engagement".to_owned());
                 let warnings = publish.take_warnings();
-                Ok(Many::Users { users, publish, warnings })
+                Ok(BulkPublish::Users { users, publish, warnings })
             }
             (Some(_), None, None) => Err(BodyError::bad("engagement", "is required with `users`")),
             (None, Some(_), None) => Err(BodyError::bad("users", "is required with `engagement`")),
-            (None, None, Some(items)) => Ok(Many::Items { items, window_length, link_schemes }),
+            (None, None, Some(items)) => Ok(BulkPublish::Items { items, window_length, link_schemes }),
             (None, None, None) => Err(BodyError::Malformed("the body requires either `users` and `engagement`, or `items`".to_owned())),
             (_, _, Some(_)) => Err(BodyError::bad("items", "cannot be combined with `users` or `engagement`")),
         }
@@ -69,23 +69,23 @@ impl<'a> Many<'a> {
     /// Removes and returns the shared engagement's warnings. Items carry their own.
     pub fn take_warnings(&mut self) -> Vec<Fault> {
         match self {
-            Many::Users { warnings, .. } => std::mem::take(warnings),
-            Many::Items { .. } => Vec::new(),
+            BulkPublish::Users { warnings, .. } => std::mem::take(warnings),
+            BulkPublish::Items { .. } => Vec::new(),
         }
     }
 
     /// Parses the items lazily, in order.
     pub fn items(&self) -> Box<dyn ExactSizeIterator<Item = Item> + Send + '_> {
         match self {
-            Many::Users { users, publish, .. } => Box::new(users.iter().enumerate().map(|(index, user)| item_for(index, user, publish))),
-            Many::Items { items, window_length, link_schemes } => {
-                Box::new(items.iter().enumerate().map(|(index, item)| item_of(index, item, *window_length, link_schemes)))
+            BulkPublish::Users { users, publish, .. } => Box::new(users.iter().enumerate().map(|(index, user)| parse_user_item(index, user, publish))),
+            BulkPublish::Items { items, window_length, link_schemes } => {
+                Box::new(items.iter().enumerate().map(|(index, item)| parse_item(index, item, *window_length, link_schemes)))
             }
         }
     }
 }
 
-fn item_for(index: usize, user: &RawValue, publish: &Publish) -> Item {
+fn parse_user_item(index: usize, user: &RawValue, publish: &Publish) -> Item {
     let path = || format!("users[{index}]");
     let user = match text_of(user) {
         Some(text) => new_id(&text, UserId::parse).map_err(|must| BodyError::bad(path(), must)),
@@ -96,18 +96,18 @@ fn item_for(index: usize, user: &RawValue, publish: &Publish) -> Item {
 
 /// The fields that identify an otherwise invalid item.
 #[derive(Default, Deserialize)]
-struct Named<'a> {
+struct ItemIds<'a> {
     #[serde(borrow)]
     user: Option<&'a RawValue>,
     #[serde(borrow)]
     id: Option<&'a RawValue>,
 }
 
-fn item_of(index: usize, item: &RawValue, window_length: Millis, link_schemes: &[String]) -> Item {
+fn parse_item(index: usize, item: &RawValue, window_length: Millis, link_schemes: &[String]) -> Item {
     let fields = match Fields::read(item.get().as_bytes(), ITEM_FIELDS) {
         Ok(fields) => fields,
         Err(error) => {
-            let Named { user, id } = serde_json::from_str(item.get()).unwrap_or_default();
+            let ItemIds { user, id } = serde_json::from_str(item.get()).unwrap_or_default();
             let user = user.and_then(text_of).and_then(|text| UserId::parse(&text).ok());
             let id = id.and_then(text_of).and_then(|text| EngagementId::parse(&text).ok());
             return Item { user, id, publish: Err(error.under(&format!("items[{index}]"))) };
@@ -121,3 +121,7 @@ fn item_of(index: usize, item: &RawValue, window_length: Millis, link_schemes: &
     });
     Item { user: known_user, id: known_id, publish: publish.map_err(|error| error.under(&format!("items[{index}]"))) }
 }
+
+// Names of released versions.
+#[doc(hidden)]
+pub use self::BulkPublish as Many;

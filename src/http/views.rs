@@ -21,12 +21,12 @@ static SCHEMA: Asset = Asset::new("engagement.json", include_str!("../../web/eng
 /// Registers both routes.
 pub fn routes(app: &mut web::ServiceConfig) {
     let only_get = |path: &str| web::resource(path).wrap(Compress::default()).default_service(problem::other_methods("GET"));
-    app.service(only_get("/engage-ui.js").route(web::get().to(async |request: HttpRequest| answer(&SCRIPT, &request))))
-        .service(only_get("/schemas/engagement.json").route(web::get().to(async |request: HttpRequest| answer(&SCHEMA, &request))));
+    app.service(only_get("/engage-ui.js").route(web::get().to(async |request: HttpRequest| respond(&SCRIPT, &request))))
+        .service(only_get("/schemas/engagement.json").route(web::get().to(async |request: HttpRequest| respond(&SCHEMA, &request))));
 }
 
-fn answer(asset: &Asset, request: &HttpRequest) -> HttpResponse {
-    asset::answer(asset, request.headers(), HEADERS)
+fn respond(asset: &Asset, request: &HttpRequest) -> HttpResponse {
+    asset::respond(asset, request.headers(), HEADERS)
 }
 
 #[cfg(test)]

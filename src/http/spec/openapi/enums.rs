@@ -98,9 +98,9 @@ pub fn of_api() -> Vec<(&'static str, Object)> {
     ]
 }
 
-fn one_of<T: Serialize>(about: &str, words: &[T]) -> Object {
-    let words: Vec<Value> = words.iter().map(|word| serde_json::to_value(word).expect("enum values serialize as strings")).collect();
-    ObjectBuilder::new().schema_type(Type::String).description(Some(about)).enum_values(Some(words)).build()
+fn one_of<T: Serialize>(about: &str, variants: &[T]) -> Object {
+    let variants: Vec<Value> = variants.iter().map(|word| serde_json::to_value(word).expect("enum values serialize as strings")).collect();
+    ObjectBuilder::new().schema_type(Type::String).description(Some(about)).enum_values(Some(variants)).build()
 }
 
 /// Builds a nullable reference to a named schema.
@@ -142,14 +142,14 @@ pub fn settle_on() -> Ref {
 
 /// Schema of a campaign's audience.
 pub fn audience() -> OneOfBuilder {
-    let words = Ref::from_schema_name("AudienceWord");
+    let variants = Ref::from_schema_name("AudienceWord");
     // Tag values have the same types as in tokens. A single value does not need an array.
     let values = OneOfBuilder::new().item(scalar()).item(ArrayBuilder::new().items(scalar()).min_items(Some(1)));
     let of_key = ObjectBuilder::new().schema_type(Type::Object).additional_properties(Some(Schema::OneOf(values.build())));
     let tags = ObjectBuilder::new().schema_type(Type::Object).property("tags", of_key).required("tags");
     let about = "`everyone`: all users who connect while the campaign runs. `listed`: users added with POST …/users. `tags`: users who have one of the given values for every given tag. `match`: users whose tags and stored attributes match the condition.";
     let condition = ObjectBuilder::new().schema_type(Type::Object).property("match", Ref::from_schema_name("Condition")).required("match");
-    OneOfBuilder::new().item(words).item(tags).item(condition).description(Some(about))
+    OneOfBuilder::new().item(variants).item(tags).item(condition).description(Some(about))
 }
 
 /// Schema of an optional condition.

@@ -42,14 +42,14 @@ impl WaitLimit {
         loop {
             match call().await {
                 Err(error) if again(&error) && !self.is_over() => tokio::time::sleep(POLL_INTERVAL).await,
-                answer => return answer,
+                result => return result,
             }
         }
     }
 
     /// Polls the cluster until `poll` reports completion. The timeout error includes the last status line.
     pub(super) async fn until<T>(&self, api: &Api, poll: impl Fn(&Cluster) -> PollResult<T>) -> anyhow::Result<T> {
-        let mut shown = ProgressDisplay::new();
+        let mut display = ProgressDisplay::new();
         loop {
             let line = match api.cluster().await {
                 Ok(cluster) => match poll(&cluster) {
@@ -65,7 +65,7 @@ impl WaitLimit {
                     self.timeout
                 );
             }
-            shown.say(line);
+            display.set_message(line);
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }

@@ -16,7 +16,7 @@ use std::pin::Pin;
 use tokio::time::timeout;
 
 use super::fakes::{FakeNode, node, node_with};
-use super::{Answer, admin, send, start};
+use super::{TestResponse, admin, send, start};
 use crate::feed::filter::Filter;
 use crate::feed::pages::Feed;
 use crate::feed::readers;
@@ -26,14 +26,14 @@ use crate::protocol::api::cursor::Cursor;
 
 const LONG: Duration = Duration::from_secs(20);
 
-async fn outcomes(node: &FakeNode, query: &str) -> Answer {
+async fn outcomes(node: &FakeNode, query: &str) -> TestResponse {
     send(node, admin(Method::GET, &format!("/v1/outcomes{query}"))).await
 }
 
-fn lines(answer: &Answer) -> Vec<Value> {
-    assert_eq!(answer.status, 200, "{:?}", answer.body);
-    assert_eq!(answer.header("content-type"), "application/x-ndjson");
-    let text = std::str::from_utf8(&answer.body).unwrap();
+fn lines(response: &TestResponse) -> Vec<Value> {
+    assert_eq!(response.status, 200, "{:?}", response.body);
+    assert_eq!(response.header("content-type"), "application/x-ndjson");
+    let text = std::str::from_utf8(&response.body).unwrap();
     assert!(text.is_empty() || text.ends_with('\n'));
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -49,8 +49,8 @@ async fn feed_merges_shards_by_time() {
     node.read.happened("bb", "third", 30);
     node.read.happened("ccc", "second", 20);
     node.read.happened("a", "fourth", 40);
-    let answer = outcomes(&node, "").await;
-    let lines = lines(&answer);
+    let response = outcomes(&node, "").await;
+    let lines = lines(&response);
     assert_eq!(ids(&lines), ["first", "second", "third", "fourth"]);
     let cursor = lines[0]["cursor"].as_str().unwrap();
     let expected = json!({
@@ -58,7 +58,7 @@ async fn feed_merges_shards_by_time() {
     });
     assert_eq!(lines[0], expected);
     assert!(cursor.starts_with("1-1."), "{cursor}");
-    assert_eq!(answer.header("engage-cursor"), lines[3]["cursor"]);
+    assert_eq!(response.header("engage-cursor"), lines[3]["cursor"]);
 }
 
 #[actix_web::test]
@@ -107,7 +107,7 @@ async fn expired_cursor_returns_410() {
     let cursors: Vec<String> = lines(&all).iter().map(|line| line["cursor"].as_str().unwrap().to_owned()).collect();
     node.read.change(|facts| {
         facts.logs[1].dropped = 2;
-        facts.logs[1].kept.drain(..2);
+        facts.logs[1].retained.drain(..2);
     });
     outcomes(&node, &format!("?after={}", cursors[0])).await.problem(410, "cursor_expired");
     let rest = outcomes(&node, &format!("?after={}", cursors[1])).await;
@@ -175,7 +175,7 @@ async fn filters_intersect() {
 async fn csv_export_has_resume_cursor() {
     let node = node();
     let table = |query: String| start(&node, admin(Method::GET, &format!("/v1/outcomes{query}")).insert_header((ACCEPT, "text/csv")));
-    let cursor_of = |answer: &ServiceResponse| answer.headers().get("engage-cursor").unwrap().to_str().unwrap().to_owned();
+    let cursor_of = |response: &ServiceResponse| response.headers().get("engage-cursor").unwrap().to_str().unwrap().to_owned();
     let empty = cursor_of(&table(String::new()).await);
     assert_eq!(empty, outcomes(&node, "").await.header("engage-cursor"));
     node.read.happened("a", "first", 10);
@@ -233,8 +233,8 @@ async fn long_poll_returns_on_new_outcome() {
         }
         read.happened("a", "first", 10);
     };
-    let (answer, ()) = timeout(LONG, futures_util::future::join(outcomes(&node, "?wait=60s"), happens)).await.unwrap();
-    assert_eq!(ids(&lines(&answer)), ["first"]);
+    let (response, ()) = timeout(LONG, futures_util::future::join(outcomes(&node, "?wait=60s"), happens)).await.unwrap();
+    assert_eq!(ids(&lines(&response)), ["first"]);
 }
 
 #[actix_web::test]
@@ -246,19 +246,19 @@ async fn filtered_long_poll_batches_reads() {
         node.read.happened("a", "wanted", 2_000);
         reads
     };
-    let (answer, reads) = futures_util::future::join(outcomes(&node, "?id=wanted&wait=30s"), happens).await;
+    let (response, reads) = futures_util::future::join(outcomes(&node, "?id=wanted&wait=30s"), happens).await;
     assert!((10..=60).contains(&reads), "each shard was read {reads} times in a second");
-    assert_eq!(ids(&lines(&answer)), ["wanted"]);
+    assert_eq!(ids(&lines(&response)), ["wanted"]);
 }
 
 #[actix_web::test]
 async fn long_poll_ends_on_timeout_or_shutdown() {
     let node = node();
-    let answer = timeout(LONG, outcomes(&node, "?wait=50ms")).await.unwrap();
-    assert!(lines(&answer).is_empty());
+    let response = timeout(LONG, outcomes(&node, "?wait=50ms")).await.unwrap();
+    assert!(lines(&response).is_empty());
     node.api.close_feeds();
-    let answer = timeout(LONG, outcomes(&node, "?wait=60s")).await.unwrap();
-    assert!(lines(&answer).is_empty());
+    let response = timeout(LONG, outcomes(&node, "?wait=60s")).await.unwrap();
+    assert!(lines(&response).is_empty());
 }
 
 #[actix_web::test]
@@ -361,7 +361,7 @@ async fn event_stream_ends_with_error_when_cursor_expires() {
     node.read.happened("a", "first", 10);
     let mut events = Events::open(&node, "", None).await;
     events.events().await;
-    node.read.change(|facts| facts.logs[1] = super::fakes::Log { dropped: 9, kept: Vec::new() });
+    node.read.change(|facts| facts.logs[1] = super::fakes::Log { dropped: 9, retained: Vec::new() });
     let chunk = events.chunk().await.unwrap();
     assert!(chunk.starts_with("event: error\ndata: ") && chunk.contains("cursor_expired"), "{chunk}");
     assert_eq!(events.chunk().await, None);
@@ -371,8 +371,8 @@ async fn event_stream_ends_with_error_when_cursor_expires() {
 async fn feed_defaults_to_ndjson() {
     let node = node();
     for accept in ["text/event-stream;q=0", "application/x-ndjson", "*/*"] {
-        let answer = send(&node, admin(Method::GET, "/v1/outcomes").insert_header((ACCEPT, accept))).await;
-        assert!(lines(&answer).is_empty(), "{accept}");
+        let response = send(&node, admin(Method::GET, "/v1/outcomes").insert_header((ACCEPT, accept))).await;
+        assert!(lines(&response).is_empty(), "{accept}");
     }
 }
 
