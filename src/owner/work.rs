@@ -53,6 +53,7 @@ pub struct AttachRequest {
     pub term: u64,
     pub attempt: u32,
     pub attach: Attach,
+    /// The messages that the device sent and that still await a response.
     pub said: Vec<DeviceMessage>,
 }
 
@@ -83,6 +84,7 @@ pub struct Notice {
 #[derive(Debug)]
 pub struct QueuedCommand {
     pub command: Command,
+    /// The recipient of the result.
     pub asker: ReplyTo,
 }
 
@@ -91,6 +93,7 @@ pub struct QueuedCommand {
 pub struct CommandResult {
     /// The actor's ownership epoch when the command was proposed.
     pub reign: u32,
+    /// The recipient of the result.
     pub asker: ReplyTo,
     pub result: Result<Applied, ProposeError>,
 }
@@ -100,6 +103,7 @@ pub struct CommandResult {
 pub enum ReplyTo {
     Attach {
         attempt: Attempt,
+        /// The response to send if the ledger accepts the attach.
         word: AttachResponse,
     },
     /// A connected device that waits for the response to message `number`.
@@ -197,9 +201,9 @@ impl ConnectionItems {
 impl StepOutput {
     /// Adds an item, unless an earlier item already detaches the connection.
     pub fn tell(&mut self, connection: ConnectionId, item: Item) {
-        match self.parts.iter_mut().find(|group| group.connection == connection) {
-            Some(group) if group.is_end() => {}
-            Some(group) => group.items.push(item),
+        match self.parts.iter_mut().find(|part| part.connection == connection) {
+            Some(part) if part.is_end() => {}
+            Some(part) => part.items.push(item),
             None => {
                 // Most steps have one part with one item.
                 self.parts.reserve_exact(1);
